@@ -174,6 +174,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	h := s.index.find(id)
 	if h == 0 {
 		s.dropOrphanAck(id)
+		s.noteNamelessEnd(now)
 		s.sendID(now, s.view.Linked, MsgDelJob, id, fx)
 		return false
 	}

@@ -107,8 +107,8 @@ func TestUniqueInCluster(t *testing.T) {
 	id := answer()
 	for _, n := range m.nodes {
 		answer := n.addUnique(m.unique("a", 2, 0))
-		m.pass(10)
-		require.Equal(t, id, answer())
+		m.pass(3)
+		require.Equal(t, id, answer(), "after one round trip")
 	}
 	require.Equal(t, 1, m.jobCount())
 	m.nodes[0].ack(id)
@@ -122,11 +122,11 @@ func TestUniqueInCluster(t *testing.T) {
 	require.Equal(t, 2, m.jobCount())
 }
 
-// A job is acknowledged at a node that does not hold it, or deleted. After that, its key is free at whatever node, however
+// A job is acknowledged at a holder or at another node, or deleted. After that, its key is free at whatever node, however
 // long the messages take, and also if another producer asked that node for the key before.
 func TestUniqueAfterAnEndElsewhere(t *testing.T) {
 	t.Parallel()
-	for seed := range 1200 {
+	for seed := range 2400 {
 		m := newMesh(t, 4)
 		m.rnd, m.extraDelay = rand.New(rand.NewPCG(uint64(seed), 1)), map[[2]int]int64{}
 		purge := seed%2 == 0
@@ -142,7 +142,7 @@ func TestUniqueAfterAnEndElsewhere(t *testing.T) {
 				m.extraDelay[[2]int{from, to}] = m.rnd.Int64N(12)
 			}
 		}
-		if seed >= 600 {
+		if seed%1200 >= 600 {
 			m.nodes[seed/2%4].addUnique(m.unique("a", 1, 0))
 			m.pass(m.rnd.Int64N(60))
 		}
@@ -150,7 +150,7 @@ func TestUniqueAfterAnEndElsewhere(t *testing.T) {
 			n := m.nodes[0]
 			n.apply(func(*Shard) { n.purge("q", Purgeable) })
 		} else {
-			m.nodes[3].ack(id)
+			m.nodes[[]int{3, 0}[seed/1200]].ack(id)
 		}
 		m.pass(m.rnd.Int64N(30))
 		answer = m.nodes[seed/2%4].addUnique(m.unique("a", 1, 0))

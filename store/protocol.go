@@ -11,6 +11,7 @@ package store
 //	delivery.go           a job enters its queue, a consumer gets it
 //	failures.go           a delivery fails: the job is queued again, backs off or dies
 //	protocol_claims.go    ADDJOB with a key: has another node a job with it?
+//	protocol_calm.go      whether one round of answers about a key is enough
 //	protocol_rivals.go    two jobs with the same key, after a partition
 //	protocol_copies.go    ADDJOB: get the job onto enough nodes
 //	protocol_location.go  which node has the job
@@ -37,6 +38,7 @@ type protocol struct {
 	search        search
 	repair        repair
 	claims        claims
+	calm          calm
 	watches       map[ID]*watch
 	watchesAt     int64 // when to look at them next
 
@@ -102,5 +104,6 @@ func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 		s.freeKey(&j.id, fx)
 		s.send(now, s.others(h), true, &Message{Kind: MsgDelJob, Flags: FlagVoid, ID: j.id}, fx)
 	}
+	s.noteForgotten(now, &s.slots.get(h).id)
 	s.remove(h, fx)
 }

@@ -40,6 +40,9 @@ func (s *protocol) discard(now int64, h uint32, fx *Effects) {
 // noteDeleted notes that a job ends because it was deleted.
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 	s.end(now, h, Gone, false, fx)
+	if s.keys.byID[s.slots.get(h).id] != nil {
+		s.noteNamelessEnd(now)
+	}
 	if c := s.slots.copies(h); c != nil {
 		c.flags |= flagDeleted
 	}

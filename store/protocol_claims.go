@@ -15,8 +15,8 @@ import (
 // the one with the lower id goes first. The other one waits, and asks again.
 //
 // A node may not have heard yet that a job is done or deleted. So those that know say so, and their word counts. That news
-// may pass from the node that got it to a holder, which tells the others and then forgets the job. So the key is taken only
-// if a node asks three times and hears no such news: each time it can be missed only on one of these ways.
+// may pass from the node that got it to a holder, which tells the others and then forgets the job. So if such news may be
+// on its way (protocol_calm.go), a node asks three times: each time it can be missed only on one of these ways.
 
 // Taken is the error of Add for a job whose key belongs to another job.
 type Taken struct{ ID ID }
@@ -35,6 +35,7 @@ type claim struct {
 	tries   uint8
 	owner   ID       // the job that has the key, as far as known
 	sure    uint8    // how often that was the answer
+	began   int64    // when this round began, in milliseconds
 	due     int64    // when to ask again, in milliseconds
 	next    []*claim // claims of this node for the same key, which wait for this one
 	before  int      // how many of these came before the answers
@@ -62,7 +63,7 @@ const (
 	claimAgain = 200 // milliseconds until a node is asked again that has not answered
 	claimPause = 5   // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
 	claimTries = 5   // so often it is tried again if the key was free a moment ago
-	claimSure  = 3   // so often the other nodes must say that another job has the key
+	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is calm
 	askBatch   = 256 // keys that unasked nodes are asked about at a time
 	askPause   = 5   // milliseconds between two batches
 	askAgain   = 1000
@@ -81,6 +82,7 @@ const (
 	FlagBusy  = FlagWaiting // it is not settled who gets the key: ask again
 	FlagDone  = FlagEnding  // the job Done had the key, and is done
 	FlagKept  = FlagCheck   // the key stays taken for a time, also if the job Origin is done
+	FlagCalm  = FlagSearch  // see protocol_calm.go
 	FlagFreed = FlagForced  // with FlagDone: the job was deleted, which frees its key at once
 )
 
@@ -91,6 +93,7 @@ func newClaims() claims {
 // keyState is what nodes know about a key.
 type keyState struct {
 	busy  bool // a job with it is about to be added
+	calm  bool // no node has heard lately that such a job has ended
 	kept  ID   // a job that has it for a time, also if that is done
 	freed ID   // a job that was deleted
 	taken []ID // jobs that have it
@@ -126,6 +129,7 @@ func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 			k.taken = append(k.taken, o.id)
 		}
 	}
+	k.calm = len(k.done) == 0 && s.isCalm(now, name.key)
 	return k
 }
 
@@ -178,6 +182,7 @@ func (s *protocol) claimKey(now int64, c *claim, fx *Effects) {
 	}
 	c.round = c.round%math.MaxUint8 + 1 // 0 is for jobs that were added
 	c.stage, c.told, c.waiting, c.answers = claimAsks, Set{}, s.claimable(), s.keyState(now, c.name, ID{})
+	c.began = now
 	if s.deleted(&c.owner) {
 		c.answers.freed = c.owner
 	}
@@ -199,7 +204,8 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 		if id != c.owner {
 			c.owner, c.sure = id, 0
 		}
-		if c.sure++; c.sure < claimSure {
+		calm := c.answers.calm && now-c.began < calmKey/2
+		if c.sure++; c.sure < claimSure && !calm {
 			s.claimKey(now, c, fx)
 			return
 		}
@@ -319,6 +325,9 @@ func (s *protocol) onClaim(now int64, from uint16, m *Message, fx *Effects) {
 			answer.Flags |= FlagKept
 		}
 	}
+	if known.calm {
+		answer.Flags |= FlagCalm
+	}
 	if len(known.done) > 0 {
 		answer.Flags |= FlagDone
 		answer.Done = known.done[0]
@@ -362,6 +371,7 @@ func (s *protocol) onClaimed(now int64, from uint16, m *Message, fx *Effects) {
 	if m.Flags&FlagFreed != 0 {
 		c.answers.freed = m.Done
 	}
+	c.answers.calm = c.answers.calm && m.Flags&FlagCalm != 0
 	c.answers.busy = c.answers.busy || m.Flags&FlagBusy != 0
 	if c.told, c.waiting = c.told.With(from), c.waiting.Without(from); c.waiting.Empty() {
 		s.askClaim(now, c, fx)

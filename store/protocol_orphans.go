@@ -45,6 +45,7 @@ func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) {
 // sendOrphanAck tells the nodes that may know the job. The first attempt goes only to the node that made the job, which
 // the id names, if that node can be reached.
 func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
+	s.noteNamelessEnd(now)
 	to := s.view.Known
 	if !o.wide {
 		if creator, ok := s.creator(id); ok && o.tries == 0 {
