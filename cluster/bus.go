@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/socket"
 )
 
 const (
@@ -161,7 +162,7 @@ func (b *bus) dispatch(nc net.Conn) {
 	isLink := err == nil && to == nil && (first[0] == byteLink || first[0] == byteTLS)
 	var link net.Conn
 	if isLink {
-		link, err = b.encrypt(b.ctx, &replay{Conn: nc, first: first}, first[0])
+		link, err = b.encrypt(b.ctx, &replay{Conn: socket.Wrap(nc), first: first}, first[0])
 	}
 	open := b.removePending(nc)
 	switch transport := b.transport.Load(); {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/disqo/disqo/cluster/socket"
 )
 
 // addressOf returns the address of a node's bus. It is not valid if it is unknown.
@@ -75,5 +77,5 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.encryptDialled(ctx, nc)
+	return c.encryptDialled(ctx, socket.Wrap(nc))
 }

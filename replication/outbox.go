@@ -3,6 +3,7 @@ package replication
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 )
 
@@ -132,6 +133,11 @@ func (o *outbox) take() (out lane, ok bool) {
 	free, ready := &o.lanes[laneFree], &o.lanes[laneReady]
 	for o.err == nil && o.conn == connActive && free.empty() && ready.empty() {
 		o.writer.Wait()
+		// The writer runs right after the first post. Other connections that are ready go first, so that one write has
+		// the frames of all.
+		o.mu.Unlock()
+		runtime.Gosched()
+		o.mu.Lock()
 	}
 	if o.err != nil || o.conn != connActive {
 		return lane{}, false

@@ -51,7 +51,7 @@ var rules = map[string]rule{
 
 	// Each of these may import those below it, so that a command can be read without its connection.
 	"server":               {ours: []string{"server/conn", "server/command", "server/session", "server/broker", "server/httpapi", "server/acl", "server/certs", "server/config", "server/node", "server/resp"}, others: []string{sys}, tests: []string{testServer, "aof", "aof/memfs", "bench"}},
-	"server/conn":          {ours: []string{"server/session", "server/broker", "server/node", "server/resp"}, others: []string{sys}, tests: []string{"server", "server/command", "server/config"}},
+	"server/conn":          {ours: []string{"server/session", "server/broker", "server/node", "server/resp", "cluster/socket"}, others: []string{sys}, tests: []string{"server", "server/command", "server/config"}},
 	"server/command":       {ours: []string{"server/session", "server/broker", "server/catalog", "server/acl", "server/config", "server/glob", "server/node", "server/pubsub", "server/resp", "cluster"}, others: []string{redcon, sys}},
 	"server/session":       {ours: []string{"server/broker", "server/catalog", "server/acl", "server/config", "server/node", "server/pubsub", "server/resp"}, others: []string{redcon}, tests: []string{"server", "server/command"}},
 	"server/broker":        {ours: []string{"server/acl", "server/certs", "server/config", "server/node", "server/pubsub", "server/resp", "cluster"}},
@@ -79,14 +79,16 @@ var rules = map[string]rule{
 	"server/tests/compose":   {tests: []string{"bench", goRedis}},
 	"server/tests/torture":   {tests: []string{testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
-	"store":             {ours: []string{"store/planted"}, others: []string{btree}, never: ioPackages},
+	"store":             {ours: []string{"store/planted", "store/memory"}, others: []string{btree}, never: ioPackages},
+	"store/memory":      {others: []string{sys}},
 	"store/planted":     {},
 	"replication":       {ours: []string{"store", "cluster/admission"}},
 	"aof":               {ours: []string{"store/planted", "aof/filelock"}, others: []string{sys}, tests: []string{"aof/memfs"}},
 	"aof/memfs":         {ours: []string{"aof"}},
 	"aof/filelock":      {others: []string{sys}},
-	"cluster":           {ours: []string{"cluster/admission", "aof/filelock"}, others: []string{memberlist}},
+	"cluster":           {ours: []string{"cluster/admission", "cluster/socket", "aof/filelock"}, others: []string{memberlist}},
 	"cluster/admission": {},
+	"cluster/socket":    {},
 	"bench":             {ours: []string{"server/tests/sim", "server/resp", "bench/bounds"}, others: []string{sys}, tests: []string{testServer}},
 	"bench/compare":     {ours: []string{"bench", "bench/load", "bench/bounds"}, tests: []string{testServer}},
 	"bench/load":        {ours: []string{"bench/bounds", "server/resp"}, others: []string{redcon, sys, "github.com/HdrHistogram/hdrhistogram-go"}, tests: []string{testServer}},

@@ -9,6 +9,7 @@
 // Read conn.go first. The other files are:
 //
 //	sleep.go      wait for input, or until another goroutine wakes the connection
+//	batching.go   let other connections execute their commands before replies are sent
 //	output.go     send replies to clients that read slowly
 //	pushes.go     close clients that read MONITOR or messages of channels too slowly
 //	receipt.go    find out which jobs have arrived at the client
@@ -60,6 +61,7 @@ type Conn struct {
 	readErr     error                 // why serveSocket ended
 	readSome    bool                  // serveSocket has read input
 	busy        bool                  // the client sends one request after the other
+	alone       uint                  // batches since another connection ran in letOthersRun
 	mayBeClosed bool                  // the client may have closed its side, and this goroutine does not know yet
 
 	state  atomic.Int32 // running, inRead or inWait
@@ -86,7 +88,10 @@ func New(b *broker.Broker, commands *session.Commands, nc net.Conn) *Conn {
 
 func (c *Conn) initClient() {
 	cl, nc := &c.Client, c.nc
-	cl.Joined, cl.FD = time.Now(), descriptor(nc)
+	cl.Joined, cl.FD = time.Now(), -1
+	if c.out.socket != nil {
+		_ = c.out.socket.Control(func(fd uintptr) { cl.FD = int(fd) })
+	}
 	cl.Active.Store(cl.Joined.UnixMilli())
 	cl.RESP.Store(2)
 	cl.Addr = nc.RemoteAddr().String()

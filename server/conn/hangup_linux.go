@@ -3,8 +3,11 @@ package conn
 import (
 	"net"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/disqo/disqo/cluster/socket"
 )
 
 // hungUp reports whether the client has closed its side of the connection or reset it. It works even if there is unread
@@ -14,25 +17,18 @@ func hungUp(raw syscall.RawConn) (gone bool) {
 		return false
 	}
 	err := raw.Control(func(fd uintptr) {
-		poll := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, err := unix.Poll(poll[:], 0)
-		gone = err == nil && n > 0
+		poll, noWait := unix.PollFd{Fd: int32(fd), Events: unix.POLLRDHUP}, unix.Timespec{}
+		n, _, errno := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+		gone = errno == 0 && n > 0
 	})
 	return gone || err != nil // an error means that the connection is closed here
 }
 
-// unacked returns how many bytes the client's kernel has not acknowledged yet. A FIN counts as a byte. The result is
-// correct after the connection has ended, but not after the socket was closed here.
-func unacked(tcp syscall.RawConn) (n int) {
-	if tcp == nil {
-		return 0
-	}
-	_ = tcp.Control(func(fd uintptr) {
-		if left, err := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ); err == nil {
-			n = int(left)
-		}
-	})
-	return n
+// unackedOf is unacked for a descriptor.
+func unackedOf(fd uintptr) int {
+	var left uint32
+	_, _, _ = syscall.RawSyscall(unix.SYS_IOCTL, fd, unix.SIOCOUTQ, uintptr(unsafe.Pointer(&left)))
+	return int(left)
 }
 
 // ended reports whether a TCP connection has ended, so that nothing more will be acknowledged.
@@ -47,7 +43,7 @@ func ended(tcp syscall.RawConn) (closed bool) {
 // shutdownSocket ends a connection in both directions. Reads and writes return, and the kernel still sends the data
 // that it has accepted. Afterwards, unacked still works. The socket must be closed later.
 func shutdownSocket(nc net.Conn) {
-	if raw := rawConn(nc); raw != nil {
+	if raw := socket.Raw(nc); raw != nil {
 		_ = raw.Control(func(fd uintptr) { _ = unix.Shutdown(int(fd), unix.SHUT_RDWR) })
 		return
 	}

@@ -12,7 +12,7 @@ import (
 
 func hungUp(syscall.RawConn) bool { return false }
 
-func unacked(syscall.RawConn) int { return 0 }
+func unackedOf(uintptr) int { return 0 }
 
 func ended(syscall.RawConn) bool { return true }
 

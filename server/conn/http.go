@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
@@ -41,7 +42,7 @@ type sentReply struct {
 
 // NewHTTP returns an HTTP connection. group counts its goroutines.
 func NewHTTP(b *broker.Broker, nc net.Conn, group *sync.WaitGroup) *HTTP {
-	return &HTTP{Conn: nc, b: b, group: group, socket: rawConn(nc)}
+	return &HTTP{Conn: nc, b: b, group: group, socket: socket.Raw(nc)}
 }
 
 // Write implements net.Conn.

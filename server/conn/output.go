@@ -1,12 +1,15 @@
 package conn
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"os"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/disqo/disqo/cluster/socket"
 )
 
 // errStalled is the error for a client that accepts no data.
@@ -32,6 +35,8 @@ type output struct {
 	try     []byte
 	tryN    int
 	tryErr  error
+	ask     func(fd uintptr) // sets unacked; stored for the same reason
+	unacked int
 
 	mu      sync.Mutex
 	changed sync.Cond // signals that pending has decreased or err was set
@@ -46,9 +51,9 @@ type output struct {
 func (o *output) init(nc net.Conn, timeout func() time.Duration, heard func() time.Time, wake func()) {
 	o.nc, o.timeout, o.lastRead, o.wake = nc, timeout, heard, wake
 	o.changed.L = &o.mu
-	o.raw = rawConn(nc)
+	o.raw = socket.Raw(nc)
 	if o.socket = o.raw; o.socket == nil {
-		o.socket = rawConn(Plain(nc))
+		o.socket = socket.Raw(Plain(nc))
 	}
 	if _, ok := Plain(nc).(*net.TCPConn); ok {
 		o.tcp = o.socket
@@ -60,8 +65,9 @@ func (o *output) init(nc net.Conn, timeout func() time.Duration, heard func() ti
 			below.writeSome.Store(&part)
 		}
 	}
+	o.ask = func(fd uintptr) { o.unacked = unackedOf(fd) }
 	o.attempt = func(fd uintptr) bool {
-		o.tryN, o.tryErr = writeOnce(fd, o.try)
+		o.tryN, o.tryErr = socket.WriteOnce(fd, o.try)
 		return true
 	}
 }
@@ -114,16 +120,9 @@ func (o *output) writeNow(b []byte) int {
 	if o.raw == nil {
 		return 0
 	}
-	o.try = b
+	o.try, o.tryN = b, 0
 	err := o.raw.Write(o.attempt)
-	o.try = nil
-	if err == nil {
-		err = o.tryErr
-	}
-	if err != nil {
-		o.err = err
-		return 0
-	}
+	o.try, o.err = nil, cmp.Or(err, o.tryErr)
 	return o.tryN
 }
 
@@ -244,7 +243,10 @@ const tlsRecord = 16 << 10
 func (o *output) arrived() uint64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	left := uint64(unacked(o.tcp))
+	if o.unacked = 0; o.tcp != nil {
+		_ = o.tcp.Control(o.ask)
+	}
+	left := uint64(o.unacked)
 	if left > 0 && o.secure {
 		left += tlsRecord
 	}

@@ -25,6 +25,15 @@ func (r *receipt) note(now time.Time, arrived uint64, more bool) {
 	r.arrived = max(r.arrived, arrived)
 }
 
+// unacked returns how many bytes the client's kernel has not acknowledged yet. A FIN counts as a byte. The result is
+// correct after the connection has ended, but not after the socket was closed here.
+func unacked(tcp syscall.RawConn) (n int) {
+	if tcp != nil {
+		_ = tcp.Control(func(fd uintptr) { n = unackedOf(fd) })
+	}
+	return n
+}
+
 // askFirst is the number of unconfirmed jobs at which a connection first checks whether they have arrived. The next
 // check is at twice the number that was left, so that checks cost almost nothing. The socket buffer limits the number
 // of unconfirmed jobs.

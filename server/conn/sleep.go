@@ -7,6 +7,8 @@ import (
 	"os"
 	"runtime"
 	"time"
+
+	"github.com/disqo/disqo/cluster/socket"
 )
 
 // A connection is busy if it reads again within busyWithin. When it is no longer busy, it checks after eofCheckAfter
@@ -238,7 +240,7 @@ func (c *Conn) serveSocket(fd uintptr) bool {
 		if len(space) == 0 {
 			return true
 		}
-		n, err := readOnce(fd, space)
+		n, err := socket.ReadOnce(fd, space)
 		switch {
 		case err != nil:
 			c.readErr = err
@@ -271,6 +273,7 @@ func (c *Conn) serveSocket(fd uintptr) bool {
 func (c *Conn) runAndReply() bool {
 	for now := c.lastRead; ; now = time.Now() {
 		c.run(now)
+		c.letOthersRun()
 		if !c.flush() {
 			c.readErr = errGone
 			return false
