@@ -144,7 +144,7 @@ func (h httpBroker) Figures() httpapi.Figures {
 		Copies: histogram(&st.Copies),
 	}
 	for _, cmd := range s.commands.All() {
-		if cmd.Calls.Total() > 0 {
+		if cmd.WasCalled() {
 			fig.Commands = append(fig.Commands, httpapi.Command{Name: cmd.Name, Calls: histogram(&cmd.Took)})
 		}
 	}

@@ -1,6 +1,10 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/disqo/disqo/store/memory"
+)
 
 // arena has the bodies of a shard's jobs. It cuts pages into chunks of equal size, one size for each class, after
 // Bonwick's slab allocator (USENIX 1994). So the garbage collector sees one pointer for each page. When the last chunk
@@ -24,6 +28,8 @@ const (
 	maxShared = 8 << 10 // larger bodies have their own allocation
 	minShift  = 4       // smallest chunk: 16 bytes
 )
+
+var emptyPages memory.Pool[[pageSize]byte]
 
 // page is cut into equal chunks. The free ones form a list: their first two bytes have the next chunk number plus one,
 // and 0 ends the list. Chunks from bump on were never used.
@@ -94,7 +100,7 @@ func (a *arena) alloc(n int) (uint32, []byte) {
 		p.bump++
 	}
 	p.used++
-	if p.free == 0 && int(p.bump) == len(p.mem)/size {
+	if p.free == 0 && int(p.bump+1)*size > len(p.mem) {
 		a.detach(p)
 	}
 	return num<<chunkBits | uint32(chunk) + 1<<chunkBits, p.mem[chunk*size : chunk*size+n : (chunk+1)*size]
@@ -106,7 +112,7 @@ func (a *arena) pageWithSpace(c int) (uint32, *page) {
 		num := l[len(l)-1]
 		return num, a.pages[num]
 	}
-	p := &page{mem: make([]byte, pageSize), class: uint8(c), at: -1}
+	p := &page{mem: emptyPages.Get(len(a.pages)-len(a.freePages) > numClasses)[:], class: uint8(c), at: -1}
 	var num uint32
 	if k := len(a.freePages); k > 0 {
 		num = a.freePages[k-1]
@@ -135,7 +141,7 @@ func (a *arena) detach(p *page) {
 }
 
 func (a *arena) allocLarge(n int) (uint32, []byte) {
-	mem := make([]byte, n)
+	mem := memory.Body(n)
 	if k := len(a.freeLarge); k > 0 {
 		i := a.freeLarge[k-1]
 		a.freeLarge = a.freeLarge[:k-1]
@@ -171,6 +177,7 @@ func (a *arena) release(ref uint32) {
 	}
 	if ref&largeBit != 0 {
 		i := ref &^ largeBit
+		memory.FreeBody(a.large[i])
 		a.large[i] = nil
 		a.freeLarge = append(a.freeLarge, i)
 		return
@@ -187,6 +194,7 @@ func (a *arena) release(ref uint32) {
 	}
 	if p.used == 0 && len(a.partial[p.class]) > 1 {
 		a.detach(p)
+		emptyPages.Put((*[pageSize]byte)(p.mem))
 		a.pages[num] = nil
 		a.freePages = append(a.freePages, num)
 	}

@@ -111,7 +111,7 @@ func (s *jobTable) dropCopies(h uint32) {
 func (s *jobTable) holders(h uint32) Set {
 	c := s.slots.copies(h)
 	if c == nil {
-		return SetOf(Self)
+		return Set{low: 1 << Self}
 	}
 	return Set{c.holders, s.wide[h].holders}
 }

@@ -36,8 +36,8 @@ func (s *jobTable) class(h uint32) Class {
 	}
 }
 
-// count adds n to the count of a job's class. Queued and dead jobs are counted for the shard only, since the trees of
-// their queue know their number. Active jobs are not counted: they are the rest.
+// count adds n to the count of a job's class. Queued and dead jobs are counted for the shard only, since their
+// queue knows their number. Active jobs are not counted: they are the rest.
 func (s *jobTable) count(h uint32, n int) {
 	j := s.slots.get(h)
 	switch j.state {

@@ -39,8 +39,9 @@ func AppendJob(dst []byte, j *Job) []byte {
 	return append(dst, j.Body...)
 }
 
-// DecodeJob reads an encoding that fills src. The body aliases src. Errors wrap ErrCorrupt and name the wrong field.
-func DecodeJob(src []byte) (*Job, error) {
+// decode reads an encoding that fills src. It returns the name of the queue instead of setting it. Name and body alias
+// src. Errors wrap ErrCorrupt and name the wrong field.
+func (j *Job) decode(src []byte) (name []byte, err error) {
 	if len(src) < encodingHeader {
 		return nil, corrupt("%d bytes are fewer than a header's %d", len(src), encodingHeader)
 	}
@@ -48,7 +49,7 @@ func DecodeJob(src []byte) (*Job, error) {
 		return nil, corrupt("version %d, this program reads %d", src[0], encodingVersion)
 	}
 	le := binary.LittleEndian
-	j := &Job{State: State(src[1]), ID: ID(src[2:26])}
+	j.State, j.ID = State(src[1]), ID(src[2:26])
 	for i, t := range [...]*int64{&j.Created, &j.Expires, &j.NextQueue} {
 		*t = int64(le.Uint64(src[26+8*i:]))
 	}
@@ -60,9 +61,9 @@ func DecodeJob(src []byte) (*Job, error) {
 	if rest := uint64(len(src) - encodingHeader); queue+body != rest {
 		return nil, corrupt("queue of %d and body of %d bytes in %d", queue, body, rest)
 	}
-	name := src[encodingHeader : encodingHeader+queue]
-	j.Queue, j.Body = string(name), src[encodingHeader+queue:]
-	return j, j.validate(name)
+	name = src[encodingHeader : encodingHeader+queue]
+	j.Body = src[encodingHeader+queue:]
+	return name, j.validate(name)
 }
 
 // validate refuses what no node writes.

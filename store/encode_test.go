@@ -16,7 +16,7 @@ func sampleJob() *Job {
 func TestJobRoundTrip(t *testing.T) {
 	t.Parallel()
 	want := sampleJob()
-	got, err := DecodeJob(AppendJob(nil, want))
+	got, err := decodeJob(AppendJob(nil, want))
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	require.Len(t, AppendJob(nil, &Job{}), encodingHeader)
@@ -26,7 +26,7 @@ func TestDecodeJobRefuses(t *testing.T) {
 	t.Parallel()
 	good := AppendJob(nil, sampleJob())
 	for cut := range good {
-		_, err := DecodeJob(good[:cut])
+		_, err := decodeJob(good[:cut])
 		require.ErrorIs(t, err, ErrCorrupt, "cut at %d", cut)
 	}
 	for name, spoil := range map[string]func(j *Job){
@@ -38,12 +38,12 @@ func TestDecodeJobRefuses(t *testing.T) {
 	} {
 		j := sampleJob()
 		spoil(j)
-		_, err := DecodeJob(AppendJob(nil, j))
+		_, err := decodeJob(AppendJob(nil, j))
 		require.ErrorIs(t, err, ErrCorrupt, name)
 	}
 	bad := append([]byte{}, good...)
 	bad[0] = 99
-	_, err := DecodeJob(bad)
+	_, err := decodeJob(bad)
 	require.ErrorContains(t, err, "version 99")
 }
 
@@ -52,11 +52,18 @@ func FuzzJob(f *testing.F) {
 	f.Add([]byte{1})
 	f.Add(make([]byte, encodingHeader))
 	f.Fuzz(func(t *testing.T, src []byte) {
-		j, err := DecodeJob(src)
+		j, err := decodeJob(src)
 		if err != nil {
 			require.ErrorIs(t, err, ErrCorrupt)
 			return
 		}
 		require.Equal(t, src, AppendJob(nil, j), "an accepted encoding is the only one")
 	})
+}
+
+func decodeJob(src []byte) (*Job, error) {
+	j := &Job{}
+	queue, err := j.decode(src)
+	j.Queue = string(queue)
+	return j, err
 }

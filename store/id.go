@@ -1,9 +1,7 @@
 package store
 
 import (
-	"encoding/base64"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"hash/crc32"
 )
@@ -62,57 +60,6 @@ func NewID(hash uint16, rnd [2]uint64, node [4]byte, ttl uint32, atMostOnce bool
 	binary.BigEndian.PutUint16(id[idTTL:], tag)
 	return id
 }
-
-// ParseID reads the text form of an id. It returns ErrBadID if the text does not have the form of an id. ok is false if
-// it has the form, but no node can have made such an id: a character is not allowed there. Commands refuse the first,
-// and treat the second like the id of an unknown job.
-func ParseID(text []byte) (id ID, ok bool, err error) {
-	if len(text) != IDLen || text[0] != 'D' || text[1] != '-' || text[10] != '-' || text[35] != '-' {
-		return ID{}, false, ErrBadID
-	}
-	if !lowerHex(id[idNode:idTTL], text[2:10]) || !lowerHex(id[idTTL:], text[36:40]) {
-		return ID{}, false, nil
-	}
-	if !decode64(id[:idNode], text[11:35]) {
-		return ID{}, false, nil
-	}
-	return id, true, nil
-}
-
-// lowerHex decodes hexadecimal digits. Ids have lower-case ones only.
-func lowerHex(dst, src []byte) bool {
-	for _, c := range src {
-		if c >= 'A' && c <= 'F' {
-			return false
-		}
-	}
-	_, err := hex.Decode(dst, src)
-	return err == nil
-}
-
-// decode64 decodes 24 characters into 18 bytes. The decoder of the library ignores line breaks, but an id has none.
-func decode64(dst, src []byte) bool {
-	for _, c := range src {
-		if c == '\r' || c == '\n' {
-			return false
-		}
-	}
-	n, err := base64.RawStdEncoding.Decode(dst, src)
-	return err == nil && n == len(dst)
-}
-
-// AppendText appends the text form to dst.
-func (id *ID) AppendText(dst []byte) []byte {
-	dst = append(dst, 'D', '-')
-	dst = hex.AppendEncode(dst, id[idNode:idTTL])
-	dst = append(dst, '-')
-	dst = base64.RawStdEncoding.AppendEncode(dst, id[:idNode])
-	dst = append(dst, '-')
-	return hex.AppendEncode(dst, id[idTTL:])
-}
-
-// String returns the text form.
-func (id ID) String() string { return string(id.AppendText(make([]byte, 0, IDLen))) }
 
 // Hash returns the hash16 of the job's queue.
 func (id *ID) Hash() uint16 { return binary.BigEndian.Uint16(id[idHash:]) }

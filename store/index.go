@@ -1,5 +1,7 @@
 package store
 
+import "github.com/disqo/disqo/store/memory"
+
 // index finds the slot of a job by its id. It is a hash table with open addressing and linear probing. An entry has the
 // hash of an id and a handle, so a search reads few slots, and moving an entry reads none. The bucket is computed from
 // the hash by multiplication (Lemire, "Fast random integer generation in an interval", 2019). So a table can have any
@@ -8,13 +10,17 @@ package store
 // Therefore a table grows and shrinks from front to back. Each change moves a few buckets from old to cur, and frees
 // what is behind them. A hash whose bucket in old is before moved is in cur, any other in old. So no change pays for
 // the whole table.
+//
+// A large table is not in the processor's cache. So the newest entry stays outside until the next one comes, and its
+// bucket is loaded meanwhile.
 type index struct {
-	slots *slots
-	count int       // entries
-	cur   hashTable // new entries go here
-	old   hashTable // empty, unless the size is being changed
-	moved int       // buckets of old that were moved
-	spare []*segment
+	slots  *slots
+	count  int       // entries
+	cur    hashTable // new entries go here
+	old    hashTable // empty, unless the size is being changed
+	moved  int       // buckets of old that were moved
+	spare  []*segment
+	newest entry // in neither table; 0: there is none
 }
 
 // entry is hash << 32 | handle; 0 is an empty bucket.
@@ -35,9 +41,10 @@ type hashTable struct {
 type segment [segBuckets]entry
 
 const (
-	segBuckets = 128
-	moveBatch  = 32 // how many buckets each change moves at least
-	maxSpare   = 4  // segments
+	segBuckets  = 128
+	moveBatch   = 32 // how many buckets each change moves at least
+	lineBuckets = 8  // in a cache line
+	maxSpare    = 4  // segments
 )
 
 func newTable(segments int) hashTable {
@@ -48,8 +55,8 @@ func newTable(segments int) hashTable {
 func (t *hashTable) home(hash uint32) int { return int(uint64(hash) * uint64(t.n) >> 32) }
 
 func (t *hashTable) at(i int) entry {
-	if s := i / segBuckets; s < len(t.segs) && t.segs[s] != nil {
-		return t.segs[s][i%segBuckets]
+	if s := uint(i) / segBuckets; s < uint(len(t.segs)) && t.segs[s] != nil {
+		return t.segs[s][uint(i)%segBuckets]
 	}
 	return 0
 }
@@ -58,11 +65,28 @@ func newIndex(s *slots) *index { return &index{slots: s, cur: newTable(1)} }
 
 // find returns the handle of a job, 0 if it is unknown.
 func (x *index) find(id *ID) uint32 {
+	if x.isNewest(id) {
+		return x.newest.handle()
+	}
 	t := x.of(id.sum())
 	if i := x.probe(t, id); i >= 0 {
 		return t.at(i).handle()
 	}
 	return 0
+}
+
+func (x *index) isNewest(id *ID) bool {
+	return x.newest.hash() == id.sum() && x.newest != 0 && x.slots.get(x.newest.handle()).id == *id
+}
+
+// expect says that an id will be needed soon.
+func (x *index) expect(id *ID) {
+	t := x.of(id.sum())
+	i := uint(t.home(id.sum()))
+	if seg := t.segs[i/segBuckets]; seg != nil {
+		memory.Prefetch((*uint64)(&seg[i%segBuckets]))
+		memory.Prefetch((*uint64)(&seg[min(i%segBuckets+lineBuckets, segBuckets-1)])) // a run may go on there
+	}
 }
 
 // of returns the table that has a hash.
@@ -98,8 +122,12 @@ func (x *index) insert(h uint32) {
 	if x.count++; x.old.n == 0 && x.count > x.cur.n/4*3 {
 		x.resize(x.cur.n/segBuckets*3/2 + 1)
 	}
-	e := newEntry(&x.slots.get(h).id, h)
-	x.place(x.of(e.hash()), e)
+	if e := x.newest; e != 0 {
+		x.place(x.of(e.hash()), e)
+	}
+	id := &x.slots.get(h).id
+	x.newest = newEntry(id, h)
+	x.expect(id)
 }
 
 // place writes an entry to the first empty bucket from its home on.
@@ -134,8 +162,12 @@ func (x *index) segment(t *hashTable, s int) *segment {
 
 // remove deletes an id. Its slot must still have it.
 func (x *index) remove(id *ID) {
-	t := x.of(id.sum())
-	t.closeGap(x.probe(t, id))
+	if x.isNewest(id) {
+		x.newest = 0
+	} else {
+		t := x.of(id.sum())
+		t.closeGap(x.probe(t, id))
+	}
 	x.count--
 	x.move()
 	if x.old.n == 0 && x.cur.n > segBuckets && x.count < x.cur.n/4 {

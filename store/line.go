@@ -1,79 +1,199 @@
 package store
 
-import "github.com/tidwall/btree"
+import (
+	"slices"
+	"sort"
+)
 
-// line has jobs in an order. The first one is outside the tree: most queues are empty or almost empty, and a tree
-// allocates memory each time it gets its first job.
+// line has jobs in an order. Most come at its end and leave at its front, which takes constant time. It is cut into
+// blocks, so a change in the middle moves few jobs.
 type line struct {
-	first  uint32 // 0: there is no job
 	before func(a, b uint32) bool
-	rest   *btree.BTreeG[uint32]
+	blocks []block // none is empty, unless it is the only one
+	len    int
+
+	// GetAt was last in the block seen, which has seenAfter jobs before it. Callers mostly ask for a neighbour next.
+	seen, seenAfter int
 }
 
-func newLine(before func(a, b uint32) bool) *line {
-	return &line{before: before, rest: btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})}
+// block is a part of a line.
+type block struct {
+	mem  []uint32
+	from int // the jobs in mem before it have left
 }
+
+func (b *block) jobs() []uint32 { return b.mem[b.from:] }
+
+func (b *block) last() uint32 { return b.mem[len(b.mem)-1] }
+
+const (
+	blockJobs = 512 // the most jobs in a block
+	blockKeep = 32  // a block keeps space for so many, however few it has
+)
+
+func newLine(before func(a, b uint32) bool) *line { return &line{before: before} }
 
 // Len returns the number of jobs.
-func (l *line) Len() int {
-	if l.first == 0 {
-		return 0
+func (l *line) Len() int { return l.len }
+
+// Load adds a job, unless it is there.
+func (l *line) Load(h uint32) {
+	if l.blocks == nil {
+		l.blocks = make([]block, 1)
 	}
-	return 1 + l.rest.Len()
+	k := len(l.blocks) - 1
+	i := len(l.blocks[k].jobs())
+	if i > 0 && !l.before(l.blocks[k].last(), h) {
+		if k, i = l.search(h); l.blocks[k].jobs()[i] == h {
+			return
+		}
+	}
+	if len(l.blocks[k].jobs()) == blockJobs {
+		k, i = l.split(k, i)
+	}
+	b := &l.blocks[k]
+	if b.from > 0 && len(b.mem) == cap(b.mem) {
+		b.mem, b.from = b.mem[:copy(b.mem, b.jobs())], 0
+	}
+	if b.mem = append(b.mem, h); b.from+i < len(b.mem)-1 {
+		jobs := b.jobs()
+		copy(jobs[i+1:], jobs[i:])
+		jobs[i] = h
+	}
+	l.count(k, 1)
 }
 
-// Load adds a job. It is fastest if the job is the last one.
-func (l *line) Load(h uint32) {
-	switch {
-	case l.first == 0:
-		l.first = h
-	case l.before(h, l.first):
-		l.rest.Set(l.first)
-		l.first = h
-	case h != l.first:
-		l.rest.Load(h)
+// search returns the block and the position of the first job that is not before h, or of the last job. The line must
+// not be empty.
+func (l *line) search(h uint32) (k, i int) {
+	k = sort.Search(len(l.blocks)-1, func(k int) bool { return !l.before(l.blocks[k].last(), h) })
+	jobs := l.blocks[k].jobs()
+	return k, sort.Search(len(jobs)-1, func(i int) bool { return !l.before(jobs[i], h) })
+}
+
+// split makes space at position i of the full block k, and returns where that position is then. If jobs come nearly in
+// order, the blocks stay nearly full.
+func (l *line) split(k, i int) (int, int) {
+	b, cut := &l.blocks[k], blockJobs/2
+	if k == len(l.blocks)-1 {
+		cut = max(cut, i)
+	}
+	next := block{mem: append(make([]uint32, 0, blockJobs), b.jobs()[cut:]...)}
+	b.mem = b.mem[:b.from+cut]
+	l.blocks = slices.Insert(l.blocks, k+1, next)
+	if k < l.seen {
+		l.seen++
+	}
+	if i < cut {
+		return k, i
+	}
+	return k + 1, i - cut
+}
+
+// count notes that block k has n more jobs.
+func (l *line) count(k, n int) {
+	if l.len += n; k < l.seen {
+		l.seenAfter += n
+	}
+}
+
+// take removes and returns the job at position i of block k.
+func (l *line) take(k, i int) uint32 {
+	b := &l.blocks[k]
+	h := b.jobs()[i]
+	if i == 0 {
+		b.from++
+	} else {
+		b.mem = slices.Delete(b.mem, b.from+i, b.from+i+1)
+	}
+	l.count(k, -1)
+	switch left := len(b.jobs()); {
+	case left == 0 && l.len > 0:
+		l.dropBlock(k)
+	case left < cap(b.mem)/16 && cap(b.mem) > blockKeep:
+		b.mem, b.from = slices.Clone(b.jobs()), 0
+	}
+	return h
+}
+
+// dropBlock removes an empty block.
+func (l *line) dropBlock(k int) {
+	if k == 0 {
+		l.blocks[0], l.blocks = block{}, l.blocks[1:]
+	} else {
+		l.blocks = slices.Delete(l.blocks, k, k+1)
+	}
+	if len(l.blocks) == 1 {
+		l.blocks = slices.Clone(l.blocks) // frees the space for the blocks of a long line
+	}
+	if k < l.seen {
+		l.seen--
 	}
 }
 
 // Delete removes a job, if it is there.
 func (l *line) Delete(h uint32) {
-	if h == l.first {
-		l.PopMin()
-	} else {
-		l.rest.Delete(h)
+	if l.len == 0 {
+		return
+	}
+	if k, i := l.search(h); l.blocks[k].jobs()[i] == h {
+		l.take(k, i)
 	}
 }
 
 // Min returns the first job.
-func (l *line) Min() (uint32, bool) { return l.first, l.first != 0 }
+func (l *line) Min() (uint32, bool) {
+	if l.len == 0 {
+		return 0, false
+	}
+	return l.blocks[0].jobs()[0], true
+}
 
 // PopMin removes and returns the first job.
-func (l *line) PopMin() (h uint32, ok bool) {
-	if h = l.first; h != 0 {
-		l.first, _ = l.rest.PopMin()
+func (l *line) PopMin() (uint32, bool) {
+	if l.len == 0 {
+		return 0, false
 	}
-	return h, h != 0
+	return l.take(0, 0), true
 }
 
 // PopMax removes and returns the last job.
 func (l *line) PopMax() (uint32, bool) {
-	if h, ok := l.rest.PopMax(); ok {
-		return h, true
+	if l.len == 0 {
+		return 0, false
 	}
-	return l.PopMin()
+	k := len(l.blocks) - 1
+	return l.take(k, len(l.blocks[k].jobs())-1), true
 }
 
-// GetAt returns the i-th job.
+// GetAt returns the i-th job. It walks through the blocks from the nearest place that it knows.
 func (l *line) GetAt(i int) (uint32, bool) {
-	if i == 0 {
-		return l.Min()
+	switch {
+	case i < 0 || i >= l.len:
+		return 0, false
+	case i < l.seenAfter/2:
+		l.seen, l.seenAfter = 0, 0
+	case i > (l.seenAfter+l.len)/2:
+		l.seen, l.seenAfter = len(l.blocks), l.len
 	}
-	return l.rest.GetAt(i - 1)
+	for i < l.seenAfter {
+		l.seen--
+		l.seenAfter -= len(l.blocks[l.seen].jobs())
+	}
+	for i >= l.seenAfter+len(l.blocks[l.seen].jobs()) {
+		l.seenAfter += len(l.blocks[l.seen].jobs())
+		l.seen++
+	}
+	return l.blocks[l.seen].jobs()[i-l.seenAfter], true
 }
 
 // Scan calls yield with the jobs, until yield returns false.
 func (l *line) Scan(yield func(uint32) bool) {
-	if l.first != 0 && yield(l.first) {
-		l.rest.Scan(yield)
+	for k := range l.blocks {
+		for _, h := range l.blocks[k].jobs() {
+			if !yield(h) {
+				return
+			}
+		}
 	}
 }

@@ -214,7 +214,7 @@ func (r *testShard) checkAfterMessage(t testing.TB) {
 func TestZeroID(t *testing.T) {
 	t.Parallel()
 	job := &Job{Queue: "", State: Active, Repl: 1, Created: 1, Expires: t0}
-	_, err := DecodeJob(AppendJob(nil, job))
+	_, err := decodeJob(AppendJob(nil, job))
 	require.ErrorIs(t, err, ErrCorrupt)
 	index := &listIndex{{1}, {2}}
 	msg := appendMessage(nil, 0, &Message{Kind: MsgReplJob, Holders: SetOf(0, 1), Job: job}, index)

@@ -49,7 +49,9 @@ func SetOf(numbers ...uint16) (s Set) {
 	for _, n := range numbers {
 		s.add(n)
 	}
-	s.order()
+	if len(s.high) > 1 {
+		s.order()
+	}
 	return s
 }
 

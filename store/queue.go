@@ -57,11 +57,16 @@ func (s *jobTable) newOrder() *btree.BTreeG[uint32] {
 }
 
 // lookup returns the queue with that name, live or not, or nil.
-func (s *jobTable) lookup(name []byte) *queue { return s.names[string(name)] }
+func (s *jobTable) lookup(name []byte) *queue {
+	if s.lastNamed == nil || s.lastNamed.name != string(name) {
+		s.lastNamed = s.names[string(name)]
+	}
+	return s.lastNamed
+}
 
 // intern returns the queue with that name. It makes one if there is none, with a copy of the name.
 func (s *jobTable) intern(name []byte) (*queue, error) {
-	if q := s.names[string(name)]; q != nil {
+	if q := s.lookup(name); q != nil {
 		return q, nil
 	}
 	if s.limits.Queues != nil && !s.limits.Queues.Take() {
@@ -88,7 +93,7 @@ func (s *jobTable) releaseQueue(q *queue) {
 	}
 	s.noteListRecord(q, 0)
 	delete(s.names, q.name)
-	s.queues[q.num] = nil
+	s.queues[q.num], s.lastNamed = nil, nil
 	s.freeQueues = append(s.freeQueues, q.num)
 	s.used -= queueCost(len(q.name))
 	if s.limits.Queues != nil {

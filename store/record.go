@@ -8,30 +8,11 @@ import (
 // RecordHash returns the hash16 that says which shard a record belongs to. A record for all shards with a hash from low
 // to high has a different high. It also checks the length of the record, as far as its kind has a fixed one.
 func RecordHash(rec []byte) (low, high uint16, err error) {
-	switch {
-	case len(rec) == 0:
-		return 0, 0, corrupt("empty record")
-	case rec[0] == recPut && len(rec) >= putFixed:
-		low = binary.BigEndian.Uint16(rec[4:])
-	case rec[0] == recPutSet && len(rec) >= recSetHead:
-		at := recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{}) + 2
-		if len(rec) < at+len(ID{}) {
-			return 0, 0, corrupt("a job with its holders in %d bytes", len(rec))
-		}
-		low = binary.BigEndian.Uint16(rec[at:])
-	case rec[0] == recPutAttributes && len(rec) >= recSetHead:
-		at := recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{})
-		if len(rec) >= at+attributesFixed {
-			at += attributesFixed + int(binary.LittleEndian.Uint16(rec[at+attributesFixed-2:])) + 2
-		}
-		if len(rec) < at+len(ID{}) {
-			return 0, 0, corrupt("a job with its attributes in %d bytes", len(rec))
-		}
-		low = binary.BigEndian.Uint16(rec[at:])
-	case rec[0] == recState && len(rec) == stateSize, (rec[0] == recStateSet || rec[0] == recStateAttributes) && len(rec) > stateSize:
-		low = binary.BigEndian.Uint16(rec[2:])
-	case rec[0] == recDel && len(rec) == delSize:
-		low = binary.BigEndian.Uint16(rec[1:])
+	switch id, err := recordID(rec); {
+	case err != nil:
+		return 0, 0, err
+	case id != nil:
+		low = id.Hash()
 	case rec[0] == recQueue && len(rec) >= queueHead:
 		low = Hash16(rec[queueHead:])
 	case rec[0] == recFlush && len(rec) == flushSize:
@@ -46,6 +27,37 @@ func RecordHash(rec []byte) (low, high uint16, err error) {
 	return low, low, nil
 }
 
+// recordID returns the id in a record, or nil if the record has none.
+func recordID(rec []byte) (*ID, error) {
+	at := 0
+	switch {
+	case len(rec) == 0:
+		return nil, corrupt("empty record")
+	case rec[0] == recPut && len(rec) >= putFixed:
+		at = 4
+	case rec[0] == recPutSet && len(rec) >= recSetHead:
+		at = recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{}) + 2
+		if len(rec) < at+len(ID{}) {
+			return nil, corrupt("a job with its holders in %d bytes", len(rec))
+		}
+	case rec[0] == recPutAttributes && len(rec) >= recSetHead:
+		at = recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{})
+		if len(rec) >= at+attributesFixed {
+			at += attributesFixed + int(binary.LittleEndian.Uint16(rec[at+attributesFixed-2:])) + 2
+		}
+		if len(rec) < at+len(ID{}) {
+			return nil, corrupt("a job with its attributes in %d bytes", len(rec))
+		}
+	case rec[0] == recState && len(rec) == stateSize, (rec[0] == recStateSet || rec[0] == recStateAttributes) && len(rec) > stateSize:
+		at = 2
+	case rec[0] == recDel && len(rec) == delSize:
+		at = 1
+	default:
+		return nil, nil
+	}
+	return (*ID)(rec[at:]), nil
+}
+
 // recSetHead is the size of what a record has before the ids of the holders.
 const recSetHead = 6
 
@@ -55,7 +67,7 @@ type record struct {
 	note       byte  // the kind of a note
 	flags      byte  // of a put or state, see keptFlags
 	id         ID    // of a put, state or del
-	job        *Job  // of a put, without its attributes
+	job        Job   // of a put, without its attributes and queue
 	jobState   State // of a state, like the next three
 	nextQueue  int64
 	nacks      uint16
@@ -64,7 +76,7 @@ type record struct {
 	holders    Set
 	attributes *Attributes
 	pause      Pause   // of a queue
-	queue      []byte  // of a queue or setting
+	queue      []byte  // of a put, queue or setting
 	setting    setting // of a setting
 	low, high  uint16  // of a flush
 	clock      Clock   // of a clock
@@ -75,8 +87,8 @@ type record struct {
 	schedule   Schedule
 }
 
-// decodeRecord decodes a record that RecordHash accepts. Its job and queue alias rec.
-func decodeRecord(rec []byte, index NodeIndex) (r record, err error) {
+// decode decodes a record that RecordHash accepts. Its job and queue alias rec.
+func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 	var note []byte
 	if r.note, note = cutNote(rec); r.note != 0 {
 		switch r.note {
@@ -89,27 +101,27 @@ func decodeRecord(rec []byte, index NodeIndex) (r record, err error) {
 			r.queue, r.setting, err = cutSetting(note)
 		case noteList:
 			if len(note) == 0 || Side(note[0]) != Left && Side(note[0]) != Right {
-				return r, corrupt("the tail of a list in %d bytes", len(note))
+				return corrupt("the tail of a list in %d bytes", len(note))
 			}
 			r.tail, r.queue = Side(note[0]), note[1:]
 		case noteToken:
 			if len(rec) != TokenSize {
-				return r, corrupt("a token of %d bytes", len(rec))
+				return corrupt("a token of %d bytes", len(rec))
 			}
 			r.id, r.token = ID(note), int64(binary.LittleEndian.Uint64(note[len(ID{}):]))
 			if !possible(r.token) {
-				return r, corrupt("the token %d", r.token)
+				return corrupt("the token %d", r.token)
 			}
 		case noteKey:
 			if len(note) < len(ID{}) {
-				return r, corrupt("the key of a job in %d bytes", len(note))
+				return corrupt("the key of a job in %d bytes", len(note))
 			}
 			r.id = ID(note)
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:
 			r.schedule, err = cutSchedule(note)
 		}
-		return r, err
+		return err
 	}
 	switch r.kind = rec[0]; r.kind {
 	case recPut, recPutSet, recPutAttributes:
@@ -117,35 +129,34 @@ func decodeRecord(rec []byte, index NodeIndex) (r record, err error) {
 		body := rec[2:]
 		if rec[0] != recPut {
 			if body, err = r.cutHolders(body, index); err != nil {
-				return r, err
+				return err
 			}
 		}
 		if rec[0] == recPutAttributes {
 			if r.attributes, body, err = cutAttributes(body); err != nil {
-				return r, err
+				return err
 			}
 			if r.attributes.withoutReason {
-				return r, corrupt("all of a job, but without the reason of its last failure")
+				return corrupt("all of a job, but without the reason of its last failure")
 			}
 		}
-		if r.job, err = DecodeJob(body); err == nil {
+		if r.queue, err = r.job.decode(body); err == nil {
 			r.id = r.job.ID
 		}
-		return r, err
+		return err
 	case recState, recStateSet, recStateAttributes:
-		err = r.decodeState(rec, index)
-		return r, err
+		return r.decodeState(rec, index)
 	case recDel:
 		r.id = ID(rec[1:delSize])
 	case recQueue:
 		r.pause, r.queue = Pause(rec[1]), rec[queueHead:]
 		if r.pause > PauseIn|PauseOut {
-			return r, corrupt("pause %d", r.pause)
+			return corrupt("pause %d", r.pause)
 		}
 	case recFlush:
 		r.low, r.high = binary.LittleEndian.Uint16(rec[1:]), binary.LittleEndian.Uint16(rec[3:])
 	}
-	return r, nil
+	return nil
 }
 
 func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
@@ -225,15 +236,15 @@ func ParseRecord(rec []byte) (Record, error) {
 		return Record{}, err
 	}
 	var index listIndex
-	d, err := decodeRecord(rec, &index)
-	if err != nil {
+	var d record
+	if err := d.decode(rec, &index); err != nil {
 		return Record{}, err
 	}
 	r := Record{ID: d.id, Sync: d.sync, Pause: d.pause, Queue: string(d.queue), Low: d.low, High: d.high, Clock: d.clock}
 	switch d.kind {
 	case recPut:
-		r.Kind, r.Job, r.Queue = KindPut, d.job, d.job.Queue
-		r.Job.Attributes = d.attributes
+		r.Kind, r.Job = KindPut, &d.job
+		r.Job.Queue, r.Job.Attributes = r.Queue, d.attributes
 	case recState:
 		r.Kind = KindState
 		r.Job = &Job{ID: d.id, State: d.jobState, NextQueue: d.nextQueue, Nacks: d.nacks, Extra: d.extra, Attributes: d.attributes}

@@ -13,8 +13,8 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 	}
 	s.loading, s.segment = true, segment
 	defer s.Detach()
-	r, err := decodeRecord(rec, s.limits.Nodes)
-	if err != nil {
+	var r record
+	if err := r.decode(rec, s.limits.Nodes); err != nil {
 		return err
 	}
 	switch r.kind {
@@ -49,8 +49,15 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 	return nil
 }
 
+// ExpectRecord is Expect for the job of a record that Replay gets next.
+func (s *jobTable) ExpectRecord(rec []byte) {
+	if id, _ := recordID(rec); id != nil {
+		s.index.expect(id)
+	}
+}
+
 func (s *jobTable) replayPut(r *record) error {
-	j := r.job
+	j := &r.job
 	if j.State == Dead && (r.attributes == nil || !isDead(r.attributes.Generation)) {
 		return corrupt("job %s is dead, but its attributes do not say so", j.ID)
 	}
@@ -58,7 +65,7 @@ func (s *jobTable) replayPut(r *record) error {
 		return ErrFull
 	}
 	s.replayDel(&j.ID)
-	q, err := s.intern([]byte(j.Queue))
+	q, err := s.intern(r.queue)
 	if err != nil {
 		return err
 	}

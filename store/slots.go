@@ -1,5 +1,7 @@
 package store
 
+import "github.com/disqo/disqo/store/memory"
+
 // Flags of a slot.
 const (
 	flagDelivered  = 1 << iota // this node has delivered the job
@@ -53,6 +55,8 @@ type slab struct {
 	used       uint32
 	at         int // index in partial, -1 if full
 }
+
+var emptySlabs memory.Pool[[slabSlots]slot]
 
 func (s *slots) get(h uint32) *slot {
 	h--
@@ -123,7 +127,7 @@ func (s *slots) slabWithSpace() (uint32, *slab) {
 	if k := len(s.partial); k > 0 {
 		return s.partial[k-1], s.slabs[s.partial[k-1]]
 	}
-	sl := &slab{slot: new([slabSlots]slot)}
+	sl := &slab{slot: emptySlabs.Get(s.live > 0)}
 	var num uint32
 	if k := len(s.free); k > 0 {
 		num = s.free[k-1]
@@ -163,6 +167,8 @@ func (s *slots) release(h uint32) {
 	}
 	if sl.used == 0 && len(s.partial) > 1 {
 		s.detach(sl)
+		clear(sl.slot[:])
+		emptySlabs.Put(sl.slot)
 		s.slabs[num] = nil
 		s.free = append(s.free, num)
 	}

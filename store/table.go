@@ -14,6 +14,7 @@ type jobTable struct {
 	arena           arena
 	wheel           wheel
 	names           map[string]*queue
+	lastNamed       *queue // the last result of lookup; most commands name the same queue again
 	queues          []*queue
 	freeQueues      []uint32
 	liveQueues      int
@@ -58,7 +59,7 @@ func (s *jobTable) init(now int64) {
 	s.slots, s.arena = slots{}, arena{}
 	s.index = newIndex(&s.slots)
 	s.wheel = wheel{slots: &s.slots, cur: now}
-	s.names = map[string]*queue{}
+	s.names, s.lastNamed = map[string]*queue{}, nil
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
 	s.evictable = s.newOrder()
 	s.used = 0
@@ -70,8 +71,8 @@ func (s *jobTable) init(now int64) {
 	s.keys = newKeys()
 }
 
-// What Used counts for a job and a queue beside their bytes. The index is five eighths full on average, and a leaf of
-// a tree three quarters.
+// What Used counts for a job and a queue beside their bytes. The index is five eighths full on average, and a block of
+// a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
 	queueFixed = 400
@@ -93,6 +94,9 @@ func (s *jobTable) Used() int64 { return s.used }
 
 // Queues returns the number of live queues.
 func (s *jobTable) Queues() int { return s.liveQueues }
+
+// Expect says that a job will be named soon. If this is said of several jobs first, it is faster to find them.
+func (s *jobTable) Expect(id *ID) { s.index.expect(id) }
 
 // Get returns a view of a job.
 func (s *jobTable) Get(id *ID) (*Job, bool) {

@@ -101,6 +101,12 @@ func (sl *slab) verify(num int) error {
 // verify checks that the index has an entry for each job, in the right table and not before the bucket of its hash.
 func (x *index) verify() error {
 	entries := 0
+	if x.newest != 0 {
+		if !x.slots.known(x.newest.handle()) {
+			return broken("the newest entry of the index has %d, which is gone", x.newest.handle())
+		}
+		entries++
+	}
 	for _, t := range [...]*hashTable{&x.old, &x.cur} {
 		from := 0
 		if t == &x.old {

@@ -174,7 +174,8 @@ func infoKeyspace(s *session.Session, p func(string, any)) {
 
 func infoCommandstats(s *session.Session, p func(string, any)) {
 	for _, cmd := range s.Commands.All() {
-		calls, usec := cmd.Calls.Recent(), cmd.Nanos.Recent()/1000
+		calls, took := cmd.Recent()
+		usec := took.Microseconds()
 		if calls > 0 {
 			p("cmdstat_"+cmd.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f", calls, usec, float64(usec)/float64(calls)))
 		}

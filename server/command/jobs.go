@@ -6,7 +6,7 @@ import (
 )
 
 // ACKJOB id[:token] [id[:token] ...]
-func ackJob(s *session.Session, args [][]byte) { s.EachDelivery(args, s.Node.Ack) }
+func ackJob(s *session.Session, args [][]byte) { s.Ack(args) }
 
 // FASTACK id [id ...]
 func fastAck(s *session.Session, args [][]byte) { s.Each(args, s.Node.FastAck) }

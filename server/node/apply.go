@@ -14,13 +14,15 @@ const never = math.MaxInt64
 
 // shard is a shard of the store with its lock.
 type shard struct {
-	number    int
-	mu        sync.Mutex
-	store     *store.Shard
-	fx        store.Effects // reused; under mu
-	frame     []byte        // buffer for messages, reused; under mu
-	nextTimer atomic.Int64  // when the next timer of the shard ends, or never
-	_         [8]byte       // keeps the locks of two shards in different cache lines
+	number     int
+	mu         sync.Mutex
+	store      *store.Shard
+	fx         store.Effects // reused; under mu
+	frame      []byte        // buffer for messages, reused; under mu
+	nextTimer  atomic.Int64  // when the next timer of the shard ends, or never
+	used       atomic.Int64  // bytes of its jobs and queues
+	usedAtMost int64         // its part of Node.usedAtMost; under mu
+	_          [64]byte      // keeps the locks of two shards in different cache lines
 }
 
 // byHash returns the shard of all queues and jobs with that hash16.
@@ -145,16 +147,15 @@ func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do c
 	if n.journal.Load() != j {
 		return out, false
 	}
-	used := n.prepare(sh, j)
-	usedBySecond := int64(0)
+	n.prepare(sh, j)
 	if second != nil {
-		usedBySecond = n.prepare(second, j)
+		n.prepare(second, j)
 	}
 	defer func() { out.logged = n.logAndPost(sh, j, need) }()
 	do(sh.store, n.clock.Now(), &sh.fx)
-	out.nextTimer = n.finish(sh, used)
+	out.nextTimer = n.finish(sh)
 	if second != nil {
-		out.nextTimer = min(out.nextTimer, n.finish(second, usedBySecond))
+		out.nextTimer = min(out.nextTimer, n.finish(second))
 	}
 	out.wakes, sh.fx.Wakes = sh.fx.Wakes, nil
 	out.added, sh.fx.Added = sh.fx.Added, nil
@@ -166,23 +167,19 @@ func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do c
 	return out, true
 }
 
-// prepare gets a shard ready for a change, and returns how many bytes it uses.
-func (n *Node) prepare(sh *shard, j *journal) (used int64) {
+// prepare gets a shard ready for a change.
+func (n *Node) prepare(sh *shard, j *journal) {
 	if j != nil {
 		sh.store.Attach(j.firstSegment, j.log.Head())
 	} else {
 		sh.store.Detach()
 	}
 	sh.store.SetView(n.peers.view.Load())
-	return sh.store.Used()
 }
 
-// finish is called after a change of a shard that used so many bytes before. It returns when the next timer of the
-// shard ends.
-func (n *Node) finish(sh *shard, used int64) (nextTimer int64) {
-	if diff := sh.store.Used() - used; diff != 0 {
-		n.used.Add(diff)
-	}
+// finish is called after a change of a shard. It returns when the next timer of the shard ends.
+func (n *Node) finish(sh *shard) (nextTimer int64) {
+	n.noteUsed(sh)
 	sh.verify()
 	nextTimer, ok := sh.store.Next()
 	if !ok {

@@ -17,8 +17,37 @@ func (n *Node) onJob(id *store.ID, logged *LogPos, do change) error {
 // Ack acknowledges a job. It reports whether the job was known and not yet acknowledged. With the token of a delivery, it
 // does nothing after a later one.
 func (n *Node) Ack(id *store.ID, token int64, logged *LogPos) (ok bool, err error) {
-	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) { ok = s.AckDelivery(now, id, token, fx) })
-	return ok, err
+	acked, err := n.AckAll([]Delivered{{*id, token}}, logged)
+	return acked > 0, err
+}
+
+// Delivered is the id of a job, with the token of a delivery or 0.
+type Delivered struct {
+	ID    store.ID
+	Token int64
+}
+
+// AckAll is Ack for many jobs, and returns how many it has acknowledged. Neighbours in the same shard share one change.
+// After an error, some of the jobs may be acknowledged.
+func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
+	for len(jobs) > 0 && err == nil {
+		sh, k := n.byHash(jobs[0].ID.Hash()), 1
+		for k < min(len(jobs), fetchBatch) && n.byHash(jobs[k].ID.Hash()) == sh {
+			k++
+		}
+		err = n.apply(sh, forJobs(k), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			for i := 1; i < k; i++ {
+				s.Expect(&jobs[i].ID)
+			}
+			for i := range jobs[:k] {
+				if s.AckDelivery(now, &jobs[i].ID, jobs[i].Token, fx) {
+					acked++
+				}
+			}
+		})
+		jobs = jobs[k:]
+	}
+	return acked, err
 }
 
 // FastAck removes a job from all nodes and reports whether it was known here. It tells the other nodes once, and does

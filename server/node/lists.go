@@ -25,14 +25,17 @@ type Push struct {
 	Adder    store.Adder // is told about each job whose copies the producer must wait for
 }
 
-// Push adds jobs to one end of a list. It returns their ids, the length of the list, and for how many jobs the producer
-// must wait. If there is an error, some of the jobs may have been added: those with an id.
+// Push adds jobs to one end of a list. It returns the length of the list, and for how many jobs the producer must wait.
+// These are among ids. If there is an error, some of the jobs may have been added.
 func (n *Node) Push(p *Push, logged *LogPos) (ids []store.ID, length, waiting int, err error) {
 	sh := n.byQueue(p.Queue)
 	for from := 0; from < len(p.Bodies); {
 		bodies := p.nextBatch(from)
 		from += len(bodies)
-		specs := make([]store.Spec, len(bodies))
+		specs := make([]store.Spec, 1) // on the stack
+		if len(bodies) > 1 {
+			specs = make([]store.Spec, len(bodies))
+		}
 		need := reservation{0, aof.Ordinary}
 		for i, body := range bodies {
 			spec := &specs[i]
@@ -52,7 +55,7 @@ func (n *Node) Push(p *Push, logged *LogPos) (ids []store.ID, length, waiting in
 		if err = cmp.Or(err, refused); err != nil || length == 0 {
 			return ids, length, waiting, err
 		}
-		for i := range specs {
+		for i := 0; waits > 0 && i < len(specs); i++ {
 			ids = append(ids, specs[i].ID)
 		}
 	}

@@ -230,10 +230,13 @@ func replay(s *store.Shard, data []byte) error {
 	le := binary.LittleEndian
 	for len(data) > 0 {
 		segment, n := le.Uint32(data), le.Uint32(data[4:])
-		if err := s.Replay(data[8:8+n], segment); err != nil {
+		rec := data[8 : 8+n]
+		if data = data[8+n:]; len(data) > 0 {
+			s.ExpectRecord(data[8:][:le.Uint32(data[4:])])
+		}
+		if err := s.Replay(rec, segment); err != nil {
 			return fmt.Errorf("segment %d: %w", segment, err)
 		}
-		data = data[8+n:]
 	}
 	return nil
 }

@@ -10,10 +10,32 @@ const (
 )
 
 // Used returns the memory of jobs and queues in bytes.
-func (n *Node) Used() int64 { return n.used.Load() }
+func (n *Node) Used() (bytes int64) {
+	for i := range n.shards {
+		bytes += n.shards[i].used.Load()
+	}
+	return bytes
+}
+
+// usedStep is in bytes. A shard adds up to two steps more to Node.usedAtMost than it uses. So most changes do not write
+// to memory that all processors share.
+const usedStep = 64 << 10
+
+// noteUsed is called after a change of a shard, under its lock.
+func (n *Node) noteUsed(sh *shard) {
+	used := sh.store.Used()
+	if used == sh.used.Load() {
+		return
+	}
+	if used > sh.usedAtMost || used < sh.usedAtMost-2*usedStep {
+		n.usedAtMost.Add(used + usedStep - sh.usedAtMost)
+		sh.usedAtMost = used + usedStep
+	}
+	sh.used.Store(used)
+}
 
 // memory returns the used memory and its limit in bytes. The limit is 0 if there is none.
-func (n *Node) memory() (used, limit int64) { return n.used.Load(), n.maxMemory.Load() }
+func (n *Node) memory() (used, limit int64) { return n.Used(), n.maxMemory.Load() }
 
 // SetMaxMemory sets the limit for Used in bytes. 0 means no limit.
 func (n *Node) SetMaxMemory(bytes int64) { n.maxMemory.Store(bytes) }
@@ -22,16 +44,21 @@ func (n *Node) SetMaxMemory(bytes int64) { n.maxMemory.Store(bytes) }
 func (n *Node) SetNoEviction(on bool) { n.noEviction.Store(on) }
 
 // MemoryLevel returns the memory level: 0 if there is enough memory, 1 above 75 per cent, 2 above 95 per cent.
-func (n *Node) MemoryLevel() int { return memoryLevel(n.memory()) }
+func (n *Node) MemoryLevel() int {
+	if memoryLevel(n.usedAtMost.Load(), n.maxMemory.Load()) == 0 {
+		return 0
+	}
+	return memoryLevel(n.memory())
+}
 
 func memoryLevel(bytes, limit int64) int {
 	if limit <= 0 {
 		return 0
 	}
-	switch used := float64(bytes) * 100 / float64(limit); {
-	case used > fullPercent:
+	switch used := float64(bytes) * 100; {
+	case used > fullPercent*float64(limit):
 		return 2
-	case used > lowPercent:
+	case used > lowPercent*float64(limit):
 		return 1
 	}
 	return 0

@@ -22,10 +22,10 @@ type Node struct {
 
 	queues      quota        // names of queues
 	orphanAcks  quota        // acknowledgements of unknown jobs
-	used        atomic.Int64 // bytes of jobs and queues, in all shards
+	usedAtMost  atomic.Int64 // bytes; a little more than Used
 	emptyAt     atomic.Int64 // when the node started without jobs, ms; 0: it had some
 	complete    atomic.Bool  // the log had all jobs that the node ever had
-	maxMemory   atomic.Int64 // limit for used, 0 if there is none
+	maxMemory   atomic.Int64 // limit for Used, 0 if there is none
 	noEviction  atomic.Bool
 	defaultRepl atomic.Int64 // see SetDefaults
 	defaultSync atomic.Int64

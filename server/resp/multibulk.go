@@ -23,6 +23,10 @@ type scanState struct {
 func (d *Decoder) scan(lim *Limits) (bool, error) {
 	s := &d.state
 	if s.argsLeft == 0 {
+		if count, size := scanWhole(d.buf[d.r:d.w], lim); count > 0 {
+			s.argCount, s.pos = count, size
+			return true, nil
+		}
 		if ok, err := d.scanCount(lim); !ok {
 			return false, err
 		}
@@ -38,6 +42,45 @@ func (d *Decoder) scan(lim *Limits) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+// scanWhole is for the usual case that b begins with a complete, valid command within the limits. It returns its number
+// of arguments and its size. In all other cases count is 0, and the functions below find out why.
+func scanWhole(b []byte, lim *Limits) (count, size int) {
+	count, size = shortHeader(b, 0, '*')
+	if count <= 0 || count > min(lim.MaxArgs, ProtoMaxArgs) || lim.Unauthenticated {
+		return 0, 0
+	}
+	for range count {
+		n, at := shortHeader(b, size, '$')
+		size = at + n + 2
+		if n < 0 || int64(n) > lim.MaxBulk || size > len(b) || b[size-2] != '\r' || b[size-1] != '\n' {
+			return 0, 0
+		}
+	}
+	if int64(size) > lim.MaxCommand {
+		return 0, 0
+	}
+	return count, size
+}
+
+// shortHeader parses a line at b[at:] with a mark and a number of up to seven digits. It returns the number and the end
+// of the line, or -1 if there is no such line.
+func shortHeader(b []byte, at int, mark byte) (n, end int) {
+	if b = b[at:]; len(b) < 4 || b[0] != mark || b[1]-'0' > 9 {
+		return -1, 0
+	}
+	n = int(b[1] - '0')
+	for i := 2; i+1 < len(b) && i <= 8; i++ {
+		if b[i] == '\r' && b[i+1] == '\n' {
+			return n, at + i + 2
+		}
+		if b[i]-'0' > 9 || n == 0 {
+			break
+		}
+		n = n*10 + int(b[i]-'0')
+	}
+	return -1, 0
 }
 
 // scanCount parses "*N". If N is zero or negative, the command has no arguments.

@@ -48,6 +48,14 @@ func benchmarkJobCycle(b *testing.B, on *client) {
 	}
 }
 
+// BenchmarkAddToBacklog adds jobs that nobody gets.
+func BenchmarkAddToBacklog(b *testing.B) {
+	_, add, _, _ := newJobCycle(newSession(b), "queue")
+	for b.Loop() {
+		add()
+	}
+}
+
 // BenchmarkListCycle pushes an element of 128 bytes and pops it.
 func BenchmarkListCycle(b *testing.B) {
 	s := newSession(b).another()
@@ -86,8 +94,7 @@ func BenchmarkParallelJobCycles(b *testing.B) {
 	}
 }
 
-// Adding, getting and acknowledging a job allocates no memory, so there is nothing for the garbage collector. The only
-// exception is a queue that was empty: it allocates its order again.
+// Adding, getting and acknowledging a job allocates no memory, so there is nothing for the garbage collector.
 func TestJobCycleAllocatesNothing(t *testing.T) {
 	_, add, get, ack := newJobCycle(newSession(t), "queue")
 	for range 5000 { // let the slabs grow first
@@ -106,6 +113,18 @@ func TestJobCycleAllocatesNothing(t *testing.T) {
 		s.Execute(ping)
 		s.Sent(len(s.Reply.B), session.BusyBytes)
 	}), "PING")
+}
+
+func TestListCycleAllocatesNothing(t *testing.T) {
+	s := newSession(t).another()
+	commands := [][][]byte{words("LPUSH list a"), words("LPUSH list b"), words("RPOP list"), words("BRPOP list 0")}
+	require.Zero(t, testing.AllocsPerRun(900, func() {
+		for _, args := range commands {
+			s.Execute(args)
+			s.Sent(len(s.Reply.B), session.BusyBytes)
+			s.Confirm(s.SentBytes())
+		}
+	}))
 }
 
 // Large replies allocate no memory either. All connections share their buffers.

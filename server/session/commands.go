@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
@@ -19,9 +20,34 @@ type Command struct {
 	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
 	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
 
-	Calls broker.Counter
-	Nanos broker.Counter   // total time
-	Took  broker.Histogram // empty unless Commands.Timed
+	Took broker.Histogram // empty unless Commands.Timed
+
+	// Each session counts in one of these. With a single counter, processors would wait for each other's caches.
+	counts [countStripes]struct {
+		_            [96]byte
+		calls, nanos broker.Counter
+	}
+}
+
+const countStripes = 16
+
+// Recent returns how often the command was executed since the last Reset, and the total time.
+func (c *Command) Recent() (calls int64, took time.Duration) {
+	for i := range c.counts {
+		calls += c.counts[i].calls.Recent()
+		took += time.Duration(c.counts[i].nanos.Recent())
+	}
+	return calls, took
+}
+
+// WasCalled reports whether the command was ever executed.
+func (c *Command) WasCalled() bool {
+	for i := range c.counts {
+		if c.counts[i].calls.Total() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // queuesIn returns the part of the arguments that names queues.
@@ -42,9 +68,9 @@ func (c *Command) queuesIn(args [][]byte, cfg *config.Config) ([][]byte, error) 
 	return args[first : last+1], nil
 }
 
-func (c *Command) count(took time.Duration, timed bool) {
-	c.Calls.Add(1)
-	c.Nanos.Add(int64(took))
+func (c *Command) count(stripe uint32, took time.Duration, timed bool) {
+	c.counts[stripe].calls.Add(1)
+	c.counts[stripe].nanos.Add(int64(took))
 	if timed {
 		c.Took.Add(took)
 	}
@@ -72,6 +98,8 @@ func (c *Command) argCountError(args [][]byte) string {
 // Commands is the set of commands of a broker. rename-command may have changed their names.
 type Commands struct {
 	Timed bool // record histograms; set it before the first command
+
+	sessions atomic.Uint32 // how many have begun
 
 	all    []*Command          // in the order of the catalog
 	byName map[string]*Command // by the name that clients use
@@ -142,7 +170,8 @@ func (c *Commands) Offered() (list []*Command) {
 // Calls returns how many commands were executed since the last Reset.
 func (c *Commands) Calls() (n int64) {
 	for _, cmd := range c.all {
-		n += cmd.Calls.Recent()
+		calls, _ := cmd.Recent()
+		n += calls
 	}
 	return n
 }
@@ -150,8 +179,10 @@ func (c *Commands) Calls() (n int64) {
 // Reset sets the statistics for INFO to zero.
 func (c *Commands) Reset() {
 	for _, cmd := range c.all {
-		cmd.Calls.Reset()
-		cmd.Nanos.Reset()
+		for i := range cmd.counts {
+			cmd.counts[i].calls.Reset()
+			cmd.counts[i].nanos.Reset()
+		}
 	}
 }
 

@@ -43,10 +43,10 @@ func (s *Session) TakeUnconfirmed() []Delivery {
 // Confirm records how many bytes of the replies have arrived at the client.
 func (s *Session) Confirm(arrived uint64) {
 	k := 0
-	for k < len(s.sent) && s.sent[k].end <= arrived && s.endPop(&s.sent[k]) {
+	for k < len(s.sent) && s.sent[k].end <= arrived {
 		k++
 	}
-	if k == 0 {
+	if k == 0 || !s.endPops(s.sent[:k]) {
 		return
 	}
 	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > 64 {

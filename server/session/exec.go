@@ -37,7 +37,7 @@ func (s *Session) Execute(args [][]byte) {
 // admit finds a command and checks whether the client may run it now. The checks have the same order as in Disque.
 // full are the arguments with the full names of queues. fault is the text of an error reply, or "".
 func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault string) {
-	if cmd = s.Commands.Find(args[0]); cmd == nil {
+	if cmd = s.find(args[0]); cmd == nil {
 		if Is(args[0], "POST") || Is(args[0], "HOST:") {
 			s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it",
 				"client", s.Client.Addr)
@@ -71,6 +71,26 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
 	}
 	return cmd, args, ""
+}
+
+// recentCommand is a command with its name as the client has written it.
+type recentCommand struct {
+	name []byte
+	cmd  *Command
+}
+
+// find is Commands.Find. It remembers two commands, because producers and consumers repeat one or two.
+func (s *Session) find(name []byte) *Command {
+	for i := range s.recent {
+		if r := &s.recent[i]; string(r.name) == string(name) {
+			return r.cmd
+		}
+	}
+	cmd := s.Commands.Find(name)
+	if cmd != nil {
+		s.recent[0], s.recent[1] = recentCommand{append(s.recent[1].name[:0], name...), cmd}, s.recent[0]
+	}
+	return cmd
 }
 
 // Check returns the text of the error with which Execute would refuse a command before it runs it, or "".
@@ -110,7 +130,7 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 	now := s.Ticks()
 	took := time.Duration(now - s.lastTick)
 	s.lastTick = now
-	cmd.count(took, s.Commands.Timed)
+	cmd.count(s.stripe, took, s.Commands.Timed)
 	cfg := s.Config.Get()
 	if !secret {
 		s.Slowlog.Note(cfg, args, took)
@@ -140,6 +160,24 @@ func (s *Session) EachDelivery(args [][]byte, do func(id *node.ID, token int64, 
 }
 
 func (s *Session) each(args [][]byte, tokens bool, do func(id *node.ID, token int64, pos *node.LogPos) (bool, error)) {
+	s.all(args, tokens, func(ids []node.Delivered, pos *node.LogPos) (done int, err error) {
+		for i := range ids {
+			ok, err := do(&ids[i].ID, ids[i].Token, pos)
+			if err != nil {
+				return done, err
+			}
+			if ok {
+				done++
+			}
+		}
+		return done, nil
+	})
+}
+
+// Ack is EachDelivery for ACKJOB.
+func (s *Session) Ack(args [][]byte) { s.all(args, true, s.Node.AckAll) }
+
+func (s *Session) all(args [][]byte, tokens bool, do func([]node.Delivered, *node.LogPos) (int, error)) {
 	s.ids = s.ids[:0]
 	for _, arg := range args[1:] {
 		id, token, ok, err := ParseDelivery(arg)
@@ -151,30 +189,18 @@ func (s *Session) each(args [][]byte, tokens bool, do func(id *node.ID, token in
 			return
 		}
 		if ok { // otherwise no node can have created this ID
-			s.ids = append(s.ids, delivered{id, token})
+			s.ids = append(s.ids, node.Delivered{ID: id, Token: token})
 		}
 	}
-	done := int64(0)
-	for i := range s.ids {
-		ok, err := do(&s.ids[i].id, s.ids[i].token, &s.Logged)
-		if err != nil {
-			s.Fail(err)
-			return
-		}
-		if ok {
-			done++
-		}
-	}
+	done, err := do(s.ids, &s.Logged)
 	if cap(s.ids) > keepIDs {
 		s.ids = nil
 	}
-	s.Reply.Int(done)
-}
-
-// delivered is a job ID in a command, with the token of a delivery or 0.
-type delivered struct {
-	id    node.ID
-	token int64
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Int(int64(done))
 }
 
 // keepIDs is the number of job IDs for which a session keeps memory between commands.

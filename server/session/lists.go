@@ -114,10 +114,12 @@ func (s *Session) take(queue []byte, side node.Side, count int) (got int, err er
 // insertHead writes what comes before the elements that were written since the position from. s.sent has them since
 // first.
 func (s *Session) insertHead(p *Pop, queue string, from, first int) {
-	head := resp.Reply{Proto: s.Reply.Proto}
-	if p.head(&head, s.ShownName(queue), len(s.sent)-first); len(head.B) == 0 {
+	if p.Shape == Element {
 		return
 	}
+	head := &s.head
+	head.B, head.Proto = head.B[:0], s.Reply.Proto
+	p.head(head, s.ShownName(queue), len(s.sent)-first)
 	s.Reply.B = slices.Insert(s.Reply.B, from, head.B...)
 	for i := range s.sent[first:] {
 		s.sent[first+i].start += uint64(len(head.B))
@@ -170,15 +172,26 @@ func (s *Session) completePop(p *Pop, from, first int) {
 	s.insertHead(p, p.from, from, first)
 }
 
-// endPop acknowledges a job that was popped and has arrived. It returns false if the log has no space for that now.
-func (s *Session) endPop(d *Delivery) bool {
-	if !d.popped {
+// endPops acknowledges those of the arrived jobs that were popped. It returns false if the log has no space for that now.
+func (s *Session) endPops(arrived []Delivery) bool {
+	if s.pops == 0 {
 		return true
 	}
-	if _, err := s.Node.Ack(&d.id, 0, &node.LogPos{}); err != nil {
-		return false
+	for part := range slices.Chunk(arrived, keepIDs) {
+		s.ids = s.ids[:0]
+		for i := range part {
+			if part[i].popped {
+				s.ids = append(s.ids, node.Delivered{ID: part[i].id})
+			}
+		}
+		if _, err := s.Node.AckAll(s.ids, &node.LogPos{}); err != nil {
+			return false
+		}
+		s.pops -= len(s.ids)
+		for i := range part {
+			part[i].popped = false
+		}
 	}
-	s.pops--
 	return true
 }
 
@@ -202,7 +215,7 @@ func (s *Session) Push(p *node.Push) {
 	if s.Reply.Int(int64(length)); waiting == 0 {
 		return
 	}
-	if a.left.Add(int32(waiting-len(ids))) == 0 {
+	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {
 		a.outcome.CompareAndSwap(addWaits, addDone)
 	}
 	a.id, a.more = ids[0], ids[1:]

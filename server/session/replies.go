@@ -59,7 +59,7 @@ func (s *Session) removeReply(from int) {
 	s.Reply.B = s.Reply.B[:from]
 	s.forgetPendingAdds(from)
 	for k := len(s.sent); k > 0 && s.sent[k-1].start >= s.sentBytes+uint64(from); k-- {
-		s.endPop(&s.sent[k-1]) // the client does not want to see the element
+		s.endPops(s.sent[k-1:]) // the client does not want to see the element
 		s.sent = s.sent[:k-1]
 	}
 	if s.replyMode == skipping {

@@ -46,16 +46,19 @@ type Session struct {
 
 	database     string // what the full names of queues in the client's database begin with; see databases.go
 	replyMode    replyMode
-	replyStart   int          // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
-	keepUntil    int          // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
-	tx           *transaction // the open transaction; nil if there is none
-	sent         []Delivery   // jobs in replies that may not have arrived completely
-	pops         int          // how many of them were popped from lists
-	held         []heldJob    // see held.go
-	heldMost     int          // when to look which of them are done
-	fetchedBytes int          // the size of the last reply to a GETJOB that found jobs
-	ids          []delivered  // reused by Each
-	lastTick     int64        // the value of Ticks() when the last command ended
+	replyStart   int              // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
+	keepUntil    int              // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
+	tx           *transaction     // the open transaction; nil if there is none
+	sent         []Delivery       // jobs in replies that may not have arrived completely
+	pops         int              // how many of them were popped from lists
+	held         []heldJob        // see held.go
+	heldMost     int              // when to look which of them are done
+	fetchedBytes int              // the size of the last reply to a GETJOB that found jobs
+	ids          []node.Delivered // reused by Each
+	recent       [2]recentCommand // see find
+	head         resp.Reply       // reused by insertHead
+	stripe       uint32           // where it counts commands; see Command
+	lastTick     int64            // the value of Ticks() when the last command ended
 }
 
 // Init prepares a session. wake is called from any goroutine when a wait ends, or when there is something for the
@@ -63,6 +66,7 @@ type Session struct {
 func (s *Session) Init(b *broker.Broker, commands *Commands, client *broker.Client, wake func()) {
 	s.Broker, s.Commands, s.Client, s.wake = b, commands, client, wake
 	s.Deliveries = &node.Deliveries{}
+	s.stripe = commands.sessions.Add(1) % countStripes
 	s.Reply.Proto = 2
 	s.SetLogin(broker.Login{})
 }
@@ -172,7 +176,7 @@ func (s *Session) Close(sent, arrived uint64) {
 	for i := range s.sent {
 		switch d := &s.sent[i]; {
 		case d.end <= arrived:
-			s.endPop(d)
+			s.endPops(s.sent[i : i+1])
 		case !d.id.AtMostOnce() || d.start >= sent:
 			d.Return(s.Node)
 		}
