@@ -59,7 +59,7 @@ disque-suite: ## run Disque's own test suite on our binary; DISQUE_SRC=path/to/d
 compare: build ## measure side by side with AGAINST=disque=path/to/disque-server,list,stream,beanstalkd
 	bin/disqo-bench compare -server bin/disqo -against "$(AGAINST)" -parts throughput,memory,delivery,recovery
 
-performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (90 minutes)
+performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
 
 pictures: ## take the screenshots in docs/dashboard, of a cluster that has worked for 15 minutes

@@ -30,6 +30,7 @@ const (
 
 // draw writes the plots. Each plot uses the first report that has results for it.
 func draw(dir string, reports []compare.Report) (made []plotFile, err error) {
+	reports = joinSizes(reports)
 	for _, d := range []struct {
 		plotFile
 		tiles func(r *compare.Report) ([][]*plot.Plot, error)
@@ -55,6 +56,18 @@ func draw(dir string, reports []compare.Report) (made []plotFile, err error) {
 		}
 	}
 	return made, nil
+}
+
+// joinSizes adds the throughput of later reports to the first one, if they differ only in the length of bodies.
+func joinSizes(reports []compare.Report) []compare.Report {
+	reports = slices.Clone(reports)
+	for i := 1; i < len(reports); i++ {
+		first, r := &reports[0], &reports[i]
+		if r.Policy == first.Policy && r.Nodes == first.Nodes && slices.Equal(r.Systems, first.Systems) {
+			first.Throughput = slices.Concat(first.Throughput, r.Throughput)
+		}
+	}
+	return reports
 }
 
 // save writes the tiles of a plot to a file. It leaves space for the legend above the data.

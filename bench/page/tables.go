@@ -8,13 +8,17 @@ import (
 	"github.com/disqo/disqo/bench/compare"
 )
 
-// tables writes the tables of a report.
+// tables writes the tables of a report. They get a heading, unless that of the report before is the same.
 func tables(b *strings.Builder, r *compare.Report) {
 	nodes := "one node each"
 	if r.Nodes > 1 {
 		nodes = fmt.Sprintf("%d nodes each and as many copies of a job", r.Nodes)
 	}
-	fmt.Fprintf(b, "\n### Log: %s; %s\n\n%s, commit %s, %s. %d runs, %d producers and %d consumers.\n", r.Policy, nodes,
+	heading, before := fmt.Sprintf("\n### Log: %s; %s\n", r.Policy, nodes), b.String()
+	if !strings.HasPrefix(before[max(0, strings.LastIndex(before, "\n### ")):], heading) {
+		b.WriteString(heading)
+	}
+	fmt.Fprintf(b, "\n%s, commit %s, %s. %d runs, %d producers and %d consumers.\n",
 		r.Began.Format("2006-01-02 15:04 MST"), r.Commit, r.Machine, r.Runs, r.Clients, r.Clients)
 	throughput(b, r)
 	table(b, r.Memory, "| memory | jobs stored | resident bytes a job |", func(m compare.Memory) string {
