@@ -36,14 +36,12 @@ var bodies [bodyMax/bodyStep + 1]sync.Pool
 
 // Body returns n bytes with any content.
 func Body(n int) []byte {
-	if n > bodyMax {
-		return make([]byte, n)
+	if n <= bodyMax {
+		if b, ok := bodies[(n+bodyStep-1)/bodyStep].Get().(*[]byte); ok && cap(*b) >= n {
+			return (*b)[:n]
+		}
 	}
-	steps := (n + bodyStep - 1) / bodyStep
-	if b, ok := bodies[steps].Get().(*[]byte); ok && cap(*b) >= n {
-		return (*b)[:n]
-	}
-	return append([]byte(nil), make([]byte, n)...) // with the capacity that the runtime has allocated anyway
+	return make([]byte, n)
 }
 
 // FreeBody takes a result of Body that is not used any more.
