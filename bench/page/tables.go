@@ -14,12 +14,16 @@ func tables(b *strings.Builder, r *compare.Report) {
 	if r.Nodes > 1 {
 		nodes = fmt.Sprintf("%d nodes each and as many copies of a job", r.Nodes)
 	}
+	runs := "1 run"
+	if r.Runs != 1 {
+		runs = fmt.Sprintf("%d runs", r.Runs)
+	}
 	heading, before := fmt.Sprintf("\n### Log: %s; %s\n", r.Policy, nodes), b.String()
 	if !strings.HasPrefix(before[max(0, strings.LastIndex(before, "\n### ")):], heading) {
 		b.WriteString(heading)
 	}
-	fmt.Fprintf(b, "\n%s, commit %s, %s. %d runs, %d producers and %d consumers.\n",
-		r.Began.Format("2006-01-02 15:04 MST"), r.Commit, r.Machine, r.Runs, r.Clients, r.Clients)
+	fmt.Fprintf(b, "\n%s, commit %s, %s. %s, %d producers and %d consumers.\n",
+		r.Began.Format("2006-01-02 15:04 MST"), r.Commit, r.Machine, runs, r.Clients, r.Clients)
 	throughput(b, r)
 	table(b, r.Memory, "| memory | jobs stored | resident bytes a job |", func(m compare.Memory) string {
 		return fmt.Sprintf("| %s | %d | %s |", m.System, m.Jobs, formatFigures(m.Bytes, "%.0f"))
