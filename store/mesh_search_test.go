@@ -93,6 +93,28 @@ func TestLeaseAndDelayOutlastRestartOfAll(t *testing.T) {
 	m.requireQueuedOnce(ids, 2000)
 }
 
+// A node says that it has given a job to another one, and stops. The job never arrives there. After its start, what the
+// other holder has heard does not keep the job out of the queue.
+func TestSearchAfterAFailedHandOver(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	ids := m.addMany(1, 2, 300)
+	logs := m.saveLogs()
+	m.restartAll(logs, 1, 2)
+	holder, index := m.nodes[1], meshIndex{m, 1}
+	giver, _ := index.Number(m.nodes[0].id)
+	taker, _ := index.Number(m.nodes[2].id)
+	holder.apply(func(s *Shard) {
+		require.NoError(t, s.Receive(m.now, giver, &Message{Kind: MsgQueued, ID: ids[0], Who: taker, Number: 9, Left: 300_000}, &holder.fx))
+	})
+	m.run(1000)
+	restartFromLog(m.nodes[0], Trust{Complete: true, Peers: true}, logs[0]...)
+	m.nodes[0].s.view.Complete = true
+	m.connect(0)
+	m.requireQueuedOnce(ids, 1000)
+}
+
 // A holder does not come back with the others. A consumer there may have the job, so they wait until RETRY is over.
 func TestSearchWithoutAHolder(t *testing.T) {
 	t.Parallel()

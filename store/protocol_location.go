@@ -50,6 +50,8 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) 
 		s.restateLease(now, h, m.Number, s.others(h), fx)
 	case m.Flags&FlagSearch != 0 && (c.location == locationUnknown || c.node == Self || c.node == from || c.until <= now):
 		s.answerSearch(now, h, from, fx)
+	case m.Flags&FlagSearch != 0 && c.location == locationQueued && s.pending(h).Has(c.node):
+		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
 	default:
 		known := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now
 		if known {
