@@ -121,7 +121,7 @@ func (s *jobTable) settleTokens() {
 	}
 }
 
-// tellLeases goes on with telling nodes with a new link which jobs with a token the consumers of this node have. They may
+// tellLeases goes on with telling nodes with a new link about jobs with a token, and about their leases. They may
 // know only an older token. more says that it must be called again.
 func (s *protocol) tellLeases(now int64, fx *Effects) (more bool) {
 	for len(s.leaseNews) > 0 {
@@ -129,8 +129,12 @@ func (s *protocol) tellLeases(now int64, fx *Effects) (more bool) {
 			return true
 		}
 		if h := s.index.find(&s.leaseNews[0]); h != 0 {
-			if to := s.others(h).And(s.leaseNewsTo); !to.Empty() && s.slots.copies(h).leased(s.slots.get(h), now) {
+			switch j, to := s.slots.get(h), s.others(h).And(s.leaseNewsTo); {
+			case to.Empty():
+			case s.slots.copies(h).leased(j, now):
 				s.sendLeased(now, h, to, MsgLeased, fx)
+			case j.retry > 0: // any message carries the token
+				s.send(now, to, false, &Message{Kind: MsgHolders, ID: j.id, Holders: SetOf(Self)}, fx)
 			}
 		}
 		s.leaseNews = s.leaseNews[1:]

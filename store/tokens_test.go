@@ -78,6 +78,26 @@ func TestTokenAfterRestart(t *testing.T) {
 	require.True(t, m.nodes[0].ackDelivery(id, second))
 }
 
+// The same holds if the second consumer has given the job back by then.
+func TestTokenOfAQueuedJobAfterRestart(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 5))
+	m.pass(5)
+	first := m.nodes[0].take("q")
+	records := logSnapshot(m.nodes[0])
+	m.fail(0)
+	m.run(8000)
+	other := m.nodes[1]
+	require.Greater(t, other.take("q"), first)
+	other.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, nil, &other.fx)) })
+	m.pass(5)
+	restartFromLog(m.nodes[0], Trust{Complete: true}, records...)
+	m.connect(0)
+	m.pass(50)
+	require.False(t, m.nodes[0].ackDelivery(id, first))
+}
+
 // Only jobs that were delivered with a token have one. Each later delivery makes it outdated, also one without a token.
 func TestTokenOfPlainDelivery(t *testing.T) {
 	t.Parallel()
