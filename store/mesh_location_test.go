@@ -284,3 +284,28 @@ func TestDeferringHolderStillAsksAll(t *testing.T) {
 		}
 	}
 }
+
+// Two holders do not know each other. A third one introduces them when it is asked, so that only one queues the job.
+func TestQuestionOfAnUnknownHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 5))
+	m.pass(50)
+	number := func(at, of int) uint16 {
+		n, _ := (meshIndex{m, at}).Number(m.nodes[of].id)
+		return n
+	}
+	for at, of := range []int{2, 2, 1} {
+		n := m.nodes[at]
+		n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.find(&id), number(at, of), &n.fx) })
+	}
+	asked := m.nodes[0]
+	asked.apply(func(s *Shard) {
+		require.NoError(t, s.Receive(m.now, number(0, 2), &Message{Kind: MsgWillQueue, ID: id}, &asked.fx))
+	})
+	m.pass(50)
+	for _, n := range m.nodes {
+		j, _ := n.s.Get(&id)
+		require.Equal(t, 3, j.Holders.Len(), "node %d", n.num)
+	}
+}

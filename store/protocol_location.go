@@ -39,7 +39,9 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) 
 		s.answerAcked(now, h, SetOf(from), from, fx)
 		return
 	}
-	s.addHolders(h, SetOf(from), fx)
+	if !s.holders(h).Has(from) { // other holders may not know it either, and queue the job at the same time
+		s.hearHolders(now, h, from, SetOf(from), fx)
+	}
 	c := s.slots.copies(h)
 	switch {
 	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
