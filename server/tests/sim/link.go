@@ -180,6 +180,9 @@ func (l *link) endStall() {
 
 // deliver gives a frame to the process that has accepted the connection, if it still runs.
 func (l *link) deliver(data []byte) {
+	if l.replaced() {
+		return
+	}
 	session := l.session
 	l.to.on(l.toBoot, func() {
 		s := l.from.s
@@ -190,4 +193,14 @@ func (l *link) deliver(data []byte) {
 		s.clients.notePromise(l.from, data)
 		l.to.links.options.Receive(l.from.id, session, typ, payload)
 	})
+}
+
+// replaced reports whether the sender has restarted and connected again. A real node closes the old connection then,
+// before it reads from the new one.
+func (l *link) replaced() bool {
+	if l.from.links == nil || l.from.links == l.links {
+		return false
+	}
+	next := l.from.links.peers[l.to.id]
+	return next != nil && next.session > 0
 }
