@@ -72,8 +72,9 @@ func (s *sim) restartAll() {
 	}
 	s.advance(s.now + searchTime)
 	for _, j := range queued {
-		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
-		if s.now < j.expires && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
+		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried, or that another
+		// one has its key.
+		if s.now < j.expires && !c.gaveWay(j) && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
 			s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
 		}
 	}

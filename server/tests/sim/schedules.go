@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
@@ -46,6 +48,17 @@ func (c *clients) findScheduled(id store.ID) *job {
 		}
 	}
 	return nil
+}
+
+// sameRun returns the jobs that the schedule has added for the same time as j. They have the same key.
+func (c *clients) sameRun(j *job) (jobs []*job) {
+	i := slices.IndexFunc(c.scheduled, func(a *pendingAdd) bool { return a.j == j })
+	for _, a := range c.scheduled {
+		if i >= 0 && bytes.Equal(a.scheduled.Unique, c.scheduled[i].scheduled.Unique) {
+			jobs = append(jobs, a.j)
+		}
+	}
+	return jobs
 }
 
 // noteRun is called when a job of the schedule was added.

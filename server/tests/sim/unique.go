@@ -117,3 +117,12 @@ func (c *clients) noteRemoved(j *job) {
 		}
 	}
 }
+
+// gaveWay reports whether no node has a job, while another one with its key lives. It notes that the job was removed.
+func (c *clients) gaveWay(j *job) bool {
+	if c.lives(j) || !slices.ContainsFunc(slices.Concat(c.byKey[j.key], c.sameRun(j)), c.lives) {
+		return false
+	}
+	j.deleted = true
+	return true
+}
