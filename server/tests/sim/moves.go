@@ -23,7 +23,7 @@ func (c *clients) move(p *proc, step *Step) {
 	}
 	if j := c.byID[old]; j != nil {
 		c.checkOver(p, j, c.s.now, "moves")
-		j.split = j.split || j.movedAt > 0 && old != j.movedTo
+		j.split = j.split || j.movedAt > 0 && old != j.movedTo || c.s.net.forgotten[p.num] // a forgotten node tells nobody
 		j.rename(m.Moved, to)
 		j.movedAt, j.movedTo, j.key = c.s.now, m.Moved, ""
 		c.byID[m.Moved] = j
