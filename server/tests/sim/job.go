@@ -41,6 +41,7 @@ type job struct {
 	maxTries      int    // MAXTRIES; 0: unlimited
 	key           string // UNIQUE; "": it has none, or was moved
 	reserved      int64  // until when the key stays taken at least
+	keyWait       int64  // how long its ADDJOB may have waited for the key; the TTL begins after that
 	rivals        []*job // jobs with the same key, which were added because of a fault
 	nacked        int64  // when the last NACK was sent
 	buries        int    // BURYs that were sent
@@ -109,7 +110,7 @@ func (c *clients) checkDelivery(p *proc, d *delivery) *job {
 		s.fail("twice", j, "node %d delivers %v again, although its RETRY is 0", p.num, j)
 	case d.sentAt < j.notBefore-slack && !j.touched:
 		s.fail("early", j, "node %d delivers %v %d ms before the end of its DELAY", p.num, j, j.notBefore-d.sentAt)
-	case d.sentAt > j.expires+slack:
+	case d.sentAt > j.expires+j.keyWait+slack:
 		s.fail("late", j, "node %d delivers %v %d ms after the end of its TTL", p.num, j, d.sentAt-j.expires)
 	}
 	if j.forgottenAt > s.faults.lastUnsyncedLoss {

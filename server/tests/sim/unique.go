@@ -67,8 +67,8 @@ func (c *clients) checkRivals(j *job) {
 	if j.key == "" {
 		return
 	}
-	if j.reserved > 0 {
-		j.reserved += c.s.now - j.added // FOR begins when the job gets its key
+	if j.keyWait = c.s.now - j.added; j.reserved > 0 {
+		j.reserved += j.keyWait // FOR begins when the job gets its key
 	}
 	for _, o := range c.byKey[j.key] {
 		down := slices.ContainsFunc(c.s.procs, func(p *proc) bool { return !p.alive }) // it may have a copy on its disk
