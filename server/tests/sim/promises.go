@@ -5,14 +5,14 @@ import "github.com/disqo/disqo/store"
 // A node that says GOTJOB has promised to hold a copy. If its log is synced for each reply, it has that copy after
 // every crash. A copy that is lost would soon be replaced, so the simulator checks each promise by itself.
 
-// notePromise is called when a message arrives. DROPPED ends a promise.
+// notePromise is called when a message arrives. DROPPED ends a promise, and so does giving an at-most-once job away.
 func (c *clients) notePromise(from *proc, data []byte) {
 	kind := frameKind(data)
-	if kind != store.MsgGotJob && kind != store.MsgDropped || !from.alwaysSyncs() {
+	if kind != store.MsgGotJob && kind != store.MsgDropped && kind != store.MsgYourJob || !from.alwaysSyncs() {
 		return
 	}
 	m, err := decodeFrame(data)
-	if err != nil || c.byID[m.ID] == nil {
+	if err != nil || c.byID[m.ID] == nil || kind == store.MsgYourJob && !m.ID.AtMostOnce() {
 		return
 	}
 	if from.promised == nil {
