@@ -62,7 +62,11 @@ func (h httpBroker) Call(ctx context.Context, who httpapi.Login, from string, co
 		if c.conn == nil {
 			return c.execute(ctx, commands)
 		}
-		c.onReceived = func() { _ = c.execute(ctx, commands) }
+		c.onReceived = func() { // another goroutine may call this while c ends, so it needs its own session
+			later := h.s.newCaller(from, asLogin(who))
+			_ = later.execute(ctx, commands)
+			later.s.Close(0, 0)
+		}
 		return nil
 	}
 	return &httpapi.Answer{Values: values, AfterAnswer: also, Done: func(begun, written bool) { c.done(h.s, begun, written) }, Ending: c.s.Ending().Done()}, nil
