@@ -148,7 +148,7 @@ func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) boo
 			return false
 		}
 		if !s.pending(h).In(s.view.Linked) {
-			s.entrustAck(now, &id, fx)
+			s.entrustAck(now, &id, 0, fx)
 		}
 	}
 	return !s.pending(h).And(s.view.Linked).Empty()

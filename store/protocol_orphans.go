@@ -169,13 +169,13 @@ func compareIDs(a, b ID) int { return bytes.Compare(a[:], b[:]) }
 func (s *protocol) entrustOrphanAcks(now int64, fx *Effects) {
 	ids := slices.SortedFunc(maps.Keys(s.orphanAcks), compareIDs)
 	for i := range ids {
-		s.entrustAck(now, &ids[i], fx)
+		s.entrustAck(now, &ids[i], s.orphanAcks[ids[i]].token, fx)
 	}
 }
 
-// entrustAck asks another node to keep the acknowledgement of a job.
-func (s *protocol) entrustAck(now int64, id *ID, fx *Effects) {
+// entrustAck asks another node to keep the acknowledgement of a job, or of its delivery with a token.
+func (s *protocol) entrustAck(now int64, id *ID, token int64, fx *Effects) {
 	if !s.view.Linked.Empty() {
-		s.send(now, SetOf(s.anyOf(s.view.Linked)), true, &Message{Kind: MsgSetAck, Flags: FlagEnding, ID: *id}, fx)
+		s.send(now, SetOf(s.anyOf(s.view.Linked)), true, &Message{Kind: MsgSetAck, Flags: FlagEnding, ID: *id, Token: token}, fx)
 	}
 }

@@ -57,45 +57,52 @@ func TestTokens(t *testing.T) {
 	}
 }
 
-// A node restarts while another one delivers its job again. It hears of that before the job's RETRY is over.
+// A node restarts while another one delivers its job again. It hears of that before the job's RETRY is over, also if the
+// second consumer has given the job back by then.
 func TestTokenAfterRestart(t *testing.T) {
 	t.Parallel()
-	m := newMesh(t, 2)
-	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 5))
-	m.pass(5)
-	first := m.nodes[0].take("q")
-	records := logSnapshot(m.nodes[0])
-	m.fail(0)
-	m.run(8000)
-	second := m.nodes[1].take("q")
-	require.Greater(t, second, first)
-	m.pass(5)
-	m.nodes[0].alive = true
-	restartFromLog(m.nodes[0], Trust{Complete: true}, records...)
-	m.connect(0)
-	m.pass(50)
-	require.False(t, m.nodes[0].ackDelivery(id, first))
-	require.True(t, m.nodes[0].ackDelivery(id, second))
+	for _, givenBack := range []bool{false, true} {
+		m := newMesh(t, 2)
+		id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 5))
+		m.pass(5)
+		first := m.nodes[0].take("q")
+		records := logSnapshot(m.nodes[0])
+		m.fail(0)
+		m.run(8000)
+		second := m.nodes[1].take("q")
+		require.Greater(t, second, first)
+		if givenBack {
+			require.True(t, m.nodes[1].nack(id, nil))
+		}
+		m.pass(5)
+		restartFromLog(m.nodes[0], Trust{Complete: true}, records...)
+		m.connect(0)
+		m.pass(50)
+		require.False(t, m.nodes[0].ackDelivery(id, first))
+		require.True(t, m.nodes[0].ackDelivery(id, second))
+	}
 }
 
-// The same holds if the second consumer has given the job back by then.
-func TestTokenOfAQueuedJobAfterRestart(t *testing.T) {
+// A node without the job gets an ACKJOB with an old token, and stops before it can ask the holder. The node that keeps the
+// acknowledgement for it must know the token.
+func TestOldTokenAtANodeThatStops(t *testing.T) {
 	t.Parallel()
-	m := newMesh(t, 2)
-	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 5))
-	m.pass(5)
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 60))
 	first := m.nodes[0].take("q")
-	records := logSnapshot(m.nodes[0])
+	require.True(t, m.nodes[0].nack(id, nil))
+	require.Greater(t, m.nodes[0].take("q"), first)
 	m.fail(0)
-	m.run(8000)
-	other := m.nodes[1]
-	require.Greater(t, other.take("q"), first)
-	other.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, nil, &other.fx)) })
-	m.pass(5)
-	restartFromLog(m.nodes[0], Trust{Complete: true}, records...)
+	m.nodes[1].ackDelivery(id, first)
+	m.pass(10)
+	m.nodes[1].retire(true)
+	m.pass(10)
+	m.fail(1)
+	require.Len(t, m.nodes[2].s.orphanAcks, 1)
+	m.nodes[0].alive = true
 	m.connect(0)
-	m.pass(50)
-	require.False(t, m.nodes[0].ackDelivery(id, first))
+	m.pass(5000)
+	require.Equal(t, 1, m.countInState(id, "active"), "%v", m.states(id))
 }
 
 // Only jobs that were delivered with a token have one. Each later delivery makes it outdated, also one without a token.
