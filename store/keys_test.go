@@ -297,6 +297,28 @@ func TestUniqueJobJoinsACluster(t *testing.T) {
 	require.Equal(t, 1, m.jobCount(), "%v %v", m.states(alone()), m.states(other()))
 }
 
+// A node asks about a key while the other job with it is in no queue, because the node that had it there is gone. The two
+// jobs meet when that one is queued again.
+func TestRivalThatIsInNoQueue(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	spec := m.unique("a", 2, 0)
+	spec.Retry = 10
+	first := m.nodes[0].addUnique(spec)
+	m.pass(20)
+	holder, other := 1, 2
+	if !m.nodes[holder].s.lives(&spec.ID) {
+		holder, other = other, holder
+	}
+	m.fail(0, holder)
+	second := m.nodes[other].addUnique(m.unique("a", 1, 0))
+	require.NotEqual(t, first(), second())
+	m.nodes[holder].alive = true
+	m.connect(holder)
+	m.pass(15_000)
+	require.Equal(t, 1, m.nodes[holder].s.counts.Jobs[ClassQueued]+m.nodes[other].s.counts.Jobs[ClassQueued])
+}
+
 // A node asks about the key of a job that a consumer has. The question comes late: the job is done by then, and another
 // one was added. That one stays.
 func TestLateQuestionAboutAKey(t *testing.T) {

@@ -55,7 +55,9 @@ func (s *protocol) meetRival(now int64, from uint16, name keyName, his rival, an
 	for o := s.keys.byName[name]; o != nil; o = o.next {
 		mine, here := s.rival(o)
 		switch {
-		case !here || o.id == his.id:
+		case o.over || o.id == his.id:
+		case !here: // perhaps no node has it in its queue. If this one queues it later, his job may be at any node
+			s.setUnasked(o, o.unasked.Or(s.view.Known))
 		case his.beats(mine):
 			answer.Flags |= FlagBusy // he keeps asking until that is settled
 			s.askRival(now, o, mine, SetOf(from), fx)
@@ -81,7 +83,9 @@ func (s *protocol) onRival(now int64, from uint16, m *Message, fx *Effects) {
 	mine, here := s.rival(o)
 	his := rival{m.Origin, m.Flags&FlagBegun != 0}
 	switch {
-	case m.Flags&FlagTaken == 0 || !here:
+	case m.Flags&FlagTaken == 0 || o.over:
+	case !here: // ask again if the job is queued here later
+		s.setUnasked(o, o.unasked.With(from))
 	case his.beats(mine):
 		s.discard(now, s.index.find(&o.id), fx)
 	case mine.beats(his): // a consumer has got this job since the node was asked
