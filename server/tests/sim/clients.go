@@ -19,7 +19,7 @@ type clients struct {
 	deliveredAt map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
 	latest      map[store.ID]delivery // the one with the largest token
 	runs        map[string]*job       // the latest job that was added for each run of the schedule
-	scheduled   []*pendingAdd         // the jobs of the schedule
+	scheduled   []*job                // the jobs of the schedule
 	runTimes    []int64               // when these were added
 	byKey       map[string][]*job     // jobs with a key, in the order of their ADDJOBs
 	purgedUntil map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time

@@ -74,7 +74,7 @@ func (s *sim) restartAll() {
 	for _, j := range queued {
 		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried, or that another
 		// one has its key.
-		if s.now < j.expires && !c.gaveWay(j) && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
+		if s.now < j.expires && !j.deleted && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
 			s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
 		}
 	}
@@ -183,7 +183,7 @@ func (s *sim) failDrain() {
 // checkLost checks that no job has been lost.
 func (s *sim) checkLost() {
 	for _, j := range s.clients.jobs {
-		s.clients.noteRemoved(j)
+		s.clients.checkOneStays(j)
 		if j.answered && !j.settled() && !j.atMostOnce && !j.ackSent && !j.mayBeLost() && s.now < j.expires {
 			s.fail("lost", j, "%v is lost, although ADDJOB returned its ID; %d nodes lost their copy", j, j.lost)
 		}

@@ -9,7 +9,8 @@ import (
 
 // job is what the clients know about a job, and what the simulation knows about its copies.
 type job struct {
-	number     int // counted from 1
+	number     int         // counted from 1
+	spec       *store.Spec // as it was added
 	id         store.ID
 	formerIDs  []store.ID // if it was moved to another queue
 	formerly   []string   // the queues where it was before
@@ -42,7 +43,7 @@ type job struct {
 	key           string // UNIQUE; "": it has none, or was moved
 	reserved      int64  // until when the key stays taken at least
 	keyWait       int64  // how long its ADDJOB may have waited for the key; the TTL begins after that
-	rivals        []*job // jobs with the same key, which were added because of a fault
+	removedFor    *job   // the job with the same key that stayed when this one was removed
 	nacked        int64  // when the last NACK was sent
 	buries        int    // BURYs that were sent
 	kicks         int    // KICKs that may have queued it
@@ -75,7 +76,6 @@ func (c *clients) add(j *job) *job {
 func (c *clients) eachOpenJob(yield func(j *job)) {
 	kept := c.openJobs[:0]
 	for _, j := range c.openJobs {
-		c.noteRemoved(j)
 		if !j.settled() && c.s.now <= j.expires {
 			kept = append(kept, j)
 			yield(j)
@@ -91,10 +91,7 @@ func (c *clients) checkDelivery(p *proc, d *delivery) *job {
 	s.result.Delivered++
 	s.hash.add(uint64(s.now), uint64(p.num))
 	s.hash.bytes(d.id[:])
-	j := c.byID[d.id]
-	if j == nil {
-		j = c.findScheduled(d.id)
-	}
+	j := c.find(d.id)
 	switch {
 	case j == nil:
 		s.fail("unexpected", nil, "node %d delivers %v, which nobody added", p.num, d.id)

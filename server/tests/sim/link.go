@@ -29,7 +29,8 @@ func (l *link) dial(after int64) {
 				return
 			}
 			l.up, l.failedDials = true, 0
-			l.session++
+			s.net.sessions++
+			l.session = s.net.sessions
 			l.toBoot = l.to.boot
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
@@ -63,7 +64,6 @@ func (l *link) drop() {
 	}
 	s := l.from.s
 	l.pong, l.up = l.lastAnswer(), false
-	l.session++
 	l.unsynced, l.logWaiter, l.wire, l.inFlight, l.stalled, l.stalledUntil = nil, nil, nil, 0, false, 0
 	s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), 2)
 	if l.from.alive && !l.removed {
@@ -191,7 +191,9 @@ func (l *link) deliver(data []byte) {
 		s.hash.bytes(payload)
 		s.clients.writeMessage(l, data, true)
 		s.clients.notePromise(l.from, data)
+		received := s.clients.watchRemoval(l.to, data)
 		l.to.links.options.Receive(l.from.id, session, typ, payload)
+		received()
 	})
 }
 

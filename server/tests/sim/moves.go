@@ -61,14 +61,9 @@ func (c *clients) checkMoved() {
 		var found []store.ID
 		for _, id := range append(slices.Clone(j.formerIDs), j.id) {
 			for _, p := range s.procs {
-				if !p.alive {
-					continue
+				if p.alive && p.hasLive(id) && !slices.Contains(found, id) {
+					found = append(found, id)
 				}
-				p.node.Get(&id, func(v *store.Job) {
-					if v.State != store.Acked && !slices.Contains(found, id) {
-						found = append(found, id)
-					}
-				})
 			}
 		}
 		if len(found) > 1 {

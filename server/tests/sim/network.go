@@ -25,6 +25,7 @@ type network struct {
 	forgotten    map[int]bool     // nodes that are removed from the cluster
 	changed      bool             // gossip has news
 	lastPeers    []string         // what gossip last told each node
+	sessions     uint64           // connections so far
 
 	messages, bytes               int64 // sent so far, about jobs
 	figuresMessages, figuresBytes int64 // sent so far, about the figures of queues

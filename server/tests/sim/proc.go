@@ -262,18 +262,18 @@ func (p *proc) diskLatency() int64 {
 // holds reports whether the process runs and its node has a copy of a job.
 func (p *proc) holds(j *job) bool { return p.alive && p.get(j, func(*store.Job) {}) }
 
+// hasLive reports whether the node has a job with this id that is not acknowledged.
+func (p *proc) hasLive(id store.ID) (live bool) {
+	p.node.Get(&id, func(v *store.Job) { live = v.State != store.Acked })
+	return live
+}
+
 // get calls look with what the node knows about a job. A job that was moved has several ids; all but one are
 // acknowledged.
 func (p *proc) get(j *job, look func(*store.Job)) (known bool) {
 	for i := len(j.formerIDs) - 1; i >= 0; i-- {
-		lives := false
-		p.node.Get(&j.formerIDs[i], func(v *store.Job) {
-			if lives = v.State != store.Acked; lives {
-				look(v)
-			}
-		})
-		if lives {
-			return true
+		if p.hasLive(j.formerIDs[i]) {
+			return p.node.Get(&j.formerIDs[i], look)
 		}
 	}
 	return p.node.Get(&j.id, look)

@@ -33,13 +33,14 @@ func (c *clients) addJob(p *proc, step *Step) {
 	if chance(5, a, 32) {
 		spec.MaxLen = 50
 	}
-	j := c.add(&job{queue: queue, atMostOnce: spec.Retry == 0, retry: int64(spec.Retry) * second})
+	j := c.add(&job{spec: spec, queue: queue, atMostOnce: spec.Retry == 0, retry: int64(spec.Retry) * second})
 	if chance(w.attributes, a, 35) {
 		spec.Attributes = drawAttributes(a, j.atMostOnce)
 		j.maxTries = int(spec.Attributes.MaxTries)
 	}
 	if chance(w.uniques, a, 39) {
 		c.drawKey(j, spec, a)
+		j.keyWait = step.For // until its ADDJOB gets a reply
 	}
 	j.deleted = s.now <= c.purgedUntil[queue]
 	j.body = fmt.Sprintf("%d %s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
@@ -75,7 +76,7 @@ type pendingAdd struct {
 	pos      node.LogPos
 	answered bool
 
-	scheduled *store.Spec // of a job that the schedule adds; nil: a producer adds it
+	scheduled bool // the schedule adds the job, not a producer
 }
 
 // Added implements store.Adder.
@@ -84,7 +85,7 @@ func (a *pendingAdd) Added(err error) {
 		return
 	}
 	a.answered = true
-	if a.scheduled != nil {
+	if a.scheduled {
 		if err == nil {
 			a.c.noteRun(a)
 		}

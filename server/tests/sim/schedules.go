@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
@@ -33,37 +31,29 @@ func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
 	j := c.add(&job{queue: string(add[0]), retry: 5 * second})
 	j.body, j.notBefore, j.expires = fmt.Sprint(j.number, " scheduled"), p.s.now, p.s.now+int64(ttl)*second
 	j.deleted = true // until it is added
-	spec := &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: ttl, Retry: uint32(j.retry / second)}
-	a := &pendingAdd{c: c, p: p, j: j, life: p.boot, scheduled: spec}
-	spec.Adder, c.scheduled = a, append(c.scheduled, a)
-	return spec, nil
+	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: ttl, Retry: uint32(j.retry / second)}
+	j.spec.Adder = &pendingAdd{c: c, p: p, j: j, life: p.boot, scheduled: true}
+	c.scheduled = append(c.scheduled, j)
+	return j.spec, nil
 }
 
-// findScheduled returns a job of the schedule whose node was lost before it could say that the job was added.
-func (c *clients) findScheduled(id store.ID) *job {
-	for _, a := range c.scheduled {
-		if a.scheduled.ID == id {
-			c.byID[id], a.j.id = a.j, id
-			return a.j
+// find returns the job with an id, or nil. It may be a job of the schedule whose node has not said yet that it was added.
+func (c *clients) find(id store.ID) *job {
+	if j := c.byID[id]; j != nil {
+		return j
+	}
+	for _, j := range c.scheduled {
+		if j.spec.ID == id {
+			c.byID[id], j.id = j, id
+			return j
 		}
 	}
 	return nil
 }
 
-// sameRun returns the jobs that the schedule has added for the same time as j. They have the same key.
-func (c *clients) sameRun(j *job) (jobs []*job) {
-	i := slices.IndexFunc(c.scheduled, func(a *pendingAdd) bool { return a.j == j })
-	for _, a := range c.scheduled {
-		if i >= 0 && bytes.Equal(a.scheduled.Unique, c.scheduled[i].scheduled.Unique) {
-			jobs = append(jobs, a.j)
-		}
-	}
-	return jobs
-}
-
 // noteRun is called when a job of the schedule was added.
 func (c *clients) noteRun(a *pendingAdd) {
-	j, spec := a.j, a.scheduled
+	j, spec := a.j, a.j.spec
 	j.id, j.repl, j.sync, j.deleted = spec.ID, int(spec.Repl), int(spec.Sync), j.added <= c.purgedUntil[j.queue]
 	c.byID[j.id] = j
 	c.writeHistory(j, "node %d adds it for %q", a.p.num, spec.Unique)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,14 +72,9 @@ func (c *clients) checkRivals(j *job) {
 		j.reserved += j.keyWait // FOR begins when the job gets its key
 	}
 	for _, o := range c.byKey[j.key] {
-		down := slices.ContainsFunc(c.s.procs, func(p *proc) bool { return !p.alive }) // it may have a copy on its disk
-		if o == j || o.key == "" || o.refused || o.over() && j.added >= c.s.faults.wholeSince || !down && !c.lives(o) {
-			continue
-		}
-		if o.answered && !o.over() && !j.over() && o.added >= c.s.faults.wholeSince && o.sync > 1 && c.lives(o) {
+		if o != j && o.key != "" && o.answered && !o.over() && !j.over() && o.added >= c.s.faults.wholeSince && o.sync > 1 && c.lives(o) {
 			c.s.fail("unique", j, "%v is added, although the queue has %v with the same key", j, o)
 		}
-		j.rivals, o.rivals = append(j.rivals, o), append(o.rivals, j)
 	}
 }
 
@@ -97,32 +93,38 @@ func (c *clients) checkUnique(p *proc, j *job, at int64) {
 	}
 }
 
-// noteRemoved notes that a job was removed if no node has it, and another one with the same key lives, was delivered, has
-// expired, or was lost in a fault. That one may have been removed for a third one. It may also be an older job that was
-// done and came back, because its acknowledgement was lost.
-func (c *clients) noteRemoved(j *job) {
-	if j.key == "" || c.lives(j) {
-		return
+// watchRemoval is called before a node receives a frame, and its result afterwards. A node may remove a job when another
+// node answers that it has one with the same key.
+func (c *clients) watchRemoval(p *proc, frame []byte) (after func()) {
+	if frameKind(frame) != store.MsgClaimed {
+		return func() {}
 	}
-	for _, o := range c.byKey[j.key] {
-		late := func(at int64) bool { return at >= j.added }
-		j.deleted = j.deleted || o.added < j.added && (slices.ContainsFunc(c.deliveredAt[o.id], late) || c.lives(o))
+	m, err := decodeFrame(frame)
+	if err != nil || m.Flags&store.FlagTaken == 0 || !p.hasLive(m.ID) {
+		return func() {}
 	}
-	for i, rivals := 0, []*job{j}; i < len(rivals) && !j.deleted; i++ {
-		for _, o := range rivals[i].rivals {
-			j.deleted = j.deleted || o.delivered > 0 || o.deleted || o.expires <= c.s.now || o.mayBeLost() || c.lives(o)
-			if !slices.Contains(rivals, o) {
-				rivals = append(rivals, o)
-			}
+	return func() {
+		if p.hasLive(m.ID) {
+			return
 		}
+		j, stays := c.find(m.ID), c.find(m.Origin)
+		if stays == nil || !bytes.Equal(j.spec.Queue, stays.spec.Queue) || !bytes.Equal(j.spec.Unique, stays.spec.Unique) {
+			c.s.fail("unique", j, "node %d removes %v because of %v, which does not have its key", p.num, j, m.Origin)
+		}
+		if !j.deleted {
+			j.deleted, j.removedFor = true, stays
+		}
+		c.writeHistory(j, "node %d removes it, because job %d has its key", p.num, stays.number)
 	}
 }
 
-// gaveWay reports whether no node has a job, while another one with its key lives. It notes that the job was removed.
-func (c *clients) gaveWay(j *job) bool {
-	if c.lives(j) || !slices.ContainsFunc(slices.Concat(c.byKey[j.key], c.sameRun(j)), c.lives) {
-		return false
+// checkOneStays checks that jobs were not removed for each other before one of them was delivered.
+func (c *clients) checkOneStays(j *job) {
+	var seen []*job
+	for o := j; o != nil && o.delivered == 0; o = o.removedFor {
+		if slices.Contains(seen, o) {
+			c.s.fail("lost", o, "%v and %v were removed for each other", o, o.removedFor)
+		}
+		seen = append(seen, o)
 	}
-	j.deleted = true
-	return true
 }
