@@ -319,6 +319,29 @@ func TestRivalThatIsInNoQueue(t *testing.T) {
 	require.Equal(t, 1, m.nodes[holder].s.counts.Jobs[ClassQueued]+m.nodes[other].s.counts.Jobs[ClassQueued])
 }
 
+// In a partition, two holders have queued a job, and one of them takes it for begun. The other one drops its copy for a
+// second job with the key. The first one must keep its own, because it may beat the second job at the same time.
+func TestBegunCopyOfABeatenJobStays(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	spec := m.unique("a", 2, 0)
+	spec.Retry = 5
+	answer := m.nodes[0].addUnique(spec)
+	m.pass(20)
+	id, n := answer(), m.nodes[0]
+	m.partition([]int{0}, []int{1})
+	m.pass(8000)
+	require.Equal(t, 2, m.countInState(id, "queued"))
+	m.heal()
+	beaten := &Message{Kind: MsgClaimed, Flags: FlagTaken | FlagBegun, ID: id, Origin: n.newID("q", false)}
+	from, _ := n.s.limits.Nodes.Number(m.nodes[1].id)
+	n.apply(func(s *Shard) { require.NoError(t, s.Receive(m.now, from, beaten, &n.fx)) })
+	require.False(t, n.s.lives(&id))
+	m.run(10_000)
+	require.Equal(t, 1, m.countInState(id, "queued"), "%v", m.states(id))
+	require.Equal(t, 2, m.copiesOf(id))
+}
+
 // A node asks about the key of a job that a consumer has. The question comes late: the job is done by then, and another
 // one was added. That one stays.
 func TestLateQuestionAboutAKey(t *testing.T) {

@@ -81,6 +81,9 @@ const FlagVoid = FlagForced
 // FlagDeleted says in SETACK that the job was deleted, not done.
 const FlagDeleted = FlagCheck
 
+// FlagBeaten says in DROPPED that another job has the key: drop your copy too, unless a consumer may have got it.
+const FlagBeaten = FlagWaiting
+
 // FlagDoubt says in HOLDERS that these nodes may not hold the job: ask them.
 const FlagDoubt = FlagKnown
 

@@ -6,6 +6,9 @@ package store
 //
 // Only an answer removes a job. A question may be old when it arrives: its job may have been done since, and the other
 // one added after that. So a node whose job would have to go asks back.
+//
+// Holders may disagree on whether a consumer has got a job. Then each of two jobs can beat the other one. So removing is no
+// acknowledgement: each holder decides for its own copy, and one that a consumer may have got stays.
 
 // rival is one of two jobs with the same key.
 type rival struct {
@@ -44,7 +47,27 @@ func (s *protocol) rival(o *keyOwner) (r rival, ok bool) {
 	case ClassWaiting, ClassDead:
 		here = false
 	}
-	return rival{o.id, j.flags&flagDelivered != 0 || j.nacks > 0 || j.extra > 0}, here
+	return rival{o.id, j.begun()}, here
+}
+
+// begun reports whether a consumer may have got a job.
+func (j *slot) begun() bool { return j.flags&flagDelivered != 0 || j.nacks > 0 || j.extra > 0 }
+
+// dropBeaten drops the copy of a job because another job has its key, and tells the other holders. It reports false if the
+// copy must stay.
+func (s *protocol) dropBeaten(now int64, h uint32, fx *Effects) bool {
+	j := s.slots.get(h)
+	if j.state != Queued && j.state != Active || j.begun() {
+		return false
+	}
+	s.noteDeleted(now, h, fx)
+	s.freeKey(&j.id, fx)
+	if j.state == Queued {
+		s.takeFromQueue(now, h, j)
+	}
+	s.send(now, s.others(h), true, &Message{Kind: MsgDropped, Flags: FlagBeaten, ID: j.id}, fx)
+	s.drop(now, h, fx)
+	return true
 }
 
 // meetRival compares the jobs of this node with one of another node that has the same key.
@@ -87,7 +110,7 @@ func (s *protocol) onRival(now int64, from uint16, m *Message, fx *Effects) {
 	case !here: // ask again if the job is queued here later
 		s.setUnasked(o, o.unasked.With(from))
 	case his.beats(mine):
-		s.discard(now, s.index.find(&o.id), fx)
+		s.dropBeaten(now, s.index.find(&o.id), fx)
 	case mine.beats(his): // a consumer has got this job since the node was asked
 		s.setUnasked(o, o.unasked.With(from))
 		s.askRival(now, o, mine, SetOf(from), fx)

@@ -179,13 +179,18 @@ func (s *sim) slack(j *job) int64 {
 	return slack + s.profile.drift*20*minute/1_000_000
 }
 
-// heldBy returns the open jobs that a process has. Call it before a fault that may lose them.
+// heldBy returns the open and the removed jobs that a process has. Call it before a fault that may lose them.
 func (c *clients) heldBy(p *proc) (held []*job) {
 	c.eachOpenJob(func(j *job) {
 		if p.holds(j) {
 			held = append(held, j)
 		}
 	})
+	for _, j := range c.removedJobs {
+		if p.holds(j) {
+			held = append(held, j)
+		}
+	}
 	return held
 }
 

@@ -113,15 +113,20 @@ func (c *clients) watchRemoval(p *proc, frame []byte) (after func()) {
 		}
 		if !j.deleted {
 			j.deleted, j.removedFor = true, stays
+			c.removedJobs = append(c.removedJobs, j)
 		}
 		c.writeHistory(j, "node %d removes it, because job %d has its key", p.num, stays.number)
 	}
 }
 
-// checkOneStays checks that jobs were not removed for each other before one of them was delivered.
+// checkOneStays checks that jobs were not removed for each other before one of them was delivered. If holders disagree,
+// each may lose some copies, but not all.
 func (c *clients) checkOneStays(j *job) {
 	var seen []*job
 	for o := j; o != nil && o.delivered == 0; o = o.removedFor {
+		if o.lost > 0 || o.expires <= c.s.now || o.added <= c.purgedUntil[o.queue] {
+			return // that may have ended the copy that stayed
+		}
 		if slices.Contains(seen, o) {
 			c.s.fail("lost", o, "%v and %v were removed for each other", o, o.removedFor)
 		}
