@@ -91,7 +91,7 @@ func (c *clients) read(p *proc, step *Step) {
 	var dead []*job
 	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 		if jobs++; v.State == store.Dead {
-			dead = append(dead, c.byID[v.ID])
+			dead = append(dead, c.find(v.ID))
 		}
 		return true
 	})

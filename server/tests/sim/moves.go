@@ -21,7 +21,7 @@ func (c *clients) move(p *proc, step *Step) {
 	if err != nil || !moved {
 		return
 	}
-	if j := c.byID[old]; j != nil {
+	if j := c.find(old); j != nil {
 		c.checkOver(p, j, c.s.now, "moves")
 		j.split = j.split || j.movedAt > 0 && old != j.movedTo || c.s.net.forgotten[p.num] // a forgotten node tells nobody
 		j.rename(m.Moved, to)

@@ -53,9 +53,8 @@ func (c *clients) find(id store.ID) *job {
 
 // noteRun is called when a job of the schedule was added.
 func (c *clients) noteRun(a *pendingAdd) {
-	j, spec := a.j, a.j.spec
-	j.id, j.repl, j.sync, j.deleted = spec.ID, int(spec.Repl), int(spec.Sync), j.added <= c.purgedUntil[j.queue]
-	c.byID[j.id] = j
+	j, spec := c.find(a.j.spec.ID), a.j.spec
+	j.repl, j.sync, j.deleted = int(spec.Repl), int(spec.Sync), j.added <= c.purgedUntil[j.queue]
 	c.writeHistory(j, "node %d adds it for %q", a.p.num, spec.Unique)
 	run := string(spec.Unique)
 	if first := c.runs[run]; first != nil && first.added >= c.s.faults.calmSince {
