@@ -241,3 +241,21 @@ func TestAckDuringHandOver(t *testing.T) {
 		require.Zero(t, m.countInState(id, "queued"), "%v", m.states(id))
 	}
 }
+
+// A leaving node gives up on a node that never got its copy, and then stays. It makes the copy after all.
+func TestStayingNodeChecksSilentHolders(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	m.partition([]int{0}, []int{1})
+	id, _ := n.add(m.spec("q", "b", 2, 1, 300))
+	n.s.view.Leaving = true
+	m.updateViews()
+	n.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &n.fx) })
+	m.pass(drainWait + 100)
+	m.heal()
+	n.s.view.Leaving = false
+	m.updateViews()
+	m.run(10_000)
+	require.Equal(t, 2, m.copiesOf(id))
+}

@@ -48,6 +48,9 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		case c.flags&flagMoved != 0:
 			s.drop(now, h, fx)
 		default: // no node took over this node's copy, or one that was asked for another copy is silent
+			if silent := s.pending(h); !silent.Empty() {
+				s.CheckCopies(now, silent, Set{}) // if this node stays, it must not count on them
+			}
 			s.setPending(h, Set{})
 			s.reschedule(h, func() {
 				c.flags &^= flagDraining
