@@ -31,13 +31,14 @@ type keyOwner struct {
 
 // keys has the jobs with a key.
 type keys struct {
-	byID    map[ID]*keyOwner
-	byName  map[keyName]*keyOwner
-	records keyOwner                 // a ring of all, from the one with the oldest record in the log to the newest
-	over    *btree.BTreeG[*keyOwner] // those that are over and stay taken, by the end of their time
-	unasked *btree.BTreeG[*keyOwner] // those with unasked nodes, by id
-	askAt   int64                    // when to ask these, in milliseconds; maxTime: never
-	alone   bool                     // a job was added while this node knew no others
+	byID     map[ID]*keyOwner
+	byName   map[keyName]*keyOwner
+	records  keyOwner                 // a ring of all, from the one with the oldest record in the log to the newest
+	over     *btree.BTreeG[*keyOwner] // those that are over and stay taken, by the end of their time
+	unasked  *btree.BTreeG[*keyOwner] // those with unasked nodes, by id
+	askAt    int64                    // when to ask these, in milliseconds; maxTime: never
+	alone    bool                     // a job was added while this node knew no others
+	oldUntil int64                    // until then, jobs from the log may be done without this node knowing; see mayBeDone
 }
 
 const (
@@ -270,6 +271,7 @@ func (s *jobTable) replayKey(r *record) {
 
 // settleKeys finds out which jobs with keys are gone, after the log was read.
 func (s *jobTable) settleKeys(now int64) {
+	s.keys.oldUntil = now + askLater
 	for _, o := range s.keys.byID {
 		if o.until != 0 {
 			o.until = min(max(1, o.until+s.shift), maxTime-1)

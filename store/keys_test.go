@@ -342,6 +342,33 @@ func TestBegunCopyOfABeatenJobStays(t *testing.T) {
 	require.Equal(t, 2, m.copiesOf(id))
 }
 
+// A job is done while one of its holders is down. That node gets a new job with the key before it has links again. It waits
+// for them, but not for ever.
+func TestUniqueRightAfterAStart(t *testing.T) {
+	t.Parallel()
+	for _, linked := range []bool{true, false} {
+		m := newMesh(t, 2)
+		answer := m.nodes[1].addUnique(m.unique("a", 2, 0))
+		m.pass(20)
+		old, n := answer(), m.nodes[0]
+		records := logSnapshot(n)
+		m.fail(0)
+		require.True(t, m.nodes[1].ack(old))
+		m.pass(20)
+		m.partition([]int{0}, []int{1})
+		n.alive = true
+		restartFromLog(n, Trust{Complete: true}, records...)
+		n.s.SetView(&View{Known: n.s.view.Known})
+		answer = n.addUnique(m.unique("a", 1, 0))
+		if m.pass(20); linked {
+			m.heal()
+			m.connect(0)
+		}
+		m.pass(askLater + claimAgain)
+		require.Equal(t, linked, answer() != old)
+	}
+}
+
 // A node asks about the key of a job that a consumer has. The question comes late: the job is done by then, and another
 // one was added. That one stays.
 func TestLateQuestionAboutAKey(t *testing.T) {

@@ -26,7 +26,7 @@ func restartFromLog(n *meshNode, trust Trust, records ...[]byte) {
 func logSnapshot(n *meshNode) (records [][]byte) {
 	n.s.Attach(1, 1)
 	var fx Effects
-	n.s.Rewrite(0, 1e6, 2, 1<<30, &fx)
+	n.s.Rewrite(0, 1e6, 1, 1<<30, &fx)
 	from := 0
 	for _, end := range fx.Journal.Ends {
 		records = append(records, append([]byte(nil), fx.Journal.Buf[from:end]...))

@@ -138,10 +138,10 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 	name := keyName{string(spec.Queue), string(spec.Unique)}
 	if (s.claimable().Empty() || planted.Is(planted.OneSidedKey)) && s.claims.first[name] == nil {
 		known := s.keyState(now, name, ID{})
-		if id, taken := known.owner(); taken {
+		switch id, taken := known.owner(); {
+		case taken && !s.mayBeDone(now, Set{}):
 			return false, &Taken{id}
-		}
-		if !known.busy {
+		case !taken && !known.busy:
 			return s.addClaimed(now, spec, name, Set{}, fx)
 		}
 	}
@@ -150,6 +150,12 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 	s.claims.byID[spec.ID] = c
 	s.claimKey(now, c, fx)
 	return true, nil
+}
+
+// mayBeDone reports whether the job that has a key may be done, and the nodes that know were not asked. That is so for
+// a moment after a start. If a new job were refused then, its work would be lost.
+func (s *protocol) mayBeDone(now int64, asked Set) bool {
+	return now < s.keys.oldUntil && !s.view.Known.In(asked.Or(s.view.Older))
 }
 
 // claimable returns the nodes that are asked about keys. Producers of a leaving node may still add jobs.
@@ -198,7 +204,7 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 	}
 	id, taken := c.answers.owner()
 	switch {
-	case c.answers.busy, taken && id != c.answers.kept && len(c.answers.done) > 0 && c.tries < claimTries:
+	case c.answers.busy, taken && s.mayBeDone(now, c.told), taken && id != c.answers.kept && len(c.answers.done) > 0 && c.tries < claimTries:
 		s.postponeClaim(now, c)
 	case taken && (id == c.answers.kept || s.orphanAcks[id] == nil):
 		if id != c.owner {
