@@ -43,9 +43,13 @@ func capture(t *testing.T, text string, ports ...string) (stop func() (heard, fo
 		defer close(done)
 		buf := make([]byte, 256<<10)
 		for {
-			n, _, err := unix.Recvfrom(fd, buf, 0)
+			flags := 0
+			if ended.Load() {
+				flags = unix.MSG_DONTWAIT // other tests may keep the device busy
+			}
+			n, _, err := unix.Recvfrom(fd, buf, flags)
 			if n <= 0 || err != nil {
-				if ended.Load() {
+				if flags != 0 {
 					return
 				}
 				continue

@@ -94,9 +94,9 @@ func TestPurgeEverywhere(t *testing.T) {
 		if !bcast {
 			require.Equal(t, ":20\r\n", s.c[0].Do("QPURGE", "q"))
 			s.eventually("only jobs that node 0 did not know remain", func() bool {
-				return infoNumber(t, s.c[0], "registered_jobs") == 0 && infoNumber(t, s.c[2], "registered_jobs") == 0
+				return infoNumber(t, s.c[0], "registered_jobs") == 0 && infoNumber(t, s.c[2], "registered_jobs") == 0 &&
+					infoNumber(t, s.c[1], "registered_jobs") == 20
 			})
-			require.Equal(t, 20, infoNumber(t, s.c[1], "registered_jobs"))
 			continue
 		}
 		require.Equal(t, ":20\r\n", s.c[2].Do("QPURGE", "q", "bcast"))
