@@ -228,6 +228,25 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 	}
 }
 
+// watchCopy calls receive, which gives a frame to a node. It notes if the node drops a copy because of that frame.
+func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
+	var m *store.Message
+	if kind := frameKind(frame); kind == store.MsgClaimed || kind == store.MsgSetAck {
+		m, _ = decodeFrame(frame) // the node complains about a bad frame
+	}
+	had := m != nil && p.hasLive(m.ID)
+	if receive(); !had || p.hasLive(m.ID) {
+		return
+	}
+	switch j := c.find(m.ID); {
+	case j == nil:
+	case m.Kind == store.MsgClaimed:
+		c.noteRemoval(p, j, m)
+	case j.movedAt > 0:
+		c.noteMissedMove(p, j)
+	}
+}
+
 // copiesElsewhere returns how many other nodes have a copy of a job.
 func (c *clients) copiesElsewhere(j *job, but *proc) (n int) {
 	for _, p := range c.s.procs {

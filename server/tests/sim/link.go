@@ -191,9 +191,7 @@ func (l *link) deliver(data []byte) {
 		s.hash.bytes(payload)
 		s.clients.writeMessage(l, data, true)
 		s.clients.notePromise(l.from, data)
-		received := s.clients.watchRemoval(l.to, data)
-		l.to.links.options.Receive(l.from.id, session, typ, payload)
-		received()
+		s.clients.watchCopy(l.to, data, func() { l.to.links.options.Receive(l.from.id, session, typ, payload) })
 	})
 }
 

@@ -36,6 +36,17 @@ func (c *clients) move(p *proc, step *Step) {
 	p.whenSynced(pos, func() {})
 }
 
+// noteMissedMove is called when a node has dropped a job with its old id without getting the new one. That happens if it was
+// cut off, and the node that tells it has no copy any more. It counts as a lost copy, but never as the only loss of a job.
+func (c *clients) noteMissedMove(p *proc, j *job) {
+	if j.settled() || c.s.faults.unaffected(j) {
+		return
+	}
+	if left := c.copiesElsewhere(j, p); left < j.sync-j.lost && left+j.lost > 0 {
+		c.countLoss(p, j)
+	}
+}
+
 // rename notes under which id and in which queue a job was seen last.
 func (j *job) rename(id store.ID, queue string) {
 	if id != j.id && !slices.Contains(j.formerIDs, j.id) {

@@ -93,30 +93,17 @@ func (c *clients) checkUnique(p *proc, j *job, at int64) {
 	}
 }
 
-// watchRemoval is called before a node receives a frame, and its result afterwards. A node may remove a job when another
-// node answers that it has one with the same key.
-func (c *clients) watchRemoval(p *proc, frame []byte) (after func()) {
-	if frameKind(frame) != store.MsgClaimed {
-		return func() {}
+// noteRemoval is called when a node has removed a job, because another node has answered that it has one with the same key.
+func (c *clients) noteRemoval(p *proc, j *job, m *store.Message) {
+	stays := c.find(m.Origin)
+	if stays == nil || !bytes.Equal(j.spec.Queue, stays.spec.Queue) || !bytes.Equal(j.spec.Unique, stays.spec.Unique) {
+		c.s.fail("unique", j, "node %d removes %v because of %v, which does not have its key", p.num, j, m.Origin)
 	}
-	m, err := decodeFrame(frame)
-	if err != nil || m.Flags&store.FlagTaken == 0 || !p.hasLive(m.ID) {
-		return func() {}
+	if !j.deleted {
+		j.deleted, j.removedFor = true, stays
+		c.removedJobs = append(c.removedJobs, j)
 	}
-	return func() {
-		if p.hasLive(m.ID) {
-			return
-		}
-		j, stays := c.find(m.ID), c.find(m.Origin)
-		if stays == nil || !bytes.Equal(j.spec.Queue, stays.spec.Queue) || !bytes.Equal(j.spec.Unique, stays.spec.Unique) {
-			c.s.fail("unique", j, "node %d removes %v because of %v, which does not have its key", p.num, j, m.Origin)
-		}
-		if !j.deleted {
-			j.deleted, j.removedFor = true, stays
-			c.removedJobs = append(c.removedJobs, j)
-		}
-		c.writeHistory(j, "node %d removes it, because job %d has its key", p.num, stays.number)
-	}
+	c.writeHistory(j, "node %d removes it, because job %d has its key", p.num, stays.number)
 }
 
 // checkOneStays checks that jobs were not removed for each other before one of them was delivered. If holders disagree,
