@@ -309,3 +309,34 @@ func TestQuestionOfAnUnknownHolder(t *testing.T) {
 		require.Equal(t, 3, j.Holders.Len(), "node %d", n.num)
 	}
 }
+
+// Two holders wait for a third one that is about to queue a job. It never does. Only one of the two does instead.
+func TestHoldersThatWaitedTakeTurns(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 5))
+	m.pass(5)
+	holders := []int{1, 2, 3}
+	winner := slices.MaxFunc(holders, func(a, b int) int {
+		if greaterFor(m.nodes[a].id, m.nodes[b].id, &id) {
+			return 1
+		}
+		return -1
+	})
+	m.fail(0, winner)
+	for _, i := range slices.DeleteFunc(holders, func(i int) bool { return i == winner }) {
+		s := m.nodes[i].s
+		h := s.index.find(&id)
+		s.reschedule(h, func() { s.slots.copies(h).asked, s.slots.get(h).qtime = askedAll, m.now+askAllBefore })
+		m.askLocation(id, winner, i)
+		m.nodes[i].block("q")
+	}
+	m.pass(deferMax + 100)
+	delivered := 0
+	for _, n := range m.nodes {
+		if n.s.slots.get(n.s.index.find(&id)).flags&flagDelivered != 0 {
+			delivered++
+		}
+	}
+	require.Equal(t, 1, delivered)
+}

@@ -65,20 +65,31 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) 
 	}
 }
 
+// deferMax is how long a node waits for other holders at most, in milliseconds.
+const deferMax = 8 * askAllBefore
+
 // deferTo lets another holder queue the job first, if both ask at the same time and the other one wins the tie. It
-// waits for a limited time only.
+// waits for a limited time only, because the other one may stop or have paused the queue. Then the nodes that waited for it
+// must not all queue the job at once, so they take turns.
 func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	if j.state != Active || j.retry == 0 || c.asked != askedOne && c.asked != askedAll || !s.winsTie(to, Self, &j.id) {
 		return
 	}
+	wait := int64(3 * askAllBefore) // the other node queues the job 2*askAllBefore after its question
+	s.others(h).Without(to).Each(func(n uint16) bool {
+		if s.winsTie(n, Self, &j.id) {
+			wait += askAllBefore
+		}
+		return wait < deferMax
+	})
 	s.reschedule(h, func() {
 		if c.asked == askedAll {
 			c.asked = deferred
 		} else {
 			c.asked = deferredEarly // all are still to be asked, since only the other node may get the answer
 		}
-		j.qtime = max(j.qtime, now+3*askAllBefore) // the other node queues the job 2*askAllBefore after its question
+		j.qtime = max(j.qtime, now+wait)
 	})
 }
 
