@@ -373,3 +373,25 @@ func TestPurgeReachesOtherHolders(t *testing.T) {
 	left := m.jobCount()
 	require.Positive(t, left, "jobs that only other nodes hold stay")
 }
+
+// In a partition, a delivery fails at one node while a consumer of another node has the job. That node hears of the failure
+// first, and of its NACK later. It must not take that NACK for one of its own consumer.
+func TestNackOfAnotherDeliveryIsCountedOnce(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id := m.addWithMaxTries(0, 2, 0)
+	m.fail(2)
+	m.partition([]int{0}, []int{1})
+	m.pass(8000)
+	own, other := m.nodes[0], m.nodes[1]
+	require.Len(t, other.fetch("q", 1), 1)
+	require.True(t, other.nack(id, nil))
+	require.Len(t, own.fetch("q", 1), 1)
+	m.heal()
+	require.NotZero(t, other.take("q"))
+	m.pass(10)
+	require.True(t, other.nack(id, &Refusal{Delay: -1, Free: true}))
+	m.pass(10)
+	require.Zero(t, m.countInState(id, "dead"))
+	require.EqualValues(t, 1, m.attributes(id, 0).Tries)
+}

@@ -236,6 +236,11 @@ func (s *protocol) mergeAttributes(h uint32, m *Message, fx *Effects) {
 		s.setReason(h, a, its.Reason)
 	}
 	its.newFailures = its.Tries > a.tries
+	if its.newFailures && (m.Kind == MsgLeased || m.Kind == MsgWorking) {
+		// Another consumer has the job too. The NACKs of these failures are told later, and would look like one for the
+		// delivery by this node.
+		a.flags &^= attrDelivered
+	}
 	a.tries = max(a.tries, its.Tries)
 	if its.PriorityChanges > a.priorityChanges || its.PriorityChanges == a.priorityChanges && its.Priority < a.priority {
 		s.setPriority(h, its.Priority, its.PriorityChanges)
