@@ -313,7 +313,6 @@ func TestRivalThatIsInNoQueue(t *testing.T) {
 	m.fail(0, holder)
 	second := m.nodes[other].addUnique(m.unique("a", 1, 0))
 	require.NotEqual(t, first(), second())
-	m.nodes[holder].alive = true
 	m.connect(holder)
 	m.pass(15_000)
 	require.Equal(t, 1, m.nodes[holder].s.counts.Jobs[ClassQueued]+m.nodes[other].s.counts.Jobs[ClassQueued])
@@ -324,9 +323,7 @@ func TestRivalThatIsInNoQueue(t *testing.T) {
 func TestBegunCopyOfABeatenJobStays(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 2)
-	spec := m.unique("a", 2, 0)
-	spec.Retry = 5
-	answer := m.nodes[0].addUnique(spec)
+	answer := m.nodes[0].addUnique(m.unique("a", 2, 0))
 	m.pass(20)
 	id, n := answer(), m.nodes[0]
 	m.partition([]int{0}, []int{1})

@@ -99,7 +99,6 @@ func TestOldTokenAtANodeThatStops(t *testing.T) {
 	m.pass(10)
 	m.fail(1)
 	require.Len(t, m.nodes[2].s.orphanAcks, 1)
-	m.nodes[0].alive = true
 	m.connect(0)
 	m.pass(5000)
 	require.Equal(t, 1, m.countInState(id, "active"), "%v", m.states(id))
