@@ -378,20 +378,35 @@ func TestPurgeReachesOtherHolders(t *testing.T) {
 // first, and of its NACK later. It must not take that NACK for one of its own consumer.
 func TestNackOfAnotherDeliveryIsCountedOnce(t *testing.T) {
 	t.Parallel()
-	m := newMesh(t, 3)
-	id := m.addWithMaxTries(0, 2, 0)
-	m.fail(2)
-	m.partition([]int{0}, []int{1})
-	m.pass(8000)
-	own, other := m.nodes[0], m.nodes[1]
-	require.Len(t, other.fetch("q", 1), 1)
-	require.True(t, other.nack(id, nil))
-	require.Len(t, own.fetch("q", 1), 1)
-	m.heal()
-	require.NotZero(t, other.take("q"))
-	m.pass(10)
-	require.True(t, other.nack(id, &Refusal{Delay: -1, Free: true}))
-	m.pass(10)
-	require.Zero(t, m.countInState(id, "dead"))
-	require.EqualValues(t, 1, m.attributes(id, 0).Tries)
+	for firstNews, heal := range map[string]func(*testing.T, *mesh){
+		"LEASED": func(t *testing.T, m *mesh) {
+			require.Len(t, m.nodes[0].fetch("q", 1), 1)
+			m.heal()
+			require.NotZero(t, m.nodes[1].take("q"))
+			m.pass(10)
+		},
+		"WILLQUEUE": func(t *testing.T, m *mesh) {
+			require.NotZero(t, m.nodes[1].take("q"))
+			m.pass(3000)
+			require.Len(t, m.nodes[0].fetch("q", 1), 1)
+			m.heal()
+			m.pass(3000)
+		},
+	} {
+		t.Run(firstNews, func(t *testing.T) {
+			m := newMesh(t, 3)
+			id := m.addWithMaxTries(0, 2, 0)
+			m.fail(2)
+			m.partition([]int{0}, []int{1})
+			m.pass(8000)
+			other := m.nodes[1]
+			require.Len(t, other.fetch("q", 1), 1)
+			require.True(t, other.nack(id, nil))
+			heal(t, m)
+			require.True(t, other.nack(id, &Refusal{Delay: -1, Free: true}))
+			m.pass(10)
+			require.Zero(t, m.countInState(id, "dead"))
+			require.EqualValues(t, 1, m.attributes(id, 0).Tries)
+		})
+	}
 }

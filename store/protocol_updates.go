@@ -236,9 +236,9 @@ func (s *protocol) mergeAttributes(h uint32, m *Message, fx *Effects) {
 		s.setReason(h, a, its.Reason)
 	}
 	its.newFailures = its.Tries > a.tries
-	if its.newFailures && (m.Kind == MsgLeased || m.Kind == MsgWorking) {
-		// Another consumer has the job too. The NACKs of these failures are told later, and would look like one for the
-		// delivery by this node.
+	if its.newFailures && m.Kind != MsgQueued && (partsOf(m.Kind)&partCounts == 0 || m.Nacks > s.slots.get(h).nacks) {
+		// Another consumer had the job too. The NACKs of these failures are taken over only with the next QUEUED, where they
+		// would look like one for the delivery by this node.
 		a.flags &^= attrDelivered
 	}
 	a.tries = max(a.tries, its.Tries)
