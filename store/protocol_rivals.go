@@ -1,5 +1,7 @@
 package store
 
+import "github.com/disqo/disqo/store/planted"
+
 // Nodes that could not be asked may have a job with the same key. The node that has the job in its queue or at a consumer
 // asks them when there is a link to them. If one of them also has a job with the key, one of the two is removed, unless
 // consumers have got both.
@@ -24,6 +26,8 @@ func (r rival) beats(o rival) bool {
 		return r.begun
 	case r.begun:
 		return false
+	case planted.Is(planted.BothRemoved):
+		return true
 	case once != o.id.AtMostOnce():
 		return !once
 	case ttl != o.id.ttlMinutes():
@@ -81,15 +85,15 @@ func (s *protocol) meetRival(now int64, from uint16, name keyName, his rival, an
 		case o.over || o.id == his.id:
 		case !here: // perhaps no node has it in its queue. If this one queues it later, his job may be at any node
 			s.setUnasked(o, o.unasked.Or(s.view.Known))
-		case his.beats(mine):
-			answer.Flags |= FlagBusy // he keeps asking until that is settled
-			s.askRival(now, o, mine, SetOf(from), fx)
 		case mine.beats(his):
 			answer.Flags |= FlagTaken
 			answer.Origin = o.id
 			if mine.begun {
 				answer.Flags |= FlagBegun
 			}
+		case his.beats(mine):
+			answer.Flags |= FlagBusy // he keeps asking until that is settled
+			s.askRival(now, o, mine, SetOf(from), fx)
 		}
 	}
 }
