@@ -64,8 +64,8 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 }
 
 // GiveUp ends the wait of a producer for copies; its Adder is not told. The job is acknowledged, so that all holders
-// forget it. ok is false if the producer does not wait any more. Otherwise confirmed is the number of nodes that hold
-// the job, and silent has those that were asked and did not answer.
+// forget it. ok is false if the producer does not wait any more, or if enough nodes hold the job: then it is added.
+// Otherwise confirmed is the number of nodes that hold the job, and silent has those that were asked and did not answer.
 func (s *Shard) GiveUp(now int64, id *ID, fx *Effects) (confirmed int, silent Set, ok bool) {
 	if c := s.claims.byID[*id]; c != nil {
 		s.dropClaim(now, c, fx)
@@ -77,6 +77,10 @@ func (s *Shard) GiveUp(now int64, id *ID, fx *Effects) (confirmed int, silent Se
 	}
 	j := s.slots.get(h)
 	if j.state != WaitRepl {
+		return 0, silent, false
+	}
+	if s.canHandOut(h) {
+		s.handOut(now, h, fx)
 		return 0, silent, false
 	}
 	delete(s.adders, h)

@@ -108,6 +108,53 @@ func TestAddWithoutOwnCopy(t *testing.T) {
 	}
 }
 
+// A node that keeps no copy sends two, and one of them is slow. It must not bring the job back after that is done.
+func TestLateCopyOfNodeWithoutOwnCopy(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.extraDelay = map[[2]int]int64{{0, 2}: 200}
+	sp := m.spec("q", "b", 2, 1, 5)
+	sp.External = true
+	id, _ := m.nodes[0].add(sp)
+	delivered := 0
+	for range 1000 {
+		m.pass(10)
+		for _, n := range m.nodes[1:] {
+			if len(n.fetch("q", 1)) > 0 {
+				delivered++
+				n.ack(id)
+			}
+		}
+	}
+	require.Equal(t, 1, delivered)
+	require.Zero(t, m.jobCount())
+}
+
+// If that copy never arrives, the job is added all the same, at the latest when the producer's time is up.
+func TestLostCopyOfNodeWithoutOwnCopy(t *testing.T) {
+	t.Parallel()
+	for _, timesOut := range []bool{false, true} {
+		m := newMesh(t, 3)
+		m.partition([]int{0}, []int{2})
+		sp := m.spec("q", "b", 2, 1, 5)
+		sp.External = true
+		n := m.nodes[0]
+		id, _ := n.add(sp)
+		m.pass(10)
+		if timesOut {
+			n.apply(func(s *Shard) {
+				_, _, failed := s.GiveUp(m.now, &id, &n.fx)
+				require.False(t, failed)
+			})
+			m.pass(10)
+		} else {
+			m.pass(2000)
+		}
+		require.Equal(t, map[ID]error{id: nil}, n.added)
+		require.Equal(t, []string{"", "queued", ""}, m.states(id))
+	}
+}
+
 // If a producer waits for more copies than can be made, no other holder queues the job.
 func TestHolderWaitsWhileProducerWaits(t *testing.T) {
 	t.Parallel()

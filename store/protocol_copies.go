@@ -219,13 +219,17 @@ func (s *protocol) onGotJob(now int64, from uint16, m *Message, fx *Effects) {
 // checkCopies checks whether enough nodes hold a job by now: for its producer, and for good.
 func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
+	if s.canHandOut(h) {
+		// If the job is done before a copy arrives, only this node can tell the receiver. So it waits for a while.
+		late := s.pending(h).And(s.view.Linked).Minus(s.refusing(now))
+		if late.Empty() || j.retry == 0 || c.tries >= copiesPatient {
+			s.handOut(now, h, fx)
+		}
+		return
+	}
 	n := s.confirmed(h).Len()
 	if j.state == WaitRepl && n >= int(c.sync) {
 		s.notifyAdder(h, nil, fx)
-		if c.flags&flagExternal != 0 {
-			s.handOut(now, h, fx)
-			return
-		}
 		s.endWaitRepl(now, h, j, fx)
 	}
 	if n >= int(j.repl) && j.state != WaitRepl && c.flags&flagSpreading != 0 { // endWaitRepl may have given it away
@@ -266,8 +270,15 @@ func (s *protocol) notifyAdder(h uint32, err error, fx *Effects) {
 	}
 }
 
-// handOut tells one of the holders to queue a job that this node holds no copy of, and forgets the job.
+// canHandOut reports whether enough nodes hold a new job that this node keeps no copy of.
+func (s *protocol) canHandOut(h uint32) bool {
+	c := s.slots.copies(h)
+	return s.slots.get(h).state == WaitRepl && c.flags&flagExternal != 0 && s.confirmed(h).Len() >= int(c.sync)
+}
+
+// handOut answers the producer of such a job, tells one of the holders to queue it, and forgets it.
 func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
+	s.notifyAdder(h, nil, fx)
 	j, confirmed := s.slots.get(h), s.confirmed(h)
 	to := s.anyOf(confirmed)
 	s.send(now, SetOf(to), false, &Message{
@@ -286,6 +297,14 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 // retryCopies asks the nodes again that did not confirm a copy, and others instead of those that cannot take one.
 func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
+	if s.canHandOut(h) { // it needs no more copies
+		s.reschedule(h, func() {
+			c.tries = min(c.tries+1, 10)
+			c.actAt = now + int64(copiesFirst)<<c.tries
+		})
+		s.checkCopies(now, h, fx)
+		return
+	}
 	holders, confirmed := s.holders(h), s.confirmed(h)
 	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
 	more := 1
@@ -320,6 +339,10 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	if j.state != WaitRepl {
 		return // retryCopies goes on
+	}
+	if s.canHandOut(h) {
+		s.checkCopies(now, h, fx)
+		return
 	}
 	if fresh := s.pickNodes(now, 1, s.holders(h)); !fresh.Empty() {
 		s.addHolders(h, fresh, fx)

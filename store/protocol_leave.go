@@ -125,7 +125,7 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
 	case j.state == WaitRepl:
-		return false // its producer has been told
+		return s.canHandOut(h) // otherwise its producer has been told
 	case c != nil && c.flags&flagMoved != 0:
 		return true
 	case j.state == Acked:

@@ -92,7 +92,8 @@ func (n *Node) fillCopies(spec *store.Spec) {
 // as acknowledged. confirmed is the number of nodes that held it. silent names the nodes that were asked and did not
 // answer.
 //
-// ok is false if the wait had ended already. An error means that the log had no space: the wait continues.
+// ok is false if the wait had ended already, or enough nodes hold the job. An error means that the log had no space: the
+// wait continues.
 func (n *Node) GiveUp(id *store.ID, logged *LogPos) (confirmed int, silent []string, ok bool, err error) {
 	var set store.Set
 	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) {
