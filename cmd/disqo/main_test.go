@@ -21,6 +21,8 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
+func TestMain(m *testing.M) { servertest.Main(m) }
+
 const patience = 30 * time.Second
 
 // call runs the program in this process. Use it only for command lines that do not start a broker.

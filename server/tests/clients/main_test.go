@@ -32,12 +32,11 @@ func TestMain(m *testing.M) {
 	var heard libraryLog
 	log.SetOutput(&heard)
 	redis.SetLogger(&heard)
-	code := m.Run()
+	servertest.Main(m)
 	if text := heard.String(); text != "" {
 		fmt.Fprintf(os.Stderr, "a client library has logged something:\n%s", text)
-		code = 1
+		os.Exit(1)
 	}
-	os.Exit(code)
 }
 
 // broker starts a broker. At the end of the test it must exit with 0, without warnings in its log.

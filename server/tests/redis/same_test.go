@@ -28,7 +28,7 @@ var (
 func startRedis(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "socket")
-	runRedis(t, "-s", path, "--port", "0", "--unixsocket", path)
+	runRedis(t, "-s", path, "--port", "0", "--unixsocket", path, "--hz", "500") // Redis ends a wait only at its next tick
 	return path
 }
 

@@ -31,20 +31,21 @@ type Process struct {
 
 var (
 	buildOnce sync.Once
+	buildDir  string
 	buildPath string
 	buildErr  error
 )
 
-// Binary returns the path of the broker's program. It builds the program once for all tests of a package.
+// Binary returns the path of the broker's program. It builds the program once for all tests of a package, whose
+// TestMain must call Main.
 func Binary(t testing.TB) string {
 	t.Helper()
 	buildOnce.Do(func() {
 		const program = "github.com/disqo/disqo/cmd/disqo"
-		var dir string
-		if dir, buildErr = os.MkdirTemp("", "disqo-test"); buildErr != nil {
+		if buildDir, buildErr = os.MkdirTemp("", "disqo-test"); buildErr != nil {
 			return
 		}
-		buildPath = filepath.Join(dir, "disqo")
+		buildPath = filepath.Join(buildDir, "disqo")
 		// Use go list to find the sources, because a test that was built with -trimpath does not know their path.
 		var sources []byte
 		if sources, buildErr = exec.Command("go", "list", "-f", "{{.Dir}}", program).Output(); buildErr != nil {

@@ -1,0 +1,9 @@
+package fleet
+
+import (
+	"testing"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+func TestMain(m *testing.M) { servertest.Main(m) }
