@@ -137,6 +137,34 @@ func TestDrainWhenADelayEnds(t *testing.T) {
 	}
 }
 
+// The delay of a job ends in a pause, so its node tries again after RETRY. That is when the other holder would queue it.
+// Before that, the node hands the job over. Only one node queues it.
+func TestDrainOfAJobThatAPauseDelayed(t *testing.T) {
+	t.Parallel()
+	for before := int64(0); before < 1500; before += 25 {
+		m := newMesh(t, 3)
+		n := m.nodes[0]
+		for range 10 {
+			sp := m.spec("q", "b", 2, 2, 16)
+			sp.Delay = 3
+			n.add(sp)
+		}
+		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), PauseIn, false, &n.fx)) })
+		m.pass(4000)
+		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), 0, false, &n.fx)) })
+		n.s.view.Leaving = true
+		m.updateViews()
+		m.pass(15_000 - before)
+		n.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &n.fx) })
+		delivered := 0
+		for range 300 {
+			m.pass(10)
+			delivered += len(m.nodes[1].fetch("q", 10)) + len(m.nodes[2].fetch("q", 10))
+		}
+		require.Equal(t, 10, delivered, "%d ms before", before)
+	}
+}
+
 // A node hands over its copy of a delayed job that another node will queue. Only that one does.
 func TestDrainOfACopyOfADelayedJob(t *testing.T) {
 	t.Parallel()

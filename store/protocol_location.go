@@ -54,6 +54,10 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) 
 		s.answerSearch(now, h, from, fx)
 	case m.Flags&FlagSearch != 0 && c.location == locationQueued && s.pending(h).Has(c.node):
 		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
+	case s.delayEndsSoon(now, h): // then this node may queue the job without telling anybody
+		c.observe(m.Number)
+		c.number++
+		s.sendQueued(now, h, SetOf(from), 0, fx)
 	default:
 		known := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now
 		if known {
@@ -63,6 +67,12 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) 
 			s.deferTo(now, h, from)
 		}
 	}
+}
+
+// delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so.
+func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
+	j := s.slots.get(h)
+	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && j.qtime <= now+2*deferMax && s.queues[j.queue].pause&PauseIn == 0
 }
 
 // deferMax is how long a node waits for other holders at most, in milliseconds.
