@@ -155,6 +155,24 @@ func TestLostCopyOfNodeWithoutOwnCopy(t *testing.T) {
 	}
 }
 
+// A node that keeps no copy reads a confirmation when its sender is gone. It must not leave the job to that node.
+func TestConfirmationOfANodeThatIsGone(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	sp := m.spec("q", "b", 1, 1, 5)
+	sp.External = true
+	id, _ := m.nodes[0].add(sp)
+	m.pass(1)
+	m.fail(1)
+	m.pass(100)
+	require.Empty(t, m.nodes[0].added)
+	m.nodes[1].start()
+	m.connect(1)
+	m.pass(2000)
+	require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
+	require.Equal(t, []string{"", "queued"}, m.states(id))
+}
+
 // If a producer waits for more copies than can be made, no other holder queues the job.
 func TestHolderWaitsWhileProducerWaits(t *testing.T) {
 	t.Parallel()

@@ -195,6 +195,9 @@ func (s *protocol) onGotJob(now int64, from uint16, m *Message, fx *Effects) {
 		}
 		return
 	}
+	if j.state == WaitRepl && s.slots.copies(h).flags&flagExternal != 0 && !s.view.Linked.Has(from) {
+		return // it may have stopped since, and left the job to this node; it is asked again
+	}
 	if j.retry > 0 {
 		s.addHolders(h, SetOf(from), fx)
 	}
