@@ -116,6 +116,12 @@ func (s *jobTable) holders(h uint32) Set {
 	return Set{c.holders, s.wide[h].holders}
 }
 
+// isExternal reports whether this node only looks for holders of a new job, and keeps no copy itself.
+func (s *jobTable) isExternal(h uint32) bool {
+	c := s.slots.copies(h)
+	return c != nil && c.flags&flagExternal != 0
+}
+
 // others returns the holders of a job without this node.
 func (s *jobTable) others(h uint32) Set { return s.holders(h).Without(Self) }
 
@@ -136,7 +142,7 @@ func (s *jobTable) confirmed(h uint32) Set { return s.holders(h).Minus(s.pending
 // node waits for answers: as long as it makes copies, and after the acknowledgement.
 func (s *jobTable) setHolders(h uint32, to Set) bool {
 	was := s.holders(h)
-	if c := s.slots.copies(h); c != nil && c.flags&flagExternal != 0 {
+	if s.isExternal(h) {
 		to = to.Without(Self) // others take this node for a holder
 	}
 	if to.In(was) && was.In(to) {

@@ -42,7 +42,7 @@ func (s *Shard) Relink(now int64, changed Set, fx *Effects) {
 	if s.keys.unasked.Len() > 0 {
 		s.keys.askAt, s.claims.askPos = min(s.keys.askAt, now+askLater), ID{}
 	}
-	s.searchAgain()
+	s.search.pos = 0 // questions may be lost
 	if !s.view.Ending {
 		s.refusers = s.refusers.Minus(changed) // they refused jobs because they stopped, and have restarted
 	}
@@ -95,13 +95,14 @@ func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
 
 // Resume is called when nodes have come that may take copies. It goes on with copies that no node could take before.
 // restarted has nodes whose process is new. They may have lost what they knew, so they are told again which jobs have
-// died or come back. Acknowledgements are repeated soon.
+// died or come back. Acknowledgements are repeated soon, and the search for jobs goes on.
 func (s *Shard) Resume(now, pos int64, n int, restarted Set) int64 {
 	if s.slots.attributed == 0 {
 		restarted = Set{}
 	}
 	if pos == 0 {
 		s.hurryOrphanAcks(now)
+		s.hurrySearch()
 		if !s.copiesMissing && restarted.Empty() && s.counts.Jobs[ClassAcked] == 0 {
 			return -1
 		}

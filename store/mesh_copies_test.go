@@ -173,6 +173,41 @@ func TestConfirmationOfANodeThatIsGone(t *testing.T) {
 	require.Equal(t, []string{"", "queued"}, m.states(id))
 }
 
+// The same if that node goes while a slow copy is on its way to another one.
+func TestConfirmedNodeGoesBeforeTheAnswer(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.partition([]int{0}, []int{2})
+	sp := m.spec("q", "b", 2, 1, 60)
+	sp.External = true
+	id, _ := m.nodes[0].add(sp)
+	m.pass(10)
+	m.fail(1)
+	m.pass(3000)
+	require.Empty(t, m.nodes[0].added)
+	m.heal()
+	m.pass(3000)
+	require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
+	require.Equal(t, "queued", m.states(id)[2])
+}
+
+// A node keeps no copy, and still waits for others. A holder that leaves must not hand its copy to it.
+func TestHandOverToNodeWithoutOwnCopy(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	sp := m.spec("q", "b", 3, 3, 60)
+	sp.External = true
+	id, _ := m.nodes[0].add(sp)
+	m.pass(10)
+	leaver := m.nodes[1]
+	leaver.s.view.Leaving = true
+	m.updateViews()
+	leaver.apply(func(s *Shard) { s.Drain(m.now, 0, 1000, &leaver.fx) })
+	m.pass(10)
+	require.Equal(t, []string{"wait-repl", "active", "down"}, m.states(id))
+}
+
 // If a producer waits for more copies than can be made, no other holder queues the job.
 func TestHolderWaitsWhileProducerWaits(t *testing.T) {
 	t.Parallel()

@@ -118,3 +118,63 @@ func TestRandomMovesBetweenQueues(t *testing.T) {
 	}
 	require.Len(t, seen, jobs)
 }
+
+// A job is moved and then buried. A holder hears of the burial first, when it does not know the new id yet.
+func TestBurialOvertakesAMove(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	n.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	require.True(t, n.move("a", "b"))
+	m.heal()
+	var id ID
+	n.s.ScanJobs(0, 1e6, func(j *Job) bool {
+		if j.Queue == "b" {
+			id = j.ID
+		}
+		return true
+	})
+	require.True(t, n.bury(id))
+	m.pass(5)
+	n.apply(func(s *Shard) { s.collect(m.now, 1, &n.fx) }) // repeats MOVED before a copy is sent
+	m.pass(5)
+	require.Equal(t, []string{"dead", "dead"}, m.states(id))
+}
+
+// A node that stops gives a job away, gets no answer, and gives it to another node, which moves it. The first gift
+// arrives after that.
+func TestMoveBeforeALateGift(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	n := m.nodes[0]
+	n.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	m.connect(2)
+	m.extraDelay = map[[2]int]int64{{0, 1}: 15_000}
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	for round := range 12 {
+		n.apply(func(s *Shard) { s.Retire(m.now, 0, 1000, true, round == 0, &n.fx) })
+		m.pass(1100)
+	}
+	require.True(t, m.nodes[2].move("a", "b"))
+	m.pass(40_000)
+	require.Zero(t, m.where()["a"])
+}
+
+// A holder that was cut off moves a job whose producer still waits. The producer is not told that enough nodes hold it.
+func TestMoveWhileProducerWaits(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	id, _ := m.nodes[0].add(m.spec("a", "body", 3, 3, 1))
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	m.pass(2000)
+	m.heal()
+	require.True(t, m.nodes[1].move("a", "b"))
+	m.pass(10)
+	require.Equal(t, map[ID]error{id: ErrRemoved}, m.nodes[0].added)
+}

@@ -320,3 +320,74 @@ func TestCopiesOfAStrangerDoNotCount(t *testing.T) {
 	m.run(10_000)
 	m.requireCopies(ids, 3)
 }
+
+// A job with REPLICATE 1 goes from node to node, and the one in the middle leaves while the first one is down. When that
+// is back, it hears where the job is, and does not queue its own copy.
+func TestReturningNodeHearsOfANewHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 5))
+	m.moveJob("q", 0, 1)
+	m.pass(10)
+	leaver := m.nodes[1]
+	leaver.s.view.Leaving = true
+	m.fail(0)
+	leaver.apply(func(s *Shard) { s.Drain(m.now, 0, 1000, &leaver.fx) })
+	m.pass(10)
+	m.connect(0)
+	m.run(10_000)
+	require.Equal(t, []string{"active", "", "queued"}, m.states(id))
+}
+
+// A node confirms its copy and loses it in a restart, while the producer waits for another node.
+func TestCopyLostWhileProducerWaits(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 300))
+	m.pass(10)
+	m.fail(1)
+	m.nodes[1].start()
+	m.connect(1)
+	m.run(500)
+	m.connect(2)
+	m.run(3000)
+	require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
+	m.requireCopies([]ID{id}, 3)
+}
+
+// Jobs with too few copies go to a node that has just checked its own. For some of them, that node must make the copies.
+func TestGivenJobWithTooFewCopies(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 5)
+	m.fail(3, 4)
+	ids := m.addMany(20, 3, 300)
+	m.lose(1, 2)
+	giver := m.nodes[0]
+	for _, gone := range m.nodes[1:3] {
+		number, _ := meshIndex{m, 0}.Number(gone.id)
+		giver.apply(func(s *Shard) { s.Forget(m.now, number, 0, 1000, &giver.fx) })
+	}
+	m.connect(3, 4)
+	taker := m.nodes[3]
+	taker.apply(func(s *Shard) { m.upkeep(s, &taker.fx) })
+	for _, id := range ids {
+		j, _ := giver.s.Get(&id)
+		m.moveJob(j.Queue, 0, 3)
+	}
+	m.run(30_000)
+	m.requireCopies(ids, 3)
+}
+
+// A holder says that it has no copy, when the check is past that job already.
+func TestLossDuringACheck(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	ids := m.addMany(20, 2, 300)
+	n, other := m.nodes[0], m.nodes[1]
+	other.apply(func(s *Shard) { s.drop(m.now, s.index.find(&ids[0]), &other.fx) })
+	n.s.CheckCopies(m.now, n.s.view.Linked, Set{})
+	n.apply(func(s *Shard) { s.Repair(m.now, 10, 1<<20, &n.fx) })
+	m.run(30_000)
+	m.requireCopies(ids, 2)
+}

@@ -115,6 +115,53 @@ func TestSearchAfterAFailedHandOver(t *testing.T) {
 	m.requireQueuedOnce(ids, 1000)
 }
 
+// The link to a holder is up, but the gossip still says that it leaves. The search goes on as soon as that is over.
+func TestSearchWhenGossipIsLate(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	ids := m.addMany(20, 3, 300)
+	m.restartAll(m.saveLogs(), 0, 1, 2)
+	m.nodes[2].s.view.Leaving = true
+	m.updateViews()
+	m.run(5000)
+	m.nodes[2].s.view.Leaving = false
+	m.updateViews()
+	m.requireQueuedOnce(ids, 300)
+}
+
+// A node makes a new copy of a job that it still searches for. The receiver must not take the job for a delayed one.
+func TestCopyDuringTheSearch(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	sp := m.spec("q", "b", 3, 2, 1)
+	sp.Delay = 1
+	n := m.nodes[0]
+	id, _ := n.add(sp)
+	m.run(1200)
+	m.restartAll(m.saveLogs(), 0, 1, 2)
+	n.apply(func(s *Shard) { s.retryCopies(m.now, s.index.find(&id), &n.fx) })
+	m.requireQueuedOnce([]ID{id}, 1000)
+}
+
+// After a partition, both holders had the jobs in their queues. The log of the first one has only that it added them.
+func TestSearchOfTwoNodesThatHadTheJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	var ids []ID
+	for range 20 {
+		id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 30))
+		ids = append(ids, id)
+	}
+	added := logSnapshot(m.nodes[0])
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	m.pass(31_000)
+	m.heal()
+	m.restartAll([][][]byte{added, logSnapshot(m.nodes[1])}, 0, 1)
+	m.requireQueuedOnce(ids, 1000)
+}
+
 // A holder does not come back with the others. A consumer there may have the job, so they wait until RETRY is over.
 func TestSearchWithoutAHolder(t *testing.T) {
 	t.Parallel()

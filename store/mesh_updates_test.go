@@ -410,3 +410,37 @@ func TestNackOfAnotherDeliveryIsCountedOnce(t *testing.T) {
 		})
 	}
 }
+
+// A job is buried while the node that has it in its queue is forgotten. That node hears of it when it is met again.
+func TestForgottenHolderHearsOfADeath(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 300))
+	m.pass(10)
+	n := m.nodes[1]
+	forgotten, _ := meshIndex{m, 1}.Number(m.nodes[0].id)
+	n.apply(func(s *Shard) { s.Forget(m.now, forgotten, 0, 1000, &n.fx) })
+	require.True(t, n.bury(id))
+	m.nodes[0].s.CheckCopies(m.now, m.nodes[0].s.view.Linked, Set{})
+	m.run(3000)
+	require.Equal(t, []string{"dead", "dead"}, m.states(id))
+}
+
+// A holder hears of a death from a node that does not know all holders, and that node is lost before it has told those
+// that it knows.
+func TestDeathIsToldByAHolderThatKnowsMore(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 300))
+	m.pass(10)
+	n := m.nodes[1]
+	unknown, _ := meshIndex{m, 1}.Number(m.nodes[3].id)
+	n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.find(&id), unknown, &n.fx) })
+	m.fail(3)
+	m.partition([]int{1}, []int{0})
+	require.True(t, n.bury(id))
+	m.pass(1)
+	m.fail(1)
+	m.pass(10_000)
+	require.Equal(t, []string{"dead", "down", "dead", "down"}, m.states(id))
+}

@@ -50,13 +50,13 @@ func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 
 // markAcked makes a job an acknowledged one. If no other node holds the job, it removes the job and returns false.
 func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Effects) bool {
-	outcome := Done
+	outcome, added := Done, error(nil)
 	if successor != (ID{}) {
-		outcome = Gone
+		outcome, added = Gone, ErrRemoved // it is not done, and may have too few copies
 	}
 	s.end(now, h, outcome, false, fx)
 	if j.state == WaitRepl {
-		s.notifyAdder(h, nil, fx)
+		s.notifyAdder(h, added, fx)
 	}
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)
@@ -171,6 +171,8 @@ func (s *protocol) copyInFlight(h uint32, from uint16) bool {
 		return false
 	case !s.pending(h).Without(from).Empty():
 		return true
+	case s.view.Ending && c.turn > 1: // it may have taken the job back from a node that did not answer
+		return true
 	}
 	gave := c.turn > 0 && c.location == locationQueued && c.node != Self && c.node != from
 	return c.tries > 0 || c.flags&flagDraining != 0 || gave
@@ -225,7 +227,9 @@ func (s *protocol) onHolders(now int64, h uint32, from uint16, m *Message, fx *E
 	case s.slots.get(h).state != Acked && m.Flags&FlagDoubt != 0:
 		s.sendCheck(now, h, m.Holders.And(s.confirmed(h)), fx)
 	case s.slots.get(h).state != Acked:
+		fresh := m.Holders.Minus(s.holders(h))
 		s.hearHolders(now, h, from, m.Holders, fx)
+		s.informAgain(now, h, fresh)
 	case s.addHolders(h, m.Holders, fx):
 		s.collect(now, h, fx)
 	}

@@ -103,6 +103,9 @@ func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
 	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
 		return 0
 	}
+	if c.flags&flagLost != 0 { // its delay was over before the restart, which has moved qtime
+		return 0
+	}
 	return until
 }
 
@@ -136,6 +139,10 @@ func (s *protocol) takeCopy(now int64, from uint16, m *Message, fx *Effects) err
 			return nil
 		}
 		s.hearHolders(now, h, from, holders, fx)
+		if s.isExternal(h) { // it will forget the job, but must hear about it until then
+			s.send(now, SetOf(from), false, &Message{Kind: MsgDropped, Flags: FlagCheck, ID: m.ID}, fx)
+			return nil
+		}
 	}
 	s.sendID(now, SetOf(from), MsgGotJob, &m.ID, fx)
 	return nil
@@ -194,9 +201,6 @@ func (s *protocol) onGotJob(now int64, from uint16, m *Message, fx *Effects) {
 			s.answerAcked(now, h, SetOf(from), from, fx)
 		}
 		return
-	}
-	if j.state == WaitRepl && s.slots.copies(h).flags&flagExternal != 0 && !s.view.Linked.Has(from) {
-		return // it may have stopped since, and left the job to this node; it is asked again
 	}
 	if j.retry > 0 {
 		s.addHolders(h, SetOf(from), fx)
@@ -273,10 +277,14 @@ func (s *protocol) notifyAdder(h uint32, err error, fx *Effects) {
 	}
 }
 
-// canHandOut reports whether enough nodes hold a new job that this node keeps no copy of.
+// canHandOut reports whether enough nodes hold a new job that this node keeps no copy of. It makes the holders
+// without a link pending again: they may have stopped since they confirmed, and left the job to this node.
 func (s *protocol) canHandOut(h uint32) bool {
-	c := s.slots.copies(h)
-	return s.slots.get(h).state == WaitRepl && c.flags&flagExternal != 0 && s.confirmed(h).Len() >= int(c.sync)
+	if s.slots.get(h).state != WaitRepl || !s.isExternal(h) {
+		return false
+	}
+	s.setPending(h, s.pending(h).Or(s.holders(h).Minus(s.view.Linked)))
+	return s.confirmed(h).Len() >= int(s.slots.copies(h).sync)
 }
 
 // handOut answers the producer of such a job, tells one of the holders to queue it, and forgets it.

@@ -336,6 +336,9 @@ func (s *protocol) onYourJob(now int64, from uint16, m *Message, fx *Effects) er
 	}
 	once := m.Job.Retry == 0
 	h := s.index.find(&m.ID)
+	if h != 0 && s.slots.get(h).state == WaitRepl && s.isExternal(h) {
+		return errNotNeeded
+	}
 	if h == 0 {
 		if acked, err := s.ackedBefore(now, from, m, fx); acked {
 			return err
@@ -348,6 +351,9 @@ func (s *protocol) onYourJob(now int64, from uint16, m *Message, fx *Effects) er
 		var err error
 		if h, err = s.addCopy(now, m, holders, from); err != nil {
 			return err
+		}
+		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now
+			s.repair.checkSoon()
 		}
 		q = s.putInQueue(now, h, s.slots.get(h))
 		s.logJob(h, fx)

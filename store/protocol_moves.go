@@ -146,6 +146,9 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		to.addHolders(newH, m.To, fx)
 		to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
 		from.send(now, m.To.Minus(from.view.Older), true, &Message{Kind: MsgMoved, ID: m.New, Origin: m.Old, Holders: message.Holders, Job: &j}, fx)
+		if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
+			to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
+		}
 		m.To = m.To.And(from.view.Older)
 	}
 	from.send(now, m.To, true, message, fx)
@@ -180,6 +183,5 @@ func tellAllMoved(now int64, from, to *Shard, fx *Effects) {
 
 // holdsBody reports whether this node holds a copy of a job that is not acknowledged.
 func (s *protocol) holdsBody(h uint32) bool {
-	c := s.slots.copies(h)
-	return s.slots.get(h).state != Acked && (c == nil || c.flags&flagExternal == 0)
+	return s.slots.get(h).state != Acked && !s.isExternal(h)
 }

@@ -24,6 +24,7 @@ type repair struct {
 	counts   [repairLevels]int // jobs with too few copies that this node must copy, by their number of copies
 	started  bool              // copies were made since the last count
 	skipped  bool              // jobs were skipped because this node was about to give them away; it may keep them
+	again    bool              // a job has lost a copy, and the present check may be past it
 	tries    uint8             // checks without success
 	nextAt   int64             // when the next check begins
 	ask      bool              // ask the holders, if some may not have their copies
@@ -49,6 +50,9 @@ func (s *Shard) CheckCopies(now int64, back, returned Set) {
 	r.on, r.ask, r.pos, r.level, r.tries, r.nextAt, r.counts = true, true, 0, 0, 0, now, [repairLevels]int{}
 	r.back, r.returned = r.back.Or(back), r.returned.Or(returned)
 }
+
+// checkSoon is called when a job may have too few copies.
+func (r *repair) checkSoon() { r.on, r.again = true, r.pos != 0 || r.level != 0 }
 
 // RepairLevel returns how many copies the jobs have that are handled now; 0: they are counted. ok is false if there is
 // nothing to do.
@@ -89,11 +93,11 @@ func (s *protocol) nextRound(now int64) {
 	if r.tries++; r.started {
 		r.tries = 0
 	}
-	r.on = r.tooFew > 0 || r.started || r.skipped
+	r.on = r.tooFew > 0 || r.started || r.skipped || r.again
 	if !r.skipped {
 		r.back, r.returned = Set{}, Set{}
 	}
-	r.level, r.counts, r.started, r.skipped = 0, [repairLevels]int{}, false, false
+	r.level, r.counts, r.started, r.skipped, r.again = 0, [repairLevels]int{}, false, false, false
 	r.nextAt = now + min(repairMax, int64(repairPause)<<min(r.tries, 10))
 }
 
@@ -101,7 +105,17 @@ func (s *protocol) nextRound(now int64) {
 func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	r, j, c := &s.repair, s.slots.get(h), s.slots.copies(h)
 	switch {
-	case j.retry == 0 || j.state == WaitRepl || j.state == Acked || j.repl < 2 || c != nil && c.flags&(flagExternal|flagMoved) != 0:
+	case j.retry == 0 || j.state == Acked || c != nil && c.flags&flagMoved != 0:
+		return 0
+	case j.state == WaitRepl: // nodes that were away must confirm again
+		if r.level == 0 && r.ask {
+			s.setPending(h, s.pending(h).Or(s.others(h).And(r.back.Or(s.view.Lost))))
+		}
+		return 0
+	case j.repl < 2: // no copy is missing, but a node that had the job before may not know this one
+		if r.level == 0 && r.ask {
+			s.sendCheck(now, h, s.others(h).And(r.back), fx)
+		}
 		return 0
 	case s.view.Leaving || c != nil && c.flags&(flagDraining|flagGiving) != 0:
 		r.skipped = true
@@ -164,7 +178,7 @@ func (s *protocol) hearHolders(now int64, h uint32, from uint16, named Set, fx *
 // then a copy may still be on its way, from any node. Otherwise one may be on its way if this node has sent several. In
 // both cases the node must hear of the acknowledgement.
 func (s *protocol) hasNone(now int64, h uint32, node uint16, asked bool, fx *Effects) {
-	s.repair.on = true
+	s.repair.checkSoon()
 	c := s.slots.copies(h)
 	if c == nil || s.slots.get(h).state == Acked || !asked && (c.tries == 0 || !s.pending(h).Has(node)) {
 		s.removeHolder(now, h, node, fx)

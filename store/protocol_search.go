@@ -47,8 +47,8 @@ func (s *Shard) Search(now int64, n int, fx *Effects) {
 	s.search.rounds = min(s.search.rounds+1, 10)
 }
 
-// searchAgain begins a new round, because there are new links.
-func (s *protocol) searchAgain() { s.search.pos, s.search.nextAt, s.search.rounds = 0, 0, 0 }
+// hurrySearch ends the pause between two rounds, because more nodes can be asked.
+func (s *protocol) hurrySearch() { s.search.nextAt, s.search.rounds = 0, 0 }
 
 // isLost reports whether nobody has told this node where a job is, since it started.
 func (s *jobTable) isLost(h uint32) bool {
@@ -91,7 +91,7 @@ func (s *protocol) askWhere(now int64, h uint32, to, absent Set, fx *Effects) {
 func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch _, searching := s.search.absent[h]; {
-	case s.class(h) != ClassActive || c.asked == askedAll || c.flags&flagLost == 0 && s.delayedUntil(now, h) != 0:
+	case s.class(h) != ClassActive && !(s.isLost(h) && c.flags&flagWasQueued != 0) || c.asked == askedAll || s.delayedUntil(now, h) != 0:
 		return // it is delayed, or about to be queued here
 	case c.location == locationLeased && c.node == from && c.until > now:
 		return // that node has lost the lease in its restart, but the consumer may go on

@@ -36,7 +36,7 @@ func (s *protocol) informLater(now int64, h uint32, a *attributes, from uint16) 
 }
 
 // informAgain prepares to tell nodes again that a job died or came back, if they hold it. They have restarted, and may
-// have lost what they confirmed.
+// have lost what they confirmed, or this node did not know them as holders.
 func (s *protocol) informAgain(now int64, h uint32, nodes Set) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	if a == nil || a.generation == 0 || j.retry == 0 || j.state == Acked || s.others(h).And(nodes).Empty() {
@@ -100,7 +100,7 @@ func (s *protocol) onUpdate(now int64, from uint16, m *Message, fx *Effects) {
 		case !more.Empty() && m.generation() == 0: // a priority is told once
 			s.sendUpdate(now, h, more, MsgUpdate, fx)
 		case !more.Empty():
-			s.informHolders(now, h, know.Or(told), fx)
+			s.informHolders(now, h, know, fx) // also those that the sender knows: it may be lost before it has told them
 		case !s.informed[h].Empty():
 			s.informed[h] = know
 		}

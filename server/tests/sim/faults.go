@@ -191,6 +191,7 @@ func (n *faultInjector) kill(p *proc, down int64) {
 	s := n.s
 	var held []*job
 	if !p.logged {
+		s.clients.noteUntoldMoves(p)
 		held = s.clients.heldBy(p)
 	}
 	s.net.resetLinks(p)
@@ -246,7 +247,11 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	s := n.s
 	var held []*job
 	if !p.logged {
-		held = slices.DeleteFunc(s.clients.heldBy(p), func(j *job) bool { return s.clients.copiesElsewhere(j, p) >= j.sync-j.lost })
+		s.clients.noteUntoldMoves(p)
+		held = slices.DeleteFunc(s.clients.heldBy(p), func(j *job) bool {
+			stale := j.movedAt > 0 && !n.unaffected(j) // the other copies may have the old id; see noteMissedMove
+			return !stale && s.clients.copiesElsewhere(j, p) >= j.sync-j.lost
+		})
 	}
 	s.net.resetLinks(p)
 	if err := p.node.Close(); err != nil && !p.logFailed && !p.diskFaulty {
@@ -295,6 +300,7 @@ func (n *faultInjector) wipe(p *proc, down int64) {
 		return
 	}
 	s := n.s
+	s.clients.noteUntoldMoves(p)
 	held := s.clients.heldBy(p)
 	p.promised = nil
 	s.net.resetLinks(p)
@@ -399,9 +405,7 @@ func (n *faultInjector) forget(p *proc, ms int64) {
 	for _, j := range s.clients.heldBy(p) {
 		s.clients.countLoss(p, j)
 	}
-	s.clients.eachOpenJob(func(j *job) {
-		j.split = j.split || !p.alive || p.holds(j) // a node that is down may have a copy on its disk
-	})
+	s.clients.noteForgotten(p)
 	s.net.forgotten[p.num] = true
 	s.net.changed = true
 	n.endAfter(ms, func() { n.endForget(p) })
@@ -409,6 +413,7 @@ func (n *faultInjector) forget(p *proc, ms int64) {
 
 func (n *faultInjector) endForget(p *proc) {
 	if n.s.net.forgotten[p.num] {
+		n.s.clients.noteForgotten(p) // copies were on their way when it was forgotten
 		delete(n.s.net.forgotten, p.num)
 		n.s.net.changed = true
 	}
@@ -420,6 +425,7 @@ func (n *faultInjector) doCommand(p *proc, step *Step) {
 	var pos node.LogPos
 	switch step.Op {
 	case opFlush:
+		s.clients.noteUntoldMoves(p)
 		held := s.clients.heldBy(p)
 		p.promised = nil
 		if err := p.node.Flush(&pos); err == nil || len(held) > 0 {

@@ -17,7 +17,7 @@ type job struct {
 	movedAt    int64
 	movedTo    store.ID
 	late       [2]int64 // when the last two messages about it were sent that came late, because the network had lost packets
-	split      bool     // a node with a copy was forgotten, or two nodes moved the job without hearing of each other
+	split      bool     // a holder may never hear of a move, or two nodes moved the job without hearing of each other
 	queue      string
 	body       string
 	atMostOnce bool

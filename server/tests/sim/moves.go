@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/hex"
 	"slices"
 
 	"github.com/disqo/disqo/server/node"
@@ -16,14 +17,16 @@ func (c *clients) move(p *proc, step *Step) {
 	to := c.queueName(mix(a, 90))
 	m := &node.Move{From: []byte(c.queueName(a)), Side: node.Side(1 + mix(a, 91)%2), To: []byte(to), ToSide: node.Side(1 + mix(a, 92)%2)}
 	var old store.ID
+	var holders []string
 	var pos node.LogPos
-	moved, err := p.node.Move(m, func(v *store.Job) { old = v.ID }, &pos)
+	moved, err := p.node.Move(m, func(v *store.Job) { old, holders = v.ID, p.node.Names(v.Holders) }, &pos)
 	if err != nil || !moved {
 		return
 	}
 	if j := c.find(old); j != nil {
 		c.checkOver(p, j, c.s.now, "moves")
 		j.split = j.split || j.movedAt > 0 && old != j.movedTo || c.s.net.forgotten[p.num] // a forgotten node tells nobody
+		j.split = j.split || (j.lost > 0 || j.handedOverBy != nil) && !c.s.faults.unaffected(j) && c.hasStranger(old, holders)
 		j.rename(m.Moved, to)
 		j.movedAt, j.movedTo, j.key = c.s.now, m.Moved, ""
 		c.byID[m.Moved] = j
@@ -34,6 +37,30 @@ func (c *clients) move(p *proc, step *Step) {
 		c.writeHistory(j, "node %d moves it to %s as %v", p.num, to, m.Moved)
 	}
 	p.whenSynced(pos, func() {})
+}
+
+// hasStranger reports whether a node may have a job, and is not among the holders that another one knows. Usually the node
+// that gave it the job passes a move on. It cannot if it has lost its copy, or handed it over.
+func (c *clients) hasStranger(id store.ID, known []string) bool {
+	return slices.ContainsFunc(c.s.procs, func(p *proc) bool {
+		return !slices.Contains(known, hex.EncodeToString(p.id[:])) && (!p.alive || p.hasLive(id))
+	})
+}
+
+// noteForgotten notes which jobs a forgotten node may have: it does not hear of their moves. A node that is down may have
+// copies on its disk, and a frozen one in messages that it has not read.
+func (c *clients) noteForgotten(p *proc) {
+	c.eachOpenJob(func(j *job) { j.split = j.split || !p.alive || p.frozen || p.holds(j) })
+}
+
+// noteUntoldMoves is called before a node loses its data. A fault may have kept it from telling all holders of a move. That
+// counts also if it has handed over its copy of the moved job.
+func (c *clients) noteUntoldMoves(p *proc) {
+	c.eachOpenJob(func(j *job) {
+		for _, id := range j.formerIDs {
+			p.node.Get(&id, func(v *store.Job) { j.split = j.split || v.State == store.Acked && !c.s.faults.unaffected(j) })
+		}
+	})
 }
 
 // noteMissedMove is called when a node has dropped a job with its old id without getting the new one. That happens if it was

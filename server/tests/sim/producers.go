@@ -49,6 +49,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 	add := &pendingAdd{c: c, p: p, j: j, life: p.boot}
 	spec.Adder = add
 	id, waits, err := p.node.Add(spec, chance(w.asyncs, a, 34), &add.pos)
+	spec.Adder = nil // it would keep the node in memory after its process has ended
 	if err != nil {
 		j.refused = true
 		s.result.Refused++

@@ -54,6 +54,7 @@ func (c *clients) find(id store.ID) *job {
 // noteRun is called when a job of the schedule was added.
 func (c *clients) noteRun(a *pendingAdd) {
 	j, spec := c.find(a.j.spec.ID), a.j.spec
+	spec.Adder = nil // see addJob
 	j.repl, j.sync, j.deleted = int(spec.Repl), int(spec.Sync), j.added <= c.purgedUntil[j.queue]
 	c.writeHistory(j, "node %d adds it for %q", a.p.num, spec.Unique)
 	run := string(spec.Unique)
