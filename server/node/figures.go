@@ -262,6 +262,12 @@ func (f *QueueFigures) setRates(was *QueueFigures, ago int64) {
 	}
 }
 
+// atLeastZero returns the figures without negative counts. A job that changes its node may be counted in part.
+func (f QueueFigures) atLeastZero() QueueFigures {
+	f.In, f.Out, f.OutRate = max(0, f.In), max(0, f.Out), max(0, f.OutRate)
+	return f
+}
+
 // collect keeps the figures that a node has of a queue.
 func (f *figures) collect(now int64, from store.NodeID, name string, q QueueFigures) {
 	c := f.collected[name]
@@ -298,7 +304,7 @@ func (f *figures) newTotals(now int64, self store.NodeID, repeat bool) (list []n
 					sum.Add(p.QueueFigures)
 				}
 			}
-			sum.Out, sum.OutRate = max(0, sum.Out), max(0, sum.OutRate) // a job that changes its node may be counted in part
+			sum = sum.atLeastZero()
 			if sum != c.sent || repeat && sum != (QueueFigures{}) {
 				c.sent = sum
 				list = append(list, namedFigures{name, true, sum})
@@ -377,7 +383,7 @@ func (n *Node) ClusterQueue(name []byte) (q QueueFigures, nodes int, ok bool) {
 			q, ok = now, true
 		}
 	})
-	return q, 1, ok
+	return q.atLeastZero(), 1, ok
 }
 
 // HasElsewhere reports whether other nodes had queued jobs of a queue a few seconds ago.
@@ -400,7 +406,7 @@ func (n *Node) ClusterQueues() (queues map[string]QueueFigures, nodes int) {
 	}
 	queues = make(map[string]QueueFigures, len(f.totals))
 	for name, q := range f.own { // a new queue has no totals yet
-		queues[name] = q.QueueFigures
+		queues[name] = q.atLeastZero()
 	}
 	for name, t := range f.totals {
 		queues[name] = t.QueueFigures

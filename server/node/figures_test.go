@@ -274,6 +274,27 @@ func TestFiguresOfMovedJobs(t *testing.T) {
 	require.LessOrEqual(t, c.sent-before, 3*3*3)
 }
 
+// A job is deleted from the queue of the node that took it, and the node that gave it is gone. No count is negative.
+func TestFiguresOfADeletedImport(t *testing.T) {
+	t.Parallel()
+	c := newFiguresCluster(t, 3)
+	c.run(5 * time.Second)
+	id := c.nodes[0].add("q", 0)
+	c.run(time.Second)
+	_, err := c.nodes[1].Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &LogPos{}, func(*Job) bool { return true })
+	require.NoError(t, err)
+	c.run(2 * time.Second)
+	require.EqualValues(t, 1, c.nodes[1].figures.own["q"].Queued)
+	c.nodes[0].stopped = true
+	_, err = c.nodes[1].Delete(&id, &LogPos{})
+	require.NoError(t, err)
+	c.run(40 * time.Second)
+	q, _, _ := c.nodes[1].ClusterQueue([]byte("q"))
+	require.Zero(t, q)
+	all, _ := c.nodes[1].ClusterQueues()
+	require.Zero(t, all["q"])
+}
+
 // A node of an older version gets no figures, and the totals are without its jobs.
 func TestFiguresWithOlderNode(t *testing.T) {
 	t.Parallel()
