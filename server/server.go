@@ -63,6 +63,7 @@ type Options struct {
 	Clock    node.Clock
 	Loaded   func() // called when the append-only file was read, before any client is served; may be nil
 	Ready    func() // called when clients are served; may be nil
+	Embedded bool   // see broker.Options
 }
 
 // New opens the sockets. Clients can connect at once, but get replies only when Run is called. If Run is not called,
@@ -72,7 +73,10 @@ func New(o Options) (*Server, error) {
 	if err := Check(cfg); err != nil {
 		return nil, err
 	}
-	b, err := broker.New(broker.Options{Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, ScheduledJob: command.ScheduledJob})
+	b, err := broker.New(broker.Options{
+		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
+		ScheduledJob: command.ScheduledJob,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -71,6 +71,7 @@ func (b *Broker) start() error {
 	}
 	b.server, err = server.New(server.Options{
 		Config: set, Log: slog.New(slog.DiscardHandler), Build: server.Build{Version: "0.0.0"}, Clock: node.Clock{Now: b.clock.now},
+		Embedded: true,
 	})
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package disqotest_test
 import (
 	"context"
 	"errors"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -51,4 +52,12 @@ func TestAdvance(t *testing.T) {
 	stop()
 	require.NoError(t, <-done)
 	t.Log(time.Since(before))
+}
+
+// The limit of the garbage collector is for the whole process, so the broker does not change it.
+func TestMemoryLimitOfTheProcessStays(t *testing.T) {
+	const limit = 1 << 40
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(limit))
+	disqotest.Start(t)
+	require.EqualValues(t, limit, debug.SetMemoryLimit(-1))
 }

@@ -33,6 +33,9 @@ type Options struct {
 	LogFS  node.FS // the file system of the append-only file; nil: the system's
 	Clock  node.Clock
 
+	// Embedded says that the broker runs in the process of another program, whose garbage collector it must not limit.
+	Embedded bool
+
 	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.
 	ScheduledJob func(b *Broker, add [][]byte) (*node.Spec, error)
 }
@@ -62,6 +65,7 @@ type Broker struct {
 	HTTPPort int // 0: none
 
 	clock        node.Clock
+	embedded     bool
 	scheduledJob func(*Broker, [][]byte) (*node.Spec, error)
 	level        *slog.LevelVar
 	membersMu    sync.Mutex // held while the node is told about its peers
@@ -84,7 +88,7 @@ func New(o Options) (*Broker, error) {
 	cfg := o.Config.Get()
 	b := &Broker{
 		Config: o.Config, Log: o.Log, level: o.Level, Build: o.Build, logFS: o.LogFS, clock: o.Clock, scheduledJob: o.ScheduledJob,
-		Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
+		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
 	b.ending, b.endBroker = context.WithCancel(context.Background())
 	var err error

@@ -14,7 +14,7 @@ const collectorExtra = 256 << 20
 
 // FitMemory sets the limit of the garbage collector for maxmemory. It warns if the machine has too little memory.
 func (b *Broker) FitMemory(maxMemory, used int64) {
-	if os.Getenv("GOMEMLIMIT") == "" { // otherwise the user has set the limit
+	if !b.embedded && os.Getenv("GOMEMLIMIT") == "" { // otherwise the limit is the user's
 		debug.SetMemoryLimit(collectorLimit(maxMemory, used, config.MachineMemory().Bytes))
 	}
 	machine := config.MachineMemory()

@@ -34,7 +34,7 @@ func newSession(t testing.TB, directives ...string) *client {
 	t.Helper()
 	set, err := config.Load(append([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", t.TempDir()}, directives...))
 	require.NoError(t, err)
-	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil))})
+	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Embedded: true})
 	require.NoError(t, err)
 	srv.Node.Start()
 	t.Cleanup(func() { require.NoError(t, srv.Close()) })
