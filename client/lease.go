@@ -37,6 +37,8 @@ const (
 func keepLease(ctx context.Context, c *Client, j *Job) *lease {
 	l := &lease{c: c, job: j, until: j.got.Add(usualLease)}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.after(firstBeat, l.beat)
 	return l
 }
@@ -78,6 +80,7 @@ func (l *lease) beat() {
 	l.after(next, l.beat)
 }
 
+// after sets the timer. The caller holds l.mu.
 func (l *lease) after(d time.Duration, do func()) {
 	l.beating.Add(1)
 	l.timer = time.AfterFunc(d, do)
