@@ -30,6 +30,7 @@ final class Consumer
     public function next(array $queues, float $wait): ?Job
     {
         $this->lease->release();
+        $this->lease->prepare();
         $words = ['GETJOB', 'TIMEOUT', max(1, (int) ($wait * 1000)), 'WITHCOUNTERS', 'WITHTOKEN'];
         array_push($words, ...($this->held ? ['HELD'] : []), ...['FROM'], ...$queues);
         $limit = $wait + Client::ANSWER_TIME;

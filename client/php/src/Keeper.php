@@ -16,6 +16,7 @@ final class Keeper
     private const AGAIN = 0.2; // after an error
     private const PARTS = 3;
 
+    private Client $client; // its settings come before the first job
     private ?string $id = null;
     private ?float $next = null; // when to send WORKING; null: never
     private ?float $until = null; // when the lease ends; null: not known yet
@@ -27,7 +28,6 @@ final class Keeper
      * @param bool $held whether it is no failure if the worker is killed
      */
     public function __construct(
-        private readonly Client $client,
         private $input,
         private $output,
         private readonly bool $held,
@@ -37,6 +37,7 @@ final class Keeper
     /** Works until the input ends. */
     public function run(): void
     {
+        $this->say('ready');
         while (true) {
             if (!$this->hasInput()) {
                 $this->beat();
@@ -45,6 +46,10 @@ final class Keeper
             $line = fgets($this->input);
             if ($line === false) {
                 break;
+            }
+            if ($line[0] === '{') {
+                $this->client = new Client(...json_decode($line, true));
+                continue;
             }
             $id = trim($line);
             if ($id === 'failed') {

@@ -10,8 +10,9 @@ use WeakReference;
  * Keeps a job from other workers while its handler runs. PHP has no threads, and runs no signal handler while it waits
  * in a system call. So another process renews the lease: see Keeper. It ends with this one.
  *
- * What they say to each other is lines. This process names the job to hold, or sends an empty line to release it. The
- * other one answers the empty line with the seconds that are left of the lease. It says "lost" when the lease is lost.
+ * What they say to each other is lines. The other process says "ready" first. This one sends the settings of its client
+ * as JSON when they are new, names the job to hold, or sends an empty line to release it. The other one answers the
+ * empty line with the seconds that are left of the lease. It says "lost" when the lease is lost.
  *
  * If this process ends while it has a job, the other one sends a NACK. For a held job that is no failure, unless the
  * handler has ended the process: then this one says "failed" first.
@@ -26,6 +27,9 @@ final class Lease
 
     /** @var array{resource, resource} the standard input and output of the process */
     private array $pipes;
+
+    /** @var array<string, mixed> those of the client, as the process knows them */
+    private array $settings = [];
 
     private ?string $id = null;
     private bool $lost = false;
@@ -42,14 +46,25 @@ final class Lease
         }
     }
 
-    public function hold(string $id): void
+    /** Call it before asking for a job: on a busy machine, a short lease is over before PHP has started. */
+    public function prepare(): void
     {
         if ($this->process === null || !proc_get_status($this->process)['running']) {
             $this->start();
         }
+    }
+
+    public function hold(string $id): void
+    {
+        $this->prepare();
+        $settings = $this->client->settings();
+        if ($settings !== $this->settings) { // for example, HELLO has named more nodes
+            $this->settings = $settings;
+            @fwrite($this->pipes[0], json_encode($settings, JSON_THROW_ON_ERROR) . "\n");
+        }
         $this->id = $id;
         $this->lost = false;
-        fwrite($this->pipes[0], "$id\n");
+        @fwrite($this->pipes[0], "$id\n");
     }
 
     /**
@@ -101,14 +116,15 @@ final class Lease
     private function start(): void
     {
         $pipes = [];
-        $command = [PHP_BINARY, __DIR__ . '/keep.php'];
+        $command = [PHP_BINARY, __DIR__ . '/keep.php', ...($this->held ? ['held'] : [])];
         $process = proc_open($command, [['pipe', 'r'], ['pipe', 'w'], ['file', 'php://stderr', 'a']], $pipes);
         if ($process === false) {
             throw new DisqoException('cannot start the process that renews leases: ' . implode(' ', $command));
         }
         $this->process = $process;
         $this->pipes = [$pipes[0], $pipes[1]];
-        fwrite($pipes[0], json_encode([$this->client->settings(), $this->held], JSON_THROW_ON_ERROR) . "\n");
+        $this->settings = [];
+        fgets($pipes[1]); // "ready"
         if ($this->held) {
             $lease = WeakReference::create($this);
             register_shutdown_function(static fn () => $lease->get()?->fail());

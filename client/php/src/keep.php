@@ -1,10 +1,9 @@
 <?php
 
-/** The process that Lease starts. The first line of its input has the settings of the client, and whether jobs are held. */
+/** The process that Lease starts. Its argument is "held" if jobs are held. */
 
 declare(strict_types=1);
 
-use Disqo\Client;
 use Disqo\Keeper;
 
 ini_set('display_errors', 'stderr'); // the standard output is for Lease
@@ -22,7 +21,4 @@ if (function_exists('pcntl_signal')) {
     }
 }
 
-[$settings, $held] = json_decode((string) fgets(STDIN), true);
-if (is_array($settings)) {
-    (new Keeper(new Client(...$settings), STDIN, STDOUT, $held))->run();
-}
+(new Keeper(STDIN, STDOUT, isset($argv[1])))->run();

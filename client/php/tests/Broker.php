@@ -105,11 +105,14 @@ final class Broker
         return array_column(array_chunk($this->do('SHOW', $id, 'FULL') ?: [], 2), 1, 0)[$field] ?? null;
     }
 
-    /** Returns a port that is free, as is the one of the bus, 10000 above it. */
+    /**
+     * Returns a port that is free, as is the one of the bus, 10000 above it. Linux takes neither for the local end
+     * of a connection, and the tests of Python and Ruby have others.
+     */
     private static function freePort(): int
     {
         do {
-            $port = random_int(20_000, 50_000);
+            $port = random_int(15_000, 16_999);
             $client = @stream_socket_server("tcp://127.0.0.1:$port");
             $bus = @stream_socket_server('tcp://127.0.0.1:' . ($port + 10_000));
         } while (!$client || !$bus);

@@ -64,6 +64,23 @@ return [
         Check::same(1, $record->count('begin block 3'));
     },
 
+    'the first job keeps its lease although PHP starts slowly' => function (): void {
+        [$broker] = Broker::cluster(1);
+        file_put_contents("$broker->folder/slow.php", '<?php sleep(3);');
+        file_put_contents("$broker->folder/slow.ini", "auto_prepend_file=$broker->folder/slow.php");
+        $client = new Client([$broker->address]);
+        $client->add('q', 'x', retry: 2);
+        $consumer = new Consumer($client, new Log(null));
+        putenv("PHP_INI_SCAN_DIR=:$broker->folder");
+        try {
+            $job = $consumer->next(['q'], 5);
+        } finally {
+            putenv('PHP_INI_SCAN_DIR');
+        }
+        Check::same(null, $broker->do('GETJOB', 'TIMEOUT', 3000, 'FROM', 'q') ?: null);
+        $consumer->finish($job, 'ACKJOB');
+    },
+
     'a killed worker: another one gets the job at once' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
