@@ -29,6 +29,7 @@ from .worker import Job, jobs_of
 
 _ADD_TIME = 5.0  # seconds in which the broker must have the copies of a job
 _KEY = "disqo_key"  # the property of a message that could not be published
+_HEARTBEAT = "worker.heartbeat"  # the routing key of the event that a worker sends every two seconds
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -82,7 +83,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             raise reply
 
     def _put_fanout(self, exchange: str, message: Any, routing_key: str, **kwargs: Any) -> None:
-        self._client.execute("PUBLISH", self._prefix + exchange, dumps(message))
+        try:
+            self._client.execute("PUBLISH", self._prefix + exchange, dumps(message))
+        except DisqoError:
+            # Celery would repeat a heartbeat until a node is back, and not stop at SIGTERM meanwhile.
+            if routing_key != _HEARTBEAT:
+                raise
 
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
         jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held))

@@ -13,14 +13,17 @@ import redis
 
 PROGRAM = os.environ.get("DISQO", "disqo")
 
+# Linux takes none of these for the local end of a connection, and the tests of Ruby and PHP have others.
+_ports = iter(random.sample(range(20_000, 22_768), 2_768))
+
 
 def free_port() -> int:
     """Return a port that nobody uses now, nor the one 10,000 above, where nodes speak to each other.
 
-    Linux takes neither of them for the local end of a connection.
+    No port comes twice: a broker that has got it may not have started yet.
     """
     while True:
-        port = random.randint(20_000, 22_767)
+        port = next(_ports)
         try:
             for number in port, port + 10_000:
                 with socket.create_server(("127.0.0.1", number)):
@@ -70,7 +73,7 @@ class Broker:
 
     def run(self, *command: Any) -> Any:
         """Run a command at this node."""
-        with redis.Redis(port=self.port) as r:
+        with redis.Redis(port=self.port, socket_timeout=30) as r:
             return r.execute_command(*command)
 
     def jobs(self) -> int:

@@ -1,6 +1,7 @@
 """Ordinary tasks of Celery. Only the settings know about Disqo."""
 
 import os
+import signal
 import time
 from typing import Any
 
@@ -50,4 +51,13 @@ def fails(self: Any) -> None:
 def late(self: Any, seconds: float) -> None:
     note(f"begin {self.request.delivery_info['redelivered']}")
     time.sleep(seconds)
+    note("end")
+
+
+@app.task(acks_late=True, bind=True)
+def endless_at_first(self: Any) -> None:
+    first = os.path.getsize(os.environ["NOTES"]) == 0
+    note(f"begin {self.request.delivery_info['redelivered']}")
+    if first:
+        signal.pause()  # until the test kills the worker
     note("end")

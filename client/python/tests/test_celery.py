@@ -7,7 +7,7 @@ import socket
 import subprocess
 import sys
 import threading
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, Callable, Iterator, List
@@ -57,9 +57,8 @@ def _worker(
     try:
         until(lambda: f"{name}@test ready" in log.read_text(), f"the worker is ready; see {log}")
         yield process
-        process.terminate()
-        process.wait(20)
     finally:
+        # After a SIGTERM at the end of a task, Celery may wait for half a minute, with any broker.
         if process.poll() is None:
             os.killpg(process.pid, signal.SIGKILL)
             process.wait()
@@ -75,7 +74,7 @@ def app(broker: Broker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iter
 
 
 def test_results_retries_and_control(app: App) -> None:
-    app.work(concurrency=2)
+    worker = app.work(concurrency=2)
     tasks = app.tasks
     assert tasks.add.delay(1, 2).get(timeout=20) == 3
     assert tasks.again.delay().get(timeout=20) == "third"
@@ -85,20 +84,22 @@ def test_results_retries_and_control(app: App) -> None:
     inspect = tasks.app.control.inspect(timeout=2)
     assert inspect.ping() == {"w@test": {"ok": "pong"}}
     assert [q["name"] for q in inspect.active_queues()["w@test"]] == ["celery"]
+    worker.terminate()
+    assert worker.wait(20) == 0
 
 
 def test_events(app: App) -> None:
     app.work()
     celery = app.tasks.app
+    assert celery.control.enable_events(reply=True)
+    succeeded: List[Any] = []
     with celery.connection() as connection:
-        def succeeded(event: Any) -> None:
-            receiver.should_stop = True
-
-        receiver = celery.events.Receiver(connection, handlers={"task-succeeded": succeeded})
-        assert celery.control.enable_events(reply=True)
-        app.tasks.add.apply_async((1, 2), countdown=2)
-        receiver.capture(limit=None, timeout=20)
-    assert receiver.should_stop
+        receiver = celery.events.Receiver(connection, handlers={"task-succeeded": succeeded.append})
+        with closing(receiver.itercapture(timeout=20)) as events:
+            next(events)  # this subscribes; earlier events are not kept
+            task = app.tasks.add.delay(1, 2)
+            until(lambda: next(events) or succeeded, "the worker says that the task is done")
+    assert [(event["uuid"], event["result"]) for event in succeeded] == [(task.id, "3")]
 
 
 def test_delay_and_purge(app: App, broker: Broker) -> None:
@@ -152,7 +153,7 @@ def test_an_application_written_for_redis(
 
 def test_killed_worker(app: App) -> None:
     first = app.work("first")
-    app.tasks.late.delay(3)
+    app.tasks.endless_at_first.delay()
     until(app.notes, "the task runs")
     os.killpg(first.pid, signal.SIGKILL)
     first.wait()
@@ -165,11 +166,11 @@ def test_held_task_of_a_killed_worker(app: App, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("RETRY", "600")
     monkeypatch.setenv("HELD", "yes")
     first = app.work("first")
-    _load("tasks").late.delay(3)
+    _load("tasks").endless_at_first.delay()
     until(app.notes, "the task runs")
     app.work("second")
     os.killpg(first.pid, signal.SIGKILL)
-    until(lambda: len(app.notes()) == 2, "the task runs on another worker", 2)
+    until(lambda: len(app.notes()) > 1, "the task runs on another worker", 2)
     until(lambda: not app.waiting(), "the task is done")
     assert app.notes() == ["begin False", "begin False", "end"]
 
@@ -194,6 +195,24 @@ def test_node_restarts(app: App, broker: Broker, end: Callable[[Broker], None]) 
     until(lambda: len(app.notes()) == 4, "all tasks run")
     assert sorted(app.notes()) == ["begin False", "end", "last", "next"]
     until(lambda: not app.waiting(), "all tasks are acknowledged")
+
+
+def test_worker_stops_while_no_node_answers(app: App, broker: Broker) -> None:
+    """Also after a heartbeat, which Celery would send again and again."""
+    worker = app.work()
+    broker.stop()
+    with socket.create_server(("127.0.0.1", broker.port)) as server:
+        def heartbeat_is_lost() -> bool:
+            with server.accept()[0] as connection:
+                data = connection.recv(65536)
+                while b"CLIENT" in data:  # newer versions of redis-py begin with it
+                    connection.sendall(b"+OK\r\n" * data.count(b"CLIENT"))
+                    data = connection.recv(65536)
+                return b"PUBLISH" in data
+
+        until(heartbeat_is_lost, "the worker sends a heartbeat")
+    worker.terminate()
+    assert worker.wait(20) == 0
 
 
 def test_another_node_takes_over(

@@ -1,6 +1,5 @@
 """Client and Worker with real brokers."""
 
-import os
 import signal
 import socket
 import subprocess
@@ -21,7 +20,7 @@ def working(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], obj
             **options: Any) -> Iterator[disqo.Worker]:
     """Run a worker in a thread."""
     worker = disqo.Worker(client, queues, handle, **options)
-    thread = threading.Thread(target=worker.run)
+    thread = threading.Thread(target=worker.run, daemon=True)
     thread.start()
     try:
         yield worker
@@ -29,6 +28,17 @@ def working(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], obj
         worker.stop()
         thread.join(60)
         assert not thread.is_alive()
+
+
+@contextmanager
+def program(source: str, broker: Broker) -> "Iterator[subprocess.Popen[str]]":
+    """Run a worker in a process. It is killed at the end, since Popen would wait for ever."""
+    with subprocess.Popen([sys.executable, "-c", source, broker.address], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
 
 
 def test_jobs_end_as_their_handler_does(broker: Broker) -> None:
@@ -229,17 +239,14 @@ def test_signal_stops_the_worker(broker: Broker, number: signal.Signals) -> None
     with disqo.Client(broker.address) as client:
         client.add("q", "0.5")
         late = client.add("q", "600")
-        with subprocess.Popen([sys.executable, "-c", PROGRAM, broker.address], text=True,
-                              stdout=subprocess.PIPE, env=dict(os.environ)) as process:
+        with program(PROGRAM, broker) as process:
             assert process.stdout
             started = {process.stdout.readline().strip() for _ in range(2)}
-            stopped = time.monotonic()
             process.send_signal(number)
+            assert process.wait(10) == 0
             rest = process.stdout.read()
     assert started == {"0.5", "600"}
     assert rest == "end\n"
-    assert process.returncode == 0
-    assert time.monotonic() - stopped < 10
     shown = broker.show(late)
     assert (shown[b"state"], shown[b"nacks"], shown[b"tries"]) == (b"queued", 0, 0)
     assert broker.jobs() == 1
@@ -249,7 +256,7 @@ HELD_PROGRAM = """
 import os, sys, time, disqo
 def handle(job):
     if os.fork() == 0:  # a child that lives on must not keep the connection
-        time.sleep(10)
+        os.read(0, 1)  # until the test ends
         os._exit(0)
     print("begin", flush=True)
     time.sleep(600)
@@ -261,9 +268,8 @@ def test_held_job_of_a_killed_worker(broker: Broker) -> None:
     again = threading.Event()
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x", retry=600, maxtries=1)
-        with subprocess.Popen([sys.executable, "-c", HELD_PROGRAM, broker.address],
-                              stdout=subprocess.PIPE) as process:
-            assert process.stdout and process.stdout.readline() == b"begin\n"
+        with program(HELD_PROGRAM, broker) as process:
+            assert process.stdout and process.stdout.readline() == "begin\n"
             with working(client, "q", lambda job: again.set(), held=True):
                 assert not again.wait(1)
                 process.kill()
