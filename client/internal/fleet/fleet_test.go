@@ -76,8 +76,7 @@ func TestFleet(t *testing.T) {
 func goWorker(t *testing.T, source string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "worker")
-	out, err := exec.Command("go", "build", "-o", path, source).CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	servertest.Build(t, "", path, source)
 	return path
 }
 

@@ -41,7 +41,7 @@ class ActiveJobTest < DisqoTest
     ReportJob.set(wait: 1).perform_later("soon")
     ReportJob.set(wait_until: Time.now + 1.5).perform_later("later")
     job = ReportJob.set(wait: 10 * 365 * 86_400).perform_later("in ten years")
-    start
+    start("--threads", "1") # keeps the order if both are due by then
     assert_equal "soon", report.first
     assert_operator Time.now - added, :>=, 1
     assert_equal "later", report.first

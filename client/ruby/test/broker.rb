@@ -20,17 +20,19 @@ class Broker
     result
   end
 
+  # Returns a port that is free, as is the one of the bus, 10,000 above it. Linux takes neither for the local end of a
+  # connection, and the tests of Python and PHP have others.
   def self.free_port
-    server = TCPServer.new("127.0.0.1", 0)
-    server.addr[1].tap { server.close }
+    rand(13_000..14_999).tap { |port| [port, port + 10_000].each { |n| TCPServer.new("127.0.0.1", n).close } }
+  rescue Errno::EADDRINUSE
+    retry
   end
 
-  attr_reader :port, :bus
+  attr_reader :port
 
   def initialize(name = "ruby-#{Process.pid}-#{rand(1 << 32)}")
     @name = name
     @port = self.class.free_port
-    @bus = self.class.free_port
     @dir = Dir.mktmpdir("disqo-ruby")
     start
   end
@@ -38,7 +40,7 @@ class Broker
   def url = "disqo://127.0.0.1:#{port}"
 
   def start
-    @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--cluster-port", bus.to_s, "--bind", "127.0.0.1", "--dir", @dir,
+    @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--bind", "127.0.0.1", "--dir", @dir,
                          "--cluster-name", @name, "--appendonly", "yes", "--appendfsync", "always",
                          %i[out err] => File.join(@dir, "log"))
     self.class.wait("the broker starts") { call("PING") == "PONG" }

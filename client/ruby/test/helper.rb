@@ -24,7 +24,7 @@ class DisqoTest < Minitest::Test
   def cluster
     name = "ruby-#{Process.pid}-#{rand(1 << 32)}"
     nodes = Array.new(3) { broker(name) }
-    nodes.drop(1).each { |node| nodes[0].call("CLUSTER", "MEET", "127.0.0.1", node.port.to_s, node.bus.to_s) }
+    nodes.drop(1).each { |node| nodes[0].call("CLUSTER", "MEET", "127.0.0.1", node.port.to_s) }
     wait("the nodes know each other") { nodes.all? { |node| node.call("HELLO").size == 5 } }
     nodes
   end

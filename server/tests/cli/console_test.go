@@ -122,10 +122,7 @@ func TestConsole(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	bin := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "./cmd/...")
-	build.Dir = root
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	servertest.Build(t, root, bin, "./cmd/...")
 	cache, err := exec.CommandContext(t.Context(), "go", "env", "GOMODCACHE").Output()
 	require.NoError(t, err)
 	modules := strings.TrimSpace(string(cache))

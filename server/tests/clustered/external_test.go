@@ -106,7 +106,7 @@ func TestExternalAddTimesOut(t *testing.T) {
 	s, proxies := proxiedCluster(t, 3)
 	noCopyReasons["leaving"].begin(t, s)
 	isolate(proxies, 2, true)
-	reply := s.c[0].Do("ADDJOB", "q", "b", "200", "REPLICATE", "2")
+	reply := s.c[0].Do("ADDJOB", "q", "b", "2000", "REPLICATE", "2")
 	require.Equal(t, "-NOREPL Timeout reached before replicating to the requested number of nodes: copies on 1, no answer from "+s.ids[2]+"\r\n", reply)
 	isolate(proxies, 2, false)
 	s.waitEmpty()

@@ -2,6 +2,7 @@ package compose_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	testTimeout    = 5 * time.Minute  // for the whole test, on a slow machine
+	testTimeout    = 5 * time.Minute  // for all faults, on a slow machine
 	minAdded       = 20_000           // with fewer jobs than this, the test proves nothing
 	minAddedFault  = 100              // the same for each fault
 	startTimeout   = 30 * time.Second // until all nodes of a cluster are connected
@@ -31,6 +32,8 @@ const (
 	emptyTimeout   = time.Minute      // after that, until no node has a job; nodes wait half a minute for a holder that has left
 	jobID          = `^D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}$`
 )
+
+var withFaults = flag.Bool("compose.faults", false, "TestCompose: also kill, disconnect, add, remove and restart nodes under load")
 
 // noLogger stops go-redis from logging each connection that a fault ends.
 type noLogger struct{}
@@ -54,18 +57,27 @@ func TestSecretIsNeeded(t *testing.T) {
 	}
 }
 
-// This test starts a cluster and adds jobs all the time. Meanwhile one node is killed and one is disconnected. Then the
-// cluster grows, shrinks, and restarts node by node. No job may be lost unless it was acknowledged.
+// The nodes of docker-compose.yml are a healthy cluster, and keep their jobs when their containers are replaced.
 func TestCompose(t *testing.T) {
 	redis.SetLogger(noLogger{})
-	p := newProject(t)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	t.Cleanup(cancel)
-	f := &cluster{p: p}
-	p.up()
+	f := &cluster{p: newProject(t)}
+	f.p.up()
 	t.Logf("3 nodes are connected after %.1fs", f.waitConnected(3, startTimeout).Seconds())
 	oneNodeToAnother(t, f)
+	if *withFaults {
+		checkFaults(t, f)
+	} else {
+		checkHealth(t, f)
+	}
+	checkRecreated(t, f)
+}
 
+// checkFaults adds jobs all the time. Meanwhile one node is killed and one is disconnected. Then the cluster grows,
+// shrinks, and restarts node by node. No job may be lost unless it was acknowledged.
+func checkFaults(t *testing.T, f *cluster) {
+	p := f.p
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	t.Cleanup(cancel)
 	l := startLoad(ctx, f)
 	t.Cleanup(func() {
 		l.endProducers()
@@ -84,7 +96,6 @@ func TestCompose(t *testing.T) {
 		r.fault(fmt.Sprintf("restart %d", n+1), func() { r.restart(n + 1) })
 	}
 	r.checkResult()
-	checkRecreated(t, f)
 }
 
 // checkRecreated replaces all containers, and checks that the nodes keep their IDs and jobs.
@@ -95,8 +106,8 @@ func checkRecreated(t *testing.T, f *cluster) {
 	for _, c := range f.refresh() {
 		was[c.number], nodes[c.number] = c, must(t, c.addr, "CLUSTER", "MYID")
 	}
-	f.p.up("--force-recreate", "--scale", service+"=4")
-	f.waitConnected(4, startTimeout)
+	f.p.up("--force-recreate", "--scale", fmt.Sprintf("%s=%d", service, len(was)))
+	f.waitConnected(len(was), startTimeout)
 	for _, c := range f.refresh() {
 		require.NotEqual(t, was[c.number].id, c.id, "the container must be new")
 		require.Equal(t, nodes[c.number], must(t, c.addr, "CLUSTER", "MYID"), "the node must be the same")

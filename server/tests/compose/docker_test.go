@@ -91,7 +91,7 @@ func newProject(t *testing.T) *project {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, "src", name)), 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "src", name), text, 0o644))
 	}
-	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", filepath.Join(dir, "src", "bin", "disqo"), "./cmd/disqo")
+	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-ldflags=-w", "-o", filepath.Join(dir, "src", "bin", "disqo"), "./cmd/disqo")
 	p.run([]string{oldBuilder}, "docker", "build", "-t", p.name, "-f", filepath.Join(dir, "src", "Dockerfile.prebuilt"), filepath.Join(dir, "src"))
 	return p
 }

@@ -225,9 +225,7 @@ func TestBackupAsDocumented(t *testing.T) {
 	require.Len(t, blocks, 2)
 
 	dir, disk, bin := t.TempDir(), t.TempDir(), t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "../../../cmd/disqo-check-aof")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof")
 	p := startWithLog(t, dir, "everysec")
 	_, port, err := net.SplitHostPort(p.Addr)
 	require.NoError(t, err)

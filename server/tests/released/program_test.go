@@ -61,9 +61,7 @@ func directives(t *testing.T, p *servertest.Process, seen *facts) {
 // programs records subcommands, options and exit codes.
 func programs(t *testing.T, broker *servertest.Process, seen *facts) {
 	bin := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "github.com/disqo/disqo/cmd/disqo-check-aof", "github.com/disqo/disqo/cmd/disqo-bench")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof", "./cmd/disqo-bench")
 	disqo := servertest.Binary(t)
 	port := broker.Addr[strings.LastIndexByte(broker.Addr, ':')+1:]
 	web := broker.Dial(t).Info("server", "http_port")

@@ -76,8 +76,7 @@ func releasedBinary(t *testing.T) string {
 	out, err := exec.Command(servertest.Need(t, "tar"), "-xf", archive, "-C", dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	path := filepath.Join(dir, "disqo")
-	out, err = exec.Command("go", "build", "-C", dir, "-o", path, "./cmd/disqo").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	servertest.Build(t, dir, path, "./cmd/disqo")
 	return path
 }
 

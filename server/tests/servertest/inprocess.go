@@ -44,6 +44,7 @@ func StartWith(t testing.TB, change func(*server.Options), directives ...string)
 	require.NoError(t, err)
 	options := server.Options{
 		Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Build: server.Build{Version: "0.0.0", Commit: "test"},
+		Embedded: true,
 	}
 	change(&options)
 	broker, err := server.New(options)

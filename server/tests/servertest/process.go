@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -27,41 +26,6 @@ type Process struct {
 	mu   sync.Mutex
 	log  strings.Builder
 	exit chan error
-}
-
-var (
-	buildOnce sync.Once
-	buildDir  string
-	buildPath string
-	buildErr  error
-)
-
-// Binary returns the path of the broker's program. It builds the program once for all tests of a package, whose
-// TestMain must call Main.
-func Binary(t testing.TB) string {
-	t.Helper()
-	buildOnce.Do(func() {
-		const program = "github.com/disqo/disqo/cmd/disqo"
-		if buildDir, buildErr = os.MkdirTemp("", "disqo-test"); buildErr != nil {
-			return
-		}
-		buildPath = filepath.Join(buildDir, "disqo")
-		// Use go list to find the sources, because a test that was built with -trimpath does not know their path.
-		var sources []byte
-		if sources, buildErr = exec.Command("go", "list", "-f", "{{.Dir}}", program).Output(); buildErr != nil {
-			return
-		}
-		// go test caches results. This test reads main.go so that a change of it makes go test run the tests again.
-		if _, buildErr = os.ReadFile(filepath.Join(strings.TrimSpace(string(sources)), "main.go")); buildErr != nil {
-			return
-		}
-		cmd := exec.Command("go", "build", "-o", buildPath, program)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			buildErr = fmt.Errorf("%w: %s", err, out)
-		}
-	})
-	require.NoError(t, buildErr)
-	return buildPath
 }
 
 var listening = regexp.MustCompile(`addresses=\[?\[?([0-9.]+:\d+)`)

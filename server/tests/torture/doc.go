@@ -1,6 +1,9 @@
 // Package torture tests that hostile or broken clients and peers do no harm to a broker. To run one test:
 //
-//	go test ./server/tests/torture -run TestSlowloris -v
+//	go test -tags torture ./server/tests/torture -run TestSlowloris -v
+//
+// The tests measure delays and processor time, so they need the machine for themselves. The build tag keeps them out of
+// go test ./..., which runs several packages at a time.
 //
 // These are the promises:
 //
