@@ -135,20 +135,24 @@ func TestLostLease(t *testing.T) {
 	c := connect(t, srv.Addr)
 	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
 	require.NoError(t, err)
-	started, ended := make(chan struct{}), make(chan error, 1)
-	stop := start(t, client.Worker{Client: c, Queues: []string{"q"}, Handle: func(ctx context.Context, _ *client.Job) error {
-		close(started)
+	running, stop := context.WithCancel(t.Context())
+	defer stop()
+	var cause error
+	w := client.Worker{Client: c, Queues: []string{"q"}, Handle: func(ctx context.Context, _ *client.Job) error {
+		stop() // so the worker asks for no other job
 		<-ctx.Done()
-		ended <- context.Cause(ctx)
+		cause = context.Cause(ctx)
 		return nil
-	}})
-	<-started
+	}}
+	stopped := make(chan error, 1)
+	go func() { stopped <- w.Run(running) }()
+	<-running.Done()
 	d, other := srv.Dial(t), srv.Dial(t)
 	other.Send("GETJOB WITHTOKEN FROM q\r\n")
 	servertest.Until(t, "the other consumer waits", 10*time.Second, func() bool { return d.Info("clients", "blocked_clients") == "1" })
 	require.Equal(t, ":1\r\n", d.Do("ENQUEUE", id))
 	require.Contains(t, other.Raw(), id)
-	require.ErrorIs(t, <-ended, client.ErrLeaseLost)
-	stop()
-	require.Contains(t, d.Do("SHOW", id), "active")
+	require.NoError(t, <-stopped)
+	require.ErrorIs(t, cause, client.ErrLeaseLost)
+	require.Contains(t, d.Do("SHOW", id), id, "the late ACKJOB must not remove the job")
 }
