@@ -27,7 +27,7 @@ type node struct {
 	addr   string
 	redis  *redis.Client
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
-	listed bool // it was asked for the other nodes
+	listAt time.Time // when it is asked for the other nodes again
 
 	failures int
 	notUntil time.Time // after a failure
@@ -38,6 +38,7 @@ const (
 	longestWait = 10 * time.Second       // the same after many
 	newsAgain   = 8                      // after so many failures in a row, the user hears of it again
 	listTimeout = time.Second
+	listAgain   = 10 * time.Second // nodes are added and replaced while a client runs
 
 	connectionsMax = 1 << 16
 )
@@ -136,27 +137,30 @@ func (l *nodes) lost(n *node) (wait time.Duration, news bool) {
 	wait = min(firstPause<<min(n.failures, 10), longestWait)
 	wait = wait/2 + rand.N(wait)
 	n.failures++
-	n.notUntil, n.listed = time.Now().Add(wait), false
+	n.notUntil, n.listAt = time.Now().Add(wait), time.Time{}
 	if i := slices.Index(l.list, n); i >= 0 {
 		l.list = append(slices.Delete(l.list, i, i+1), n)
 	}
 	return wait, news
 }
 
-// answered notes that a node works. It asks a new node for the others.
+// answered notes that a node works. From time to time it asks the node for the others.
 func (l *nodes) answered(ctx context.Context, n *node) {
 	l.mu.Lock()
-	known := n.listed
-	n.failures, n.notUntil, n.listed = 0, time.Time{}, true
+	n.failures, n.notUntil = 0, time.Time{}
+	due := time.Until(n.listAt) <= 0
+	if due {
+		n.listAt = time.Now().Add(listAgain)
+	}
 	l.mu.Unlock()
-	if known {
+	if !due {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
 	defer cancel()
 	reply, err := n.redis.Do(ctx, "HELLO").Slice()
 	if err != nil {
-		return // the other nodes may be known already
+		return // it is asked again later
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

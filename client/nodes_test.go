@@ -48,6 +48,23 @@ func TestNodeIsGone(t *testing.T) {
 	})
 }
 
+// A client hears of a node that joins later, so it goes on when the last of the old nodes is gone.
+func TestNodeJoinsLater(t *testing.T) {
+	t.Parallel()
+	old, later := servertest.Start(t), servertest.Start(t)
+	c := connect(t, old.Addr)
+	add := func() {
+		_, err := c.Add(t.Context(), "q", nil, client.Replicate(1), client.Repeat())
+		require.NoError(t, err)
+	}
+	add()
+	servertest.Join(t, old, later)
+	c.Age(10 * time.Second)
+	add()
+	old.Stop(t)
+	add()
+}
+
 // The node that delivered a job is killed while the job fails, and the next node does not know the job.
 func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	t.Parallel()

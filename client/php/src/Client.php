@@ -252,7 +252,7 @@ final class Client
         }
     }
 
-    /** Notes that a node works. A new one is asked for the other nodes. */
+    /** Notes that a node works. From time to time, it is asked for the other nodes. */
     private function answered(Node $node): void
     {
         if (!$this->nodes->answered($node)) {
@@ -261,7 +261,7 @@ final class Client
         try {
             $reply = $node->call(['HELLO'], 1.0);
         } catch (DisqoException) {
-            return; // the other nodes may be known already
+            return; // it is asked again later
         }
         // The reply is 1, the own id, then id, host, port and priority of each node.
         foreach (array_slice($reply, 2) as [, $host, $port]) {

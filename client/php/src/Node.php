@@ -17,8 +17,8 @@ final class Node
     /** Do not use the node before this time, in seconds of Clock. */
     public float $notUntil = 0.0;
 
-    /** Whether the node was asked for the other ones. */
-    public bool $listed = false;
+    /** When the node is asked for the other ones again, in seconds of Clock. */
+    public float $listAt = 0.0;
 
     private ?Redis $redis = null;
 

@@ -13,6 +13,9 @@ final class Nodes
     private const FIRST_PAUSE = 0.1;
     private const LONGEST_PAUSE = 10.0;
 
+    /** Seconds until a node is asked for the others again: they are added and replaced while a client runs. */
+    private const LIST_AGAIN = 10.0;
+
     /** @var array<string, Node> by address */
     private array $list = [];
 
@@ -61,7 +64,7 @@ final class Nodes
         $wait *= random_int(50, 150) / 100;
         $node->failures++;
         $node->notUntil = Clock::now() + $wait;
-        $node->listed = false;
+        $node->listAt = 0.0;
         unset($this->list[$node->address]);
         $this->list[$node->address] = $node;
         return $wait;
@@ -70,10 +73,12 @@ final class Nodes
     /** Notes that a node works. Returns whether it should be asked for the other nodes. */
     public function answered(Node $node): bool
     {
-        $ask = !$node->listed;
         $node->failures = 0;
         $node->notUntil = 0.0;
-        $node->listed = true;
-        return $ask;
+        if ($node->listAt > Clock::now()) {
+            return false;
+        }
+        $node->listAt = Clock::now() + self::LIST_AGAIN;
+        return true;
     }
 }

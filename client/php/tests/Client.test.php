@@ -66,6 +66,18 @@ return [
         Check::same('y', $nodes[1]->show($id, 'body') ?? $nodes[2]->show($id, 'body'));
     },
 
+    'a node that joins later is used' => function (): void {
+        [$old, $later] = [new Broker('joins-later'), new Broker('joins-later')];
+        $client = new Client([$old->address]);
+        $client->add('q', 'a');
+        $old->do('CLUSTER', 'MEET', ...explode(':', $later->address));
+        Check::until('the new node is known', fn (): bool => count($old->do('HELLO')) === 4);
+        (fn () => $this->nodes->usable()[0]->listAt -= 10)->call($client); // ten seconds pass
+        $client->add('q', 'b', replicate: 1);
+        $old->kill();
+        Check::same('c', $later->show($client->add('q', 'c', replicate: 1, repeat: true), 'body'));
+    },
+
     'a node that leaves the cluster gets no jobs' => function (): void {
         $nodes = Broker::cluster(2);
         $client = new Client([$nodes[0]->address]);

@@ -19,6 +19,7 @@ _FIRST_PAUSE = 0.1  # seconds until a node is used again after its first failure
 _LONGEST_PAUSE = 10.0  # the same after many
 _NEWS_AGAIN = 8  # after so many failures in a row, there is another line in the log
 _LIST_TIME = 1.0
+_LIST_AGAIN = 10.0  # nodes are added and replaced while a client runs
 
 _all: "weakref.WeakSet[Nodes]" = weakref.WeakSet()
 
@@ -67,22 +68,23 @@ class Nodes:
             wait *= random.uniform(0.5, 1.5)
             node.failures += 1
             node.not_until = time.monotonic() + wait
-            node.listed = False
+            node.list_at = 0.0
             self._list.remove(node)
             self._list.append(node)
             return wait, news
 
     def answered(self, node: Node) -> None:
-        """Note that a node works. Ask a new one for the others."""
+        """Note that a node works. From time to time, ask it for the others."""
+        now = time.monotonic()
         with self._lock:
-            known = node.listed
-            node.failures, node.not_until, node.listed = 0, 0.0, True
-        if known:
-            return
+            node.failures, node.not_until = 0, 0.0
+            if node.list_at > now:
+                return
+            node.list_at = now + _LIST_AGAIN
         try:
             reply = node.run([("HELLO",)], _LIST_TIME)[0]
         except (DisqoError, redis.RedisError):
-            return  # the other nodes may be known already
+            return  # it is asked again later
         if isinstance(reply, list):
             with self._lock:
                 # 1, the own id, then id, host, port and priority of each node

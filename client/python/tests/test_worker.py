@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
@@ -178,6 +179,23 @@ def test_nodes_come_and_go(cluster: List[Broker]) -> None:
                 until(lambda: len(done) == i + 1, f"job {i} is done without node {i}")
                 node.start()
                 until(lambda: all(len(n.run("HELLO")) == 5 for n in cluster), "all are back")
+
+
+def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The client goes on when the last of the old nodes is gone."""
+    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.0)
+    old, later = (Broker(tmp_path / name, "joins-later") for name in ("old", "later"))
+    try:
+        with disqo.Client(old.start().address) as client:
+            client.add("q", "a")
+            old.run("CLUSTER", "MEET", "127.0.0.1", later.start().port)
+            until(lambda: len(old.run("HELLO")) == 4, "the new node is known")
+            client.add("q", "b", replicate=1)
+            old.kill()
+            assert later.show(client.add("q", "c", repeat=True, replicate=1))
+    finally:
+        old.kill()
+        later.kill()
 
 
 def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> None:

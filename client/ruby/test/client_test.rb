@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "minitest/mock"
 require_relative "helper"
 
 class ClientTest < DisqoTest
@@ -67,6 +68,17 @@ class ClientTest < DisqoTest
     assert_equal [late.id, 1], [job.id, job.tries]
     assert_equal [0, 0, 0], [first.tell(late, "WORKING"), first.tell(late, "NACK"), first.tell(late, "BURY")]
     assert_equal [1, 1], [second.tell(job, "WORKING"), second.tell(job, "ACKJOB")]
+  end
+
+  def test_a_node_that_joins_later_is_used
+    old, later = Array.new(2) { broker("joins-later") }
+    c = client(old.url)
+    c.add("q", "a")
+    old.call("CLUSTER", "MEET", "127.0.0.1", later.port.to_s)
+    wait("the new node is known") { old.call("HELLO").size == 4 }
+    Disqo::Timing.stub(:now, Disqo::Timing.now + 10) { c.add("q", "b", replicate: 1) }
+    old.stop("KILL")
+    assert later.show(c.add("q", "c", replicate: 1, repeat: true))
   end
 
   # The client asks the node without a copy first.

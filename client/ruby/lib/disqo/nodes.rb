@@ -10,9 +10,10 @@ module Disqo
     LONGEST_PAUSE = 10 # seconds until a lost node is tried again
     NEWS_AGAIN = 8     # failures in a row after which there is another line in the log
     LIST_LIMIT = 1     # seconds for the reply to HELLO
+    LIST_AGAIN = 10    # seconds until the next one: nodes are added and replaced while a client runs
 
-    # What is known about a node: failures in a row, when it may be used again, and whether it was asked for the others.
-    State = Struct.new(:node, :failures, :not_before, :listed)
+    # What is known about a node: failures in a row, when it may be used again, and when it is asked for the others.
+    State = Struct.new(:node, :failures, :not_before, :list_at)
 
     # Takes what Client.new takes.
     def initialize(urls, options)
@@ -48,21 +49,21 @@ module Disqo
         news = (state.failures % NEWS_AGAIN).zero?
         state.failures += 1
         state.not_before = Timing.now + Timing.pause(state.failures, LONGEST_PAUSE)
-        state.listed = false
+        state.list_at = 0
         @states.push(@states.delete(state))
         news
       end
     end
 
-    # Notes that a node works. Asks a new one for the others.
+    # Notes that a node works. From time to time, asks it for the others.
     def answered(node)
-      known = @mutex.synchronize do
+      due = @mutex.synchronize do
         state = state(node)
         state.failures = 0
         state.not_before = 0
-        state.listed.tap { state.listed = true }
+        state.list_at = Timing.now + LIST_AGAIN if state.list_at <= Timing.now
       end
-      list(node) unless known
+      list(node) if due
     end
 
     def size = @mutex.synchronize { @states.size }
@@ -80,7 +81,7 @@ module Disqo
 
       @mutex.synchronize { reply.drop(2).each { |_, host, port| add(host, port.to_i) unless host.empty? } }
     rescue Error
-      nil # the other nodes may be known already
+      nil # it is asked again later
     end
 
     def add(host, port)
@@ -90,7 +91,7 @@ module Disqo
       url.port = port
       return if @states.any? { |s| s.node.url == url }
 
-      @states << State.new(Node.new(url, @options), 0, 0, false)
+      @states << State.new(Node.new(url, @options), 0, 0, 0)
     end
   end
 end

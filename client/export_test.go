@@ -1,0 +1,12 @@
+package client
+
+import "time"
+
+// Age lets the last question for the other nodes be so much older.
+func (c *Client) Age(d time.Duration) {
+	c.nodes.mu.Lock()
+	defer c.nodes.mu.Unlock()
+	for _, n := range c.nodes.list {
+		n.listAt = n.listAt.Add(-d)
+	}
+}
