@@ -28,7 +28,6 @@ type lease struct {
 
 const (
 	firstBeat  = 300 * time.Millisecond // RETRY is at least a second
-	shortest   = time.Second
 	usualLease = 300 * time.Second // what the broker gives if the producer says nothing
 	beatParts  = 3
 	beatAgain  = 200 * time.Millisecond // after an error
@@ -46,16 +45,8 @@ func keepLease(ctx context.Context, c *Client, j *Job) *lease {
 // beat sends WORKING, and plans the next one.
 func (l *lease) beat() {
 	defer l.beating.Done()
-	l.mu.Lock()
-	until := l.until
-	if !l.known {
-		until = l.job.got.Add(shortest)
-	}
-	l.mu.Unlock()
 	asked := time.Now()
-	ctx, cancel := context.WithDeadline(l.ctx, until)
-	seconds, err := l.c.tell(ctx, l.job, "WORKING")
-	cancel()
+	seconds, err := l.renew()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := beatAgain
@@ -78,6 +69,19 @@ func (l *lease) beat() {
 		return
 	}
 	l.after(next, l.beat)
+}
+
+// renew sends WORKING. It gives up when the lease is known to be over.
+func (l *lease) renew() (seconds int64, err error) {
+	ctx := l.ctx
+	l.mu.Lock()
+	if l.known {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, l.until)
+		defer cancel()
+	}
+	l.mu.Unlock()
+	return l.c.tell(ctx, l.job, "WORKING")
 }
 
 // after sets the timer. The caller holds l.mu.

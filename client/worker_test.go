@@ -1,9 +1,11 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +42,17 @@ func start(t *testing.T, w client.Worker) (stop func()) {
 	}
 	t.Cleanup(stop)
 	return stop
+}
+
+// next waits for the next value of a channel.
+func next[T any](t *testing.T, c <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-c:
+	case <-time.After(20 * time.Second):
+		t.Fatal("nothing came")
+	}
+	return value
 }
 
 func TestWorker(t *testing.T) {
@@ -101,6 +114,38 @@ func TestLongJob(t *testing.T) {
 	require.EqualValues(t, 1, runs.Load())
 }
 
+// No node answers in the first second of a job. Its lease is renewed when one does.
+func TestLeaseAfterAnEarlyOutage(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	var beats atomic.Int32
+	c := client.New(&redis.UniversalOptions{Addrs: []string{srv.Addr}, Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return failingConn{conn, func(b []byte) bool { return bytes.Contains(b, []byte("WORKING")) && beats.Add(1) <= 5 }}, err
+	}})
+	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	_, err := c.Add(t.Context(), "q", nil)
+	require.NoError(t, err)
+	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handle: func(context.Context, *client.Job) error {
+		<-t.Context().Done()
+		return nil
+	}})
+	servertest.Until(t, "a WORKING is sent", 20*time.Second, func() bool { return beats.Load() > 5 })
+}
+
+// failingConn does not send the requests that fails picks.
+type failingConn struct {
+	net.Conn
+	fails func(request []byte) bool
+}
+
+func (c failingConn) Write(b []byte) (int, error) {
+	if c.fails(b) {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(b)
+}
+
 // A postponed job comes again later. It has as many tries left as before.
 func TestPostpone(t *testing.T) {
 	t.Parallel()
@@ -109,23 +154,18 @@ func TestPostpone(t *testing.T) {
 	_, err := c.Add(t.Context(), "q", nil, client.MaxTries(1))
 	require.NoError(t, err)
 	var runs atomic.Int32
-	done := make(chan int)
-	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handle: func(_ context.Context, j *client.Job) error {
+	tries := make(chan int, 4)
+	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handle: func(context.Context, *client.Job) error {
 		if runs.Add(1) <= 3 {
 			return client.Postpone(time.Hour)
 		}
-		done <- j.Tries
 		return nil
-	}})
-	for {
-		select {
-		case tries := <-done:
-			require.Zero(t, tries)
-			return
-		case <-time.After(time.Millisecond):
-			b.Advance(time.Minute)
-		}
+	}, Done: func(j *client.Job, _ time.Duration, _ error) { tries <- j.Tries }})
+	for range 3 {
+		require.Zero(t, next(t, tries))
+		b.Advance(time.Hour)
 	}
+	require.Zero(t, next(t, tries))
 }
 
 // The context of a handler ends when another worker gets its job, and the job is left to that one.
