@@ -53,14 +53,15 @@ func TestSchedule(t *testing.T) {
 	b := disqotest.Start(t)
 	c := b.Client(t)
 	require.NoError(t, c.Schedule(t.Context(), "nightly", "@every 24h", "reports", []byte("run"), client.Retry(time.Hour), client.CatchUp()))
-	got := make(chan string)
-	start(t, client.Worker{Client: c, Queues: []string{"reports"}, Handle: func(_ context.Context, j *client.Job) error {
-		got <- string(j.Body)
-		return nil
-	}})
+	got := make(chan string, 2)
+	start(t, client.Worker{
+		Client: c, Queues: []string{"reports"},
+		Handle: func(context.Context, *client.Job) error { return nil },
+		Done:   func(j *client.Job, _ time.Duration, _ error) { got <- string(j.Body) },
+	})
 	for range 2 {
 		b.Advance(24 * time.Hour)
-		require.Equal(t, "run", <-got)
+		require.Equal(t, "run", next(t, got))
 	}
 	require.NoError(t, c.Unschedule(t.Context(), "nightly"))
 	list, err := c.Do(t.Context(), "SCHEDULES")

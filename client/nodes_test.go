@@ -70,28 +70,26 @@ func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	t.Parallel()
 	nodes := []*servertest.Server{servertest.Start(t), servertest.Start(t), servertest.Start(t)}
 	servertest.Join(t, nodes...)
-	id, err := connect(t, nodes[0].Addr).Add(t.Context(), "q", []byte("x"), client.Replicate(2))
-	require.NoError(t, err)
-	knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
-	if knows(1) {
-		nodes[1], nodes[2] = nodes[2], nodes[1]
-	}
-	require.False(t, knows(1))
+	var queue string
+	servertest.Until(t, "one node has no copy", 20*time.Second, func() bool { // a slow node causes a third copy
+		queue += "q"
+		id := nodes[0].Dial(t).Job(queue, "x", "REPLICATE", "2")
+		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
+		if knows(1) {
+			nodes[1], nodes[2] = nodes[2], nodes[1]
+		}
+		return !knows(1)
+	})
 	tries := make(chan int, 2)
-	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{"q"}, Handle: func(_ context.Context, j *client.Job) error {
+	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(_ context.Context, j *client.Job) error {
 		if tries <- j.Tries; j.Tries > 0 {
 			return nil
 		}
 		nodes[0].Stop(t)
 		return errors.New("busy")
 	}})
-	require.Equal(t, 0, <-tries)
-	select {
-	case n := <-tries:
-		require.Equal(t, 1, n)
-	case <-time.After(20 * time.Second):
-		t.Fatal("the job does not come again")
-	}
+	require.Equal(t, 0, next(t, tries))
+	require.Equal(t, 1, next(t, tries))
 }
 
 func TestWrongPassword(t *testing.T) {

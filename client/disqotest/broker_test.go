@@ -20,14 +20,13 @@ func TestAdvance(t *testing.T) {
 	c := b.Client(t)
 	_, err := c.Add(t.Context(), "mail", []byte("to ann"), client.Delay(24*time.Hour), client.TTL(48*time.Hour), client.Backoff(time.Hour, time.Hour))
 	require.NoError(t, err)
-	tries := make(chan int)
+	tries := make(chan int, 2)
 	w := client.Worker{Client: c, Queues: []string{"mail"}, Handle: func(_ context.Context, j *client.Job) error {
-		tries <- j.Tries
 		if j.Tries == 0 {
 			return errors.New("busy")
 		}
 		return nil
-	}}
+	}, Done: func(j *client.Job, _ time.Duration, _ error) { tries <- j.Tries }}
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- w.Run(ctx) }()
@@ -40,15 +39,8 @@ func TestAdvance(t *testing.T) {
 	}
 	b.Advance(time.Hour)
 	require.Equal(t, 0, <-tries)
-	for came := false; !came; { // the NACK may be on its way
-		b.Advance(time.Hour + time.Hour/10)
-		select {
-		case n := <-tries:
-			require.Equal(t, 1, n)
-			came = true
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
+	b.Advance(2 * time.Hour)
+	require.Equal(t, 1, <-tries)
 	stop()
 	require.NoError(t, <-done)
 	t.Log(time.Since(before))

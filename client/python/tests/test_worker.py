@@ -202,9 +202,13 @@ def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> Non
     """The node that delivered the job is killed, and the next one does not know it."""
     first = cluster[0]
     with disqo.Client(first.address) as client:
-        job = client.add("q", "x", retry=300, replicate=2)
-    knows, other = sorted(cluster[1:], key=lambda node: node.show(job) is None)
-    assert other.show(job) is None
+        for queue in map(str, range(100)):  # a slow node causes a third copy
+            job = client.add(queue, "x", retry=300, replicate=2)
+            knows, other = sorted(cluster[1:], key=lambda node: node.show(job) is None)
+            if other.show(job) is None:
+                break
+        else:
+            pytest.fail("each job has three copies")
     tries = []
 
     def handle(job: disqo.Job) -> None:
@@ -214,7 +218,7 @@ def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> Non
             raise ValueError("busy")
 
     with disqo.Client(first.address, other.address, knows.address) as client:
-        with working(client, "q", handle):
+        with working(client, queue, handle):
             until(lambda: len(tries) == 2, "the job comes again")
             until(lambda: knows.show(job)[b"state"] == b"acked", "the job is done")
 
