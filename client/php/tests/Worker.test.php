@@ -205,17 +205,21 @@ return [
 
     'a failure reaches the node that has the job' => function (): void {
         [$first, $knows, $other] = Broker::cluster(3);
-        $id = (new Client([$first->address]))->add('q', 'x', retry: 300, replicate: 2);
-        if ($knows->show($id, 'state') === null) {
-            [$knows, $other] = [$other, $knows];
-        }
-        Check::same(null, $other->show($id, 'state'));
+        $queue = '';
+        Check::until('one node has no copy', function () use ($first, &$knows, &$other, &$queue): bool {
+            $queue .= 'q'; // a slow node causes a third copy
+            $id = (new Client([$first->address]))->add($queue, 'x', retry: 300, replicate: 2);
+            if ($knows->show($id, 'state') === null) {
+                [$knows, $other] = [$other, $knows];
+            }
+            return $other->show($id, 'state') === null;
+        });
         $client = new Client([$first->address, $other->address, $knows->address]);
         $consumer = new Consumer($client, new Log(null));
-        $job = $consumer->next(['q'], 5);
+        $job = $consumer->next([$queue], 5);
         $first->kill();
         $consumer->finish($job, 'NACK', 'REASON', 'busy');
-        Check::same(1, $consumer->next(['q'], 5)?->tries);
+        Check::same(1, $consumer->next([$queue], 5)?->tries);
     },
 
     'queues must have names' => function (): void {
