@@ -141,12 +141,12 @@ func TestRetryTimeStartsAtDelivery(t *testing.T) {
 func TestGetJobTimeoutsAreExactWithManyClients(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t)
-	const n = 100
+	const n = 200
 	late := make([]time.Duration, n)
 	var done sync.WaitGroup
 	for i := range n {
 		c := srv.Dial(t)
-		timeout := time.Duration(100+i) * time.Millisecond
+		timeout := time.Duration(100+15*i) * time.Millisecond // over three seconds, so a pause of the machine delays few
 		done.Go(func() {
 			sent := time.Now()
 			if _, err := c.Conn.Write([]byte(bulks("GETJOB", "TIMEOUT", fmt.Sprint(timeout.Milliseconds()), "FROM", "q"))); err == nil {
