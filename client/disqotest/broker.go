@@ -69,9 +69,10 @@ func (b *Broker) start() error {
 	if err != nil {
 		return err
 	}
+	ready := make(chan struct{})
 	b.server, err = server.New(server.Options{
 		Config: set, Log: slog.New(slog.DiscardHandler), Build: server.Build{Version: "0.0.0"}, Clock: node.Clock{Now: b.clock.now},
-		Embedded: true,
+		Embedded: true, Ready: func() { close(ready) },
 	})
 	if err != nil {
 		return err
@@ -80,7 +81,13 @@ func (b *Broker) start() error {
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
 	go func() { b.done <- b.server.Run(ctx) }()
-	return nil
+	select {
+	case <-ready:
+		return nil
+	case err := <-b.done:
+		stop()
+		return err
+	}
 }
 
 // Close ends the broker.
