@@ -78,6 +78,7 @@ func TestSlowloris(t *testing.T) {
 	servertest.Until(t, "the server has accepted the clients", waitTimeout, func() bool { return info(t, d.c, "clients", "connected_clients") == honestClients+1 })
 	open := sockets(t, p)
 	alone := pingP99(t, good, func() { <-time.After(2 * time.Second) })
+	d.connect(t)
 	attacked := pingP99(t, good, func() { d.attack(t) })
 	t.Logf("%d slow clients closed within %v, %d bytes each; p99 of other clients %v, without the attack %v", manyClients, d.closed, d.memory, attacked, alone)
 	servertest.Until(t, "the sockets are closed", waitTimeout, func() bool { return sockets(t, p) <= open })
@@ -92,8 +93,23 @@ type slowClients struct {
 	c            *servertest.Client
 	closeTimeout time.Duration // time until all must be closed
 
+	bad    []*conn
+	base   int64         // memory without them, bytes
 	closed time.Duration // from the first byte of the last client until all were closed
 	memory int64         // memory for each, bytes
+}
+
+// connect opens all connections. Their time begins later, with the first byte.
+func (d *slowClients) connect(t *testing.T) {
+	t.Helper()
+	d.base = d.p.Resident(t)
+	d.bad = connectMany(t, d.p.Addr, manyClients)
+	servertest.Until(t, "all slow clients are connected", waitTimeout, func() bool { return d.connected(t) == manyClients })
+}
+
+func (d *slowClients) connected(t *testing.T) int {
+	t.Helper()
+	return info(t, d.c, "clients", "connected_clients") - honestClients - 1
 }
 
 // attack lets ten thousand clients send a byte per second until the server has closed all of them. It checks that each
@@ -104,34 +120,25 @@ func (d *slowClients) attack(t *testing.T) {
 		endless = "*4\r\n$6\r\nADDJOB\r\n$1000\r\n"
 		slots   = 50 // per second; each has a part of the clients
 	)
-	base := d.p.Resident(t)
-	connected := func() int { return info(t, d.c, "clients", "connected_clients") - honestClients - 1 }
-	bad := make([]*conn, manyClients)
-	defer func() { closeAll(bad) }()
+	defer closeAll(d.bad)
 	pace := time.NewTicker(time.Second / slots)
 	defer pace.Stop()
 	var last time.Time // when the last client sent its first byte
-	for turn := 0; turn < slots || connected() > 0; turn++ {
-		require.True(t, turn < slots || time.Since(last) < d.closeTimeout, "%d are still connected", connected())
-		for i := turn % slots; i < len(bad); i += slots {
-			if turn < slots {
-				var err error
-				bad[i], err = connect(d.p.Addr)
-				require.NoError(t, err)
-			}
-			_, _ = bad[i].Write([]byte{endless[turn/slots]}) // some are already closed
+	for turn := 0; turn < slots || d.connected(t) > 0; turn++ {
+		require.True(t, turn < slots || time.Since(last) < d.closeTimeout, "%d are still connected", d.connected(t))
+		for i := turn % slots; i < len(d.bad); i += slots {
+			_, _ = d.bad[i].Write([]byte{endless[turn/slots]}) // some are already closed
 		}
 		if turn == slots-1 {
 			last = time.Now()
-			servertest.Until(t, "9,900 slow clients at the same time", time.Second, func() bool { return connected() >= 9900 })
-			d.memory = (d.p.Resident(t) - base) / manyClients
+			d.memory = (d.p.Resident(t) - d.base) / manyClients
 			require.LessOrEqual(t, d.memory, int64(perConnection))
 		}
 		<-pace.C
 	}
 	d.closed = time.Since(last)
 	require.LessOrEqual(t, d.closed, d.closeTimeout)
-	for i, w := range bad {
+	for i, w := range d.bad {
 		heard, err := w.readAll()
 		require.NoError(t, err)
 		require.Equal(t, tooSlow, heard, "slow client %d", i)
