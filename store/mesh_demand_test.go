@@ -179,6 +179,54 @@ func TestDemandEndsWithTheConsumers(t *testing.T) {
 	}
 }
 
+// Consumers poll at two nodes in turn. Each poll would take the job away from the node of the next one.
+func TestPollsInTurn(t *testing.T) {
+	t.Parallel()
+	for _, pause := range []int64{10, 400, 1000, 7000, 25_000} {
+		m := newMesh(t, 3)
+		m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
+		for poll := 0; len(m.nodes[1+poll%2].fetch("q", 1)) == 0; poll++ {
+			require.Less(t, poll, 6, "a poll every %d ms", pause)
+			m.passSweeping(pause)
+		}
+	}
+}
+
+// A node keeps a job for a consumer that polls. It gives it to one that waits at once, and to one that polls when its own
+// does not come back.
+func TestKeptJobIsGivenLater(t *testing.T) {
+	t.Parallel()
+	for _, waits := range []bool{true, false} {
+		m := newMesh(t, 3)
+		id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
+		for _, n := range []int{1, 2, 1, 2} {
+			require.Empty(t, m.nodes[n].fetch("q", 1))
+			m.passSweeping(1000)
+		}
+		require.Equal(t, "queued", m.states(id)[1])
+		if waits {
+			w := m.nodes[2].block("q")
+			m.pass(5)
+			require.Equal(t, id, w.id)
+			continue
+		}
+		for poll := 0; len(m.nodes[2].fetch("q", 1)) == 0; poll++ {
+			require.Less(t, poll, 4)
+			m.passSweeping(1000)
+		}
+	}
+}
+
+// passSweeping lets time pass, in which all nodes check their queues.
+func (m *mesh) passSweeping(ms int64) {
+	for ; ms > 0; ms -= 100 {
+		m.pass(min(ms, 100))
+		for _, n := range m.nodes {
+			n.apply(func(s *Shard) { s.Sweep(m.now, 300_000, 10, &n.fx) })
+		}
+	}
+}
+
 // Node 0 forgets what node 1 needs, because it is started again. It hears of that again over the new link.
 func TestDemandOverANewLink(t *testing.T) {
 	t.Parallel()

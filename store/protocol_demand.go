@@ -24,6 +24,7 @@ const (
 	olderPause   = 5000    // milliseconds between requests to nodes of an older version, which forget them
 	rateInterval = 1000    // milliseconds in which imports are counted together
 	rateLasts    = 5000
+	patienceMax  = 60_000 // milliseconds for which a job is kept at most for a consumer that polls
 	movedLasts   = 60_000 // milliseconds after which an at-most-once job is forgotten that was given away
 
 	demandQueuesMax = 1 << 16 // queues of a shard for which requests are remembered
@@ -34,6 +35,8 @@ type imports struct {
 	told            Set   // nodes that know that this queue needs a job
 	polls           bool  // what they know: no consumer waits, but some poll
 	needed          int64 // when a consumer last needed one
+	untaken         bool  // a job came since then
+	patience        int64 // for how long after that the last job is kept from nodes whose consumers poll
 	notBefore       int64 // no requests before
 	toldOlder       int64 // when nodes of an older version were told
 	givers          []nodeTime
@@ -50,6 +53,11 @@ type nodeTime struct {
 // requestJobs tells other nodes that an empty queue needs jobs, if they do not know. lastTaken says that its last job
 // was just delivered; otherwise a consumer needs one.
 func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects) {
+	if im := q.imports; im != nil && im.untaken {
+		if im.untaken = false; !lastTaken { // the job was given away before the consumer came back
+			im.patience = min(2*(now-im.needed), patienceMax)
+		}
+	}
 	if s.view.Linked.Empty() || s.view.Leaving || q.pause != 0 {
 		return
 	}
@@ -131,7 +139,7 @@ func (s *protocol) countImport(now int64, q *queue, from uint16) {
 		im.givers = append(im.givers, nodeTime{node: from})
 		i = len(im.givers) - 1
 	}
-	im.givers[i].at = now
+	im.givers[i].at, im.untaken = now, true
 	if now-im.start > rateInterval {
 		im.previous, im.before = im.start, im.count
 		im.start, im.count = now, 0
@@ -143,6 +151,13 @@ func (s *protocol) countImport(now int64, q *queue, from uint16) {
 // needs reports whether a consumer waits for jobs of a queue, or is likely to come back soon.
 func (s *protocol) needs(now int64, q *queue) bool {
 	return q != nil && (q.waiters.len > 0 || q.imports != nil && now-q.imports.needed <= needIsFresh)
+}
+
+// keepsLast reports whether the only job of a queue came for a consumer that polls, and that is expected back. If nodes
+// whose consumers poll in turn gave it to each other, it would never be where the next poll is.
+func (q *queue) keepsLast(now int64) bool {
+	im := q.imports
+	return im != nil && im.untaken && q.jobs.Len() == 1 && now-im.needed <= im.patience
 }
 
 // refuseImport is called when this node refuses a job that another one gave. If the queue needs jobs, this node can
@@ -167,9 +182,10 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *Message, fx *Effects) {
 	name := string(m.Queue)
 	s.dropDemand(from, demandKey(name))
 	q := s.lookup(m.Queue)
-	if q == nil || !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || !s.view.Linked.Has(from) {
+	polls := m.Flags&FlagPolls != 0
+	if q == nil || !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || !s.view.Linked.Has(from) || polls && q.keepsLast(now) {
 		if m.Flags&FlagWaiting != 0 {
-			s.noteDemand(name, need{from, m.Flags&FlagPolls != 0})
+			s.noteDemand(name, need{from, polls})
 		}
 		return
 	}
@@ -233,7 +249,7 @@ func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 		if q.jobs.Len() == 0 || q.pause&PauseOut != 0 {
 			return
 		}
-		if s.view.Linked.Has(n.node) && !(own && n.polls) {
+		if s.view.Linked.Has(n.node) && !(n.polls && (own || q.keepsLast(now))) {
 			s.dropDemand(n.node, key)
 			s.giveFirst(now, q, n.node, fx)
 		}
