@@ -278,7 +278,7 @@ func TestPanels(t *testing.T) {
 	p.pass(10 * time.Minute)
 	work()
 	servertest.Until(t, "the link was measured", patience, func() bool {
-		return regexp.MustCompile(`(?m)^disqo_peer_round_trip_seconds\{.*\} [^0]`).MatchString(p.nodes[0].scrape(t))
+		return regexp.MustCompile(`(?m)^disqo_peer_round_trip_seconds\{.*\} [0.]*[1-9]`).MatchString(p.nodes[0].scrape(t))
 	})
 	p.pass(scrapeEvery)
 	text, err := os.ReadFile("grafana.json")

@@ -95,8 +95,12 @@ func TestShortOfMemoryRefusesCopies(t *testing.T) {
 	}
 	require.Regexp(t, noSpace, s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
 	configSet(t, s.c[0], "maxmemory", "1gb")
-	id := s.c[1].Job("q", "b", "REPLICATE", "3")
-	require.Equal(t, 3, s.copies(id))
+	var reply string
+	s.eventually("the other node hears of it", func() bool {
+		reply = s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3")
+		return !strings.HasPrefix(reply, "-NOREPL")
+	})
+	require.Equal(t, 3, s.copies(jobID(t, reply)))
 }
 
 // ADDJOB at a node that keeps no copy also waits for its copies. If they are late it returns an error, and no copy

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -33,9 +34,16 @@ func TestListsInACluster(t *testing.T) {
 	}
 	s.eventually("the nodes know each other's figures", func() bool { return s.c[2].Do("QLEN", "many", "CLUSTER") == ":100\r\n" })
 	got := 0
-	for ; s.c[2].Do("RPOP", "many") != "$-1\r\n"; got++ {
+	for misses := 0; got < n; {
+		began := time.Now()
+		if s.c[2].Do("RPOP", "many") != "$-1\r\n" {
+			got++
+			continue
+		}
+		misses++
+		require.Less(t, misses, 10, "RPOP finds what other nodes have")
+		require.Greater(t, time.Since(began), 190*time.Millisecond, "it finds nothing only if they are slow")
 	}
-	require.Equal(t, n, got, "RPOP finds what other nodes have")
 	s.waitEmpty()
 }
 

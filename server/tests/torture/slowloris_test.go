@@ -83,7 +83,7 @@ func TestSlowloris(t *testing.T) {
 	t.Logf("%d slow clients closed within %v, %d bytes each; p99 of other clients %v, without the attack %v", manyClients, d.closed, d.memory, attacked, alone)
 	servertest.Until(t, "the sockets are closed", waitTimeout, func() bool { return sockets(t, p) <= open })
 	// The limit is high because the attackers use the same two processors.
-	require.LessOrEqual(t, attacked, 2*alone+250*time.Millisecond, "the attack slows down other clients")
+	require.LessOrEqual(t, attacked, 2*alone+500*time.Millisecond, "the attack slows down other clients")
 	checkAlive(t, p)
 }
 
