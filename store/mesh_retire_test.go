@@ -93,23 +93,43 @@ func TestRetireTellsWhereJobsAre(t *testing.T) {
 	require.Equal(t, []string{"down", "active", "active"}, m.states(id))
 }
 
-// A delayed job becomes due at a node that is about to stop, and goes to a node with waiting consumers. The other
-// holder is told. Otherwise it would ask the stopped node, and then queue the job.
-func TestRetireTellsOfJobsGivenToWaiters(t *testing.T) {
+// A delayed job becomes due when its node has handed everything over, and sends nothing any more. The job stays there,
+// though another node needs it. An at-most-once job would be lost on the way.
+func TestRetiredNodeKeepsJobsThatBecomeDue(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	sp := m.spec("q", "b", 1, 1, 0)
+	sp.Delay = 1
+	id, _ := n.add(sp)
+	m.nodes[1].block("q")
+	m.pass(5)
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	m.pass(1000)
+	require.Equal(t, []string{"queued", ""}, m.states(id))
+	m.requestJob("q", 0, 1, FlagWaiting)
+	m.pass(5)
+	require.Equal(t, []string{"queued", ""}, m.states(id))
+}
+
+// A delayed job becomes due at a node that is about to stop, and goes to one of its holders. The other one is told.
+// Otherwise it would ask the stopped node, and then queue the job.
+func TestRetireTellsOfJobsThatBecameDue(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
-	other, waits := 1, 2
-	sp := m.spec("q", "b", 2, 2, 4)
+	other, got := 1, 2
+	sp := m.spec("q", "b", 3, 3, 4)
 	sp.Delay = 1
 	id, _ := m.nodes[0].add(sp)
 	m.pass(990)
-	if m.states(id)[2] == "active" {
-		other, waits = waits, other
-	}
-	m.requestJob("q", 0, waits, FlagWaiting)
+	m.nodes[0].s.view.Leaving, m.nodes[0].s.view.Ending = true, true
+	m.pass(20)
 	m.nodes[0].retire(true)
 	m.pass(2000)
-	require.Equal(t, []string{"b"}, m.nodes[waits].fetch("q", 1))
+	if m.states(id)[other] == "queued" {
+		other, got = got, other
+	}
+	require.Equal(t, []string{"b"}, m.nodes[got].fetch("q", 1))
 	m.pass(3000)
 	require.Empty(t, m.nodes[other].fetch("q", 1))
 	require.Zero(t, m.countInState(id, "queued"), "%v", m.states(id))

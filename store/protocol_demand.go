@@ -183,7 +183,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *Message, fx *Effects) {
 	s.dropDemand(from, demandKey(name))
 	q := s.lookup(m.Queue)
 	polls := m.Flags&FlagPolls != 0
-	if q == nil || !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || !s.view.Linked.Has(from) || polls && q.keepsLast(now) {
+	if q == nil || !q.live || !s.canServe(q) || !s.view.Linked.Has(from) || polls && q.keepsLast(now) {
 		if m.Flags&FlagWaiting != 0 {
 			s.noteDemand(name, need{from, polls})
 		}
@@ -196,6 +196,12 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *Message, fx *Effects) {
 	for begun := len(fx.Outbox.Buf); count > 0 && q.jobs.Len() > 0 && len(fx.Outbox.Buf)-begun < importBytes; count-- {
 		s.giveFirst(now, q, from, fx)
 	}
+}
+
+// canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
+// Retire, which waits for the answers. After that, its messages are not sent.
+func (s *protocol) canServe(q *queue) bool {
+	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending
 }
 
 // demandKey returns the key of a queue in protocol.demand. A long name has a short one.
@@ -246,7 +252,7 @@ func (s *protocol) dropDemandOf(node uint16) {
 func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 	key, own := demandKey(q.name), s.needs(now, q)
 	for _, n := range slices.Clone(s.demand[key]) {
-		if q.jobs.Len() == 0 || q.pause&PauseOut != 0 {
+		if !s.canServe(q) {
 			return
 		}
 		if s.view.Linked.Has(n.node) && !(n.polls && (own || q.keepsLast(now))) {

@@ -71,7 +71,7 @@ func (u *upgrade) produce(ctx context.Context, c *upgradeClient, queue string) {
 			options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
 		}
 		due := time.Now()
-		if n%4 == 0 {
+		if n%4 == 0 && queue != onceQueue { // 0.1.0 can lose such a job when it stops: see docs/cluster.md
 			delay := 1 + n%5
 			options = append(options, "DELAY", delay)
 			due = due.Add(time.Duration(delay) * time.Second)

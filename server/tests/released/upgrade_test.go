@@ -178,7 +178,7 @@ func fetchKept(t *testing.T, nodes []*servertest.Client, want []string) {
 	t.Helper()
 	var got []string
 	fetch := func(c *servertest.Client, queue string) (bodies []string) {
-		jobs, _ := servertest.Decode(t, c.Do("GETJOB", "NOHANG", "COUNT", "100", "FROM", queue)).([]any)
+		jobs, _ := servertest.Decode(t, c.Do("GETJOB", "TIMEOUT", "50", "COUNT", "100", "FROM", queue)).([]any) // 0.1.0 moves a job away from each next poll
 		for _, job := range jobs {
 			bodies = append(bodies, job.([]any)[2].(string))
 			c.Do("ACKJOB", job.([]any)[1].(string))
@@ -190,6 +190,7 @@ func fetchKept(t *testing.T, nodes []*servertest.Client, want []string) {
 		require.Empty(t, fetch(c, "dead"))
 	}
 	nodes[0].Do("KICK", "dead", "COUNT", "100")
+	defer func() { t.Logf("kept jobs that came: %q", got) }()
 	servertest.Until(t, "all kept jobs come", upgradeWithin, func() bool {
 		for _, c := range nodes {
 			fetch(c, "dead")
