@@ -112,23 +112,24 @@ func TestRetiredNodeKeepsJobsThatBecomeDue(t *testing.T) {
 	require.Equal(t, []string{"queued", ""}, m.states(id))
 }
 
-// A delayed job becomes due at a node that is about to stop, and goes to one of its holders. The other one is told.
-// Otherwise it would ask the stopped node, and then queue the job.
+// A delayed job becomes due at a node that is about to stop, and goes to a node without a copy. The other holder is
+// told. Otherwise it would ask the stopped node, and then queue the job.
 func TestRetireTellsOfJobsThatBecameDue(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	other, got := 1, 2
-	sp := m.spec("q", "b", 3, 3, 4)
+	sp := m.spec("q", "b", 2, 2, 4)
 	sp.Delay = 1
 	id, _ := m.nodes[0].add(sp)
 	m.pass(990)
 	m.nodes[0].s.view.Leaving, m.nodes[0].s.view.Ending = true, true
 	m.pass(20)
-	m.nodes[0].retire(true)
-	m.pass(2000)
-	if m.states(id)[other] == "queued" {
+	if m.states(id)[got] == "active" {
 		other, got = got, other
 	}
+	m.nodes[0].s.refusers = m.nodes[0].s.others(m.nodes[0].s.index.find(&id))
+	m.nodes[0].retire(true)
+	m.pass(2000)
 	require.Equal(t, []string{"b"}, m.nodes[got].fetch("q", 1))
 	m.pass(3000)
 	require.Empty(t, m.nodes[other].fetch("q", 1))
