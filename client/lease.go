@@ -28,7 +28,7 @@ type lease struct {
 
 const (
 	firstBeat  = 300 * time.Millisecond // RETRY is at least a second
-	usualLease = 300 * time.Second // what the broker gives if the producer says nothing
+	usualLease = 300 * time.Second      // what the broker gives if the producer says nothing
 	beatParts  = 3
 	beatAgain  = 200 * time.Millisecond // after an error
 )
