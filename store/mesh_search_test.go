@@ -162,6 +162,34 @@ func TestSearchOfTwoNodesThatHadTheJob(t *testing.T) {
 	m.requireQueuedOnce(ids, 1000)
 }
 
+// Two nodes had the jobs in their queues. The first one asks, and then has no link to a holder for a moment. The holders
+// that have answered wait for it, so it must not give way to the second node, which gets no answer from them.
+func TestSearchThatWaitsForALink(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	var ids []ID
+	for range 20 {
+		id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 30))
+		ids = append(ids, id)
+	}
+	m.pass(5)
+	m.partition([]int{0, 2, 3}, []int{1})
+	m.pass(31_000)
+	m.restartAll(m.saveLogs(), 0, 1, 2, 3)
+	search := func(node int) {
+		n := m.nodes[node]
+		n.apply(func(s *Shard) { s.Search(m.now, 1<<20, &n.fx) })
+	}
+	search(0)
+	m.fail(3)
+	m.pass(800)
+	search(0)
+	m.heal()
+	m.connect(3)
+	search(1)
+	m.requireQueuedOnce(ids, 300)
+}
+
 // A holder does not come back with the others. A consumer there may have the job, so they wait until RETRY is over.
 func TestSearchWithoutAHolder(t *testing.T) {
 	t.Parallel()

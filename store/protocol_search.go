@@ -12,8 +12,8 @@ import "github.com/disqo/disqo/store/planted"
 // RETRY.
 //
 // Only the node that had the job in its queue searches for it. Otherwise a consumer may have the job, of a node that
-// has handed over its copy and is gone. If two nodes search, the first one to ask goes on: the other one waits for a
-// moment.
+// has handed over its copy and is gone. If two nodes search, the first one to ask goes on, and the other one waits for a
+// moment. If both have asked, the one that wins the tie goes on.
 
 const (
 	searchFirst = 500    // milliseconds between the first two rounds; the time doubles up to searchMax
@@ -68,10 +68,14 @@ func (s *protocol) searchJob(now int64, h uint32, fx *Effects) {
 	s.search.found = true
 }
 
-// askWhere asks nodes whether they have a job. absent has those that do not.
+// askWhere asks nodes whether they have a job, if all of them can answer. absent has those that do not have it. A search
+// that has begun stays open meanwhile: holders that have answered wait for this node, and do not answer one that loses
+// the tie against it.
 func (s *protocol) askWhere(now int64, h uint32, to, absent Set, fx *Effects) {
-	delete(s.search.absent, h)
 	if !to.In(s.view.Linked) || !to.And(s.view.Older).Empty() {
+		if _, searching := s.search.absent[h]; searching {
+			s.search.absent[h] = absent
+		}
 		return
 	}
 	if s.search.absent == nil {
