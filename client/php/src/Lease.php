@@ -22,6 +22,9 @@ final class Lease
     /** Seconds that a job has if the producer says nothing. */
     public const USUAL = 300.0;
 
+    /** Seconds until the other process must say "ready". */
+    private const START_TIME = 60;
+
     /** @var ?resource */
     private $process = null;
 
@@ -121,13 +124,34 @@ final class Lease
         if ($process === false) {
             throw new DisqoException('cannot start the process that renews leases: ' . implode(' ', $command));
         }
+        if (!self::saysReady($pipes[1])) {
+            proc_terminate($process, 9);
+            proc_close($process);
+            throw new DisqoException('the process that renews leases does not start; try: ' . implode(' ', $command));
+        }
         $this->process = $process;
         $this->pipes = [$pipes[0], $pipes[1]];
         $this->settings = [];
-        fgets($pipes[1]); // "ready"
         if ($this->held) {
             $lease = WeakReference::create($this);
             register_shutdown_function(static fn () => $lease->get()?->fail());
         }
+    }
+
+    /**
+     * PHP may print warnings before it runs the program, and a signal may interrupt the wait.
+     *
+     * @param resource $output
+     */
+    private static function saysReady($output): bool
+    {
+        $until = Clock::now() + self::START_TIME;
+        while (!feof($output) && Clock::now() < $until) {
+            [$ready, $none] = [[$output], null];
+            if (@stream_select($ready, $none, $none, 1) === 1 && str_ends_with((string) fgets($output), "ready\n")) {
+                return true;
+            }
+        }
+        return false;
     }
 }

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 use Disqo\Client;
 use Disqo\Consumer;
+use Disqo\DisqoException;
+use Disqo\Job;
 use Disqo\Log;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
@@ -23,6 +25,18 @@ $start = function (
     return Process::php('worker.php', $log, $broker->address, $queues, $record->file, "$stopTime", $held);
 };
 $gone = fn (Broker $broker, string $id): Closure => fn (): bool => $broker->show($id, 'state') === null;
+
+// Gets the first job of a consumer. The process that renews its leases runs $code when it starts.
+$firstJob = function (Broker $broker, Consumer $consumer, string $code): ?Job {
+    file_put_contents("$broker->folder/first.php", "<?php $code");
+    file_put_contents("$broker->folder/first.ini", "auto_prepend_file=$broker->folder/first.php");
+    putenv("PHP_INI_SCAN_DIR=:$broker->folder");
+    try {
+        return $consumer->next(['q'], 5);
+    } finally {
+        putenv('PHP_INI_SCAN_DIR');
+    }
+};
 
 return [
     'jobs end as their handlers say' => function () use ($start, $gone): void {
@@ -64,21 +78,23 @@ return [
         Check::same(1, $record->count('begin block 3'));
     },
 
-    'the first job keeps its lease although PHP starts slowly' => function (): void {
+    'the first job keeps its lease although PHP starts slowly' => function () use ($firstJob): void {
         [$broker] = Broker::cluster(1);
-        file_put_contents("$broker->folder/slow.php", '<?php sleep(3);');
-        file_put_contents("$broker->folder/slow.ini", "auto_prepend_file=$broker->folder/slow.php");
         $client = new Client([$broker->address]);
         $client->add('q', 'x', retry: 2);
         $consumer = new Consumer($client, new Log(null));
-        putenv("PHP_INI_SCAN_DIR=:$broker->folder");
-        try {
-            $job = $consumer->next(['q'], 5);
-        } finally {
-            putenv('PHP_INI_SCAN_DIR');
-        }
+        $job = $firstJob($broker, $consumer, 'echo "a warning\n"; sleep(3);');
         Check::same(null, $broker->do('GETJOB', 'TIMEOUT', 3000, 'FROM', 'q') ?: null);
         $consumer->finish($job, 'ACKJOB');
+    },
+
+    'no job is taken if the process for leases does not start' => function () use ($firstJob): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        $client->add('q', 'x');
+        $consumer = new Consumer($client, new Log(null));
+        Check::throws(DisqoException::class, fn () => $firstJob($broker, $consumer, 'exit(1);'));
+        Check::same(1, $broker->do('QLEN', 'q'));
     },
 
     'a killed worker: another one gets the job at once' => function () use ($start): void {
