@@ -7,6 +7,8 @@ func (c *Client) Age(d time.Duration) {
 	c.nodes.mu.Lock()
 	defer c.nodes.mu.Unlock()
 	for _, n := range c.nodes.list {
-		n.listAt = n.listAt.Add(-d)
+		if !n.listAt.IsZero() {
+			n.listAt = n.listAt.Add(-d)
+		}
 	}
 }

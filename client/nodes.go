@@ -18,6 +18,7 @@ import (
 // nodes are the nodes of a cluster, in the order in which they are tried.
 type nodes struct {
 	options redis.Options
+	given   []string // by the user; these stay in the list
 
 	mu   sync.Mutex
 	list []*node
@@ -27,7 +28,7 @@ type node struct {
 	addr   string
 	redis  *redis.Client
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
-	listAt time.Time // when it is asked for the other nodes again
+	listAt time.Time // when it is asked for the other nodes again; zero if it failed or was never used
 
 	failures int
 	notUntil time.Time // after a failure
@@ -53,11 +54,10 @@ func (l *nodes) init(o *redis.UniversalOptions) {
 	if l.options.PoolSize == 0 { // each handler of a worker waits with a connection of its own
 		l.options.PoolSize = connectionsMax
 	}
-	addrs := o.Addrs
-	if len(addrs) == 0 {
-		addrs = []string{"127.0.0.1:7711"}
+	if l.given = slices.Clone(o.Addrs); len(l.given) == 0 {
+		l.given = []string{"127.0.0.1:7711"}
 	}
-	for _, a := range addrs {
+	for _, a := range l.given {
 		l.add(a)
 	}
 }
@@ -162,17 +162,33 @@ func (l *nodes) answered(ctx context.Context, n *node) {
 	if err != nil {
 		return // it is asked again later
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	var named []string
 	for _, row := range reply[min(2, len(reply)):] { // 1, the own id, then id, host, port and priority of each node
 		if f, ok := row.([]any); ok && len(f) >= 3 {
 			host, _ := f[1].(string)
 			port, _ := f[2].(string)
 			if host != "" && port != "" {
-				l.add(net.JoinHostPort(host, port))
+				named = append(named, net.JoinHostPort(host, port))
 			}
 		}
 	}
+	l.update(named)
+}
+
+// update adds the nodes that HELLO has named. It removes the others, unless they work or the user gave them.
+func (l *nodes) update(named []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, addr := range named {
+		l.add(addr)
+	}
+	l.list = slices.DeleteFunc(l.list, func(n *node) bool {
+		gone := n.listAt.IsZero() && !slices.Contains(named, n.addr) && !slices.Contains(l.given, n.addr)
+		if gone {
+			_ = n.redis.Close()
+		}
+		return gone
+	})
 }
 
 // problem says what an error means for the command.
@@ -197,7 +213,7 @@ func classify(err error) problem {
 			}
 		}
 		return answered
-	case errors.As(err, &op) && op.Op == "dial", errors.Is(err, redis.ErrPoolTimeout):
+	case errors.As(err, &op) && op.Op == "dial", errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrClosed):
 		return unsent
 	}
 	return unanswered

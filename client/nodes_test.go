@@ -65,6 +65,29 @@ func TestNodeJoinsLater(t *testing.T) {
 	add()
 }
 
+// The cluster forgets a node, which then runs alone. The client does not use it any more, but a node that the user gave.
+func TestNodeIsForgotten(t *testing.T) {
+	t.Parallel()
+	first, forgotten, given := servertest.Start(t), servertest.Start(t), servertest.Start(t)
+	servertest.Join(t, first, forgotten)
+	c := connect(t, first.Addr, given.Addr)
+	add := func() error {
+		_, err := c.Add(t.Context(), "q", nil, client.Replicate(1), client.Repeat())
+		return err
+	}
+	require.NoError(t, add())
+	id, err := connect(t, forgotten.Addr).Do(t.Context(), "CLUSTER", "MYID")
+	require.NoError(t, err)
+	_, err = c.Do(t.Context(), "CLUSTER", "FORGET", id)
+	require.NoError(t, err)
+	c.Age(10 * time.Second)
+	require.NoError(t, add())
+	first.Stop(t)
+	require.NoError(t, add())
+	given.Stop(t)
+	require.Error(t, add())
+}
+
 // The node that delivered a job is killed while the job fails, and the next node does not know the job.
 func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	t.Parallel()

@@ -264,10 +264,12 @@ final class Client
             return; // it is asked again later
         }
         // The reply is 1, the own id, then id, host, port and priority of each node.
+        $named = [];
         foreach (array_slice($reply, 2) as [, $host, $port]) {
             if ($host !== '') {
-                $this->nodes->add((str_contains($host, ':') ? "[$host]" : $host) . ":$port");
+                $named[] = (str_contains($host, ':') ? "[$host]" : $host) . ":$port";
             }
         }
+        $this->nodes->update($named);
     }
 }

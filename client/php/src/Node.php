@@ -17,7 +17,7 @@ final class Node
     /** Do not use the node before this time, in seconds of Clock. */
     public float $notUntil = 0.0;
 
-    /** When the node is asked for the other ones again, in seconds of Clock. */
+    /** When the node is asked for the other ones again, in seconds of Clock. 0: it failed or was never used. */
     public float $listAt = 0.0;
 
     private ?Redis $redis = null;

@@ -20,18 +20,26 @@ final class Nodes
     private array $list = [];
 
     /**
-     * @param list<string> $addresses
+     * @param list<string> $given the addresses from the user; these stay in the list
      * @param Closure(string): Node $create
      */
-    public function __construct(array $addresses, private readonly Closure $create)
+    public function __construct(private readonly array $given, private readonly Closure $create)
     {
-        array_map($this->add(...), $addresses);
+        $this->update($given);
     }
 
-    /** Adds a node if it is not in the list. */
-    public function add(string $address): void
+    /**
+     * Adds the nodes that HELLO has named. It removes the others, unless they work or the user gave them.
+     *
+     * @param list<string> $named
+     */
+    public function update(array $named): void
     {
-        $this->list[$address] ??= ($this->create)($address);
+        foreach ($named as $address) {
+            $this->list[$address] ??= ($this->create)($address);
+        }
+        $stay = array_flip([...array_values($this->given), ...array_values($named)]);
+        $this->list = array_filter($this->list, fn (Node $n): bool => $n->listAt > 0 || isset($stay[$n->address]));
     }
 
     /** @return list<string> */
@@ -65,8 +73,7 @@ final class Nodes
         $node->failures++;
         $node->notUntil = Clock::now() + $wait;
         $node->listAt = 0.0;
-        unset($this->list[$node->address]);
-        $this->list[$node->address] = $node;
+        uasort($this->list, fn (Node $a, Node $b): int => ($a === $node) <=> ($b === $node));
         return $wait;
     }
 

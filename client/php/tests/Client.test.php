@@ -78,6 +78,17 @@ return [
         Check::same('c', $later->show($client->add('q', 'c', replicate: 1, repeat: true), 'body'));
     },
 
+    'a forgotten node is not used, but one that the user gave' => function (): void {
+        [[$first, $forgotten], $given] = [Broker::cluster(2), new Broker('given')];
+        $client = new Client([$first->address, $given->address]);
+        $client->add('q', 'a');
+        Check::same(3, count($client->settings()['nodes']));
+        $first->do('CLUSTER', 'FORGET', $forgotten->do('HELLO')[1]);
+        (fn () => $this->nodes->usable()[0]->listAt -= 10)->call($client); // ten seconds pass
+        $client->add('q', 'b', replicate: 1);
+        Check::same([$first->address, $given->address], $client->settings()['nodes']);
+    },
+
     'a node that leaves the cluster gets no jobs' => function (): void {
         $nodes = Broker::cluster(2);
         $client = new Client([$nodes[0]->address]);

@@ -31,7 +31,8 @@ class Node:
             "host": host, "port": port, "retry": Retry(NoBackoff(), 0),
         }
         self.address = f"{host}:{port}"
-        self.list_at = 0.0  # time.monotonic() when it is asked for the other nodes again
+        # time.monotonic() when it is asked for the other nodes; 0 if it failed or was never used
+        self.list_at = 0.0
         self.failures = 0
         self.not_until = 0.0  # time.monotonic() when it may be used again after a failure
         self._pool = redis.Redis(**settings).connection_pool

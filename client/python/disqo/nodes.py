@@ -37,6 +37,7 @@ class Nodes:
                     f"an address is host:port, not {address!r}; password and ssl are options")
             parts = urlsplit("//" + address)
             self._add(parts.hostname or "127.0.0.1", parts.port or DEFAULT_PORT)
+        self._given = {n.address for n in self._list}
         _all.add(self)
 
     def _add(self, host: str, port: int) -> None:
@@ -69,8 +70,7 @@ class Nodes:
             node.failures += 1
             node.not_until = time.monotonic() + wait
             node.list_at = 0.0
-            self._list.remove(node)
-            self._list.append(node)
+            self._list.sort(key=lambda n: n is node)
             return wait, news
 
     def answered(self, node: Node) -> None:
@@ -86,11 +86,18 @@ class Nodes:
         except (DisqoError, redis.RedisError):
             return  # it is asked again later
         if isinstance(reply, list):
-            with self._lock:
-                # 1, the own id, then id, host, port and priority of each node
-                for _, host, port, *_ in reply[2:]:
-                    if host:
-                        self._add(host.decode(), int(port))
+            # 1, the own id, then id, host, port and priority of each node
+            self._update([(host.decode(), int(port)) for _, host, port, *_ in reply[2:] if host])
+
+    def _update(self, named: List[Tuple[str, int]]) -> None:
+        """Add the nodes that HELLO named. Remove others, unless they work or the user gave them."""
+        stay = self._given | {f"{host}:{port}" for host, port in named}
+        with self._lock:
+            for host, port in named:
+                self._add(host, port)
+            for node in [n for n in self._list if not n.list_at and n.address not in stay]:
+                self._list.remove(node)
+                node.close()
 
     def close(self) -> None:
         """End all connections."""

@@ -198,6 +198,27 @@ def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
         later.kill()
 
 
+def test_node_is_forgotten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The client does not use that node any more, but one that the user gave."""
+    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.0)
+    first, forgotten, given = (Broker(tmp_path / name, "forgotten") for name in "abc")
+    try:
+        first.start().run("CLUSTER", "MEET", "127.0.0.1", forgotten.start().port)
+        until(lambda: len(first.run("HELLO")) == 4, "the node is known")
+        with disqo.Client(first.address, given.start().address) as client:
+            client.add("q", "a", replicate=1)
+            first.run("CLUSTER", "FORGET", forgotten.run("HELLO")[1])
+            client.add("q", "b", replicate=1)
+            first.kill()
+            assert given.show(client.add("q", "c", repeat=True, replicate=1))
+            given.kill()
+            with pytest.raises(disqo.DisqoError):
+                client.add("q", "d", repeat=True, replicate=1)
+    finally:
+        for broker in (first, forgotten, given):
+            broker.kill()
+
+
 def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> None:
     """The node that delivered the job is killed, and the next one does not know it."""
     first = cluster[0]

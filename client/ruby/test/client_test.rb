@@ -81,6 +81,21 @@ class ClientTest < DisqoTest
     assert later.show(c.add("q", "c", replicate: 1, repeat: true))
   end
 
+  # A node that the user gave stays in the list, although HELLO does not name it.
+  def test_a_forgotten_node_is_not_used
+    first, forgotten, given = Array.new(3) { broker("forgotten") }
+    first.call("CLUSTER", "MEET", "127.0.0.1", forgotten.port.to_s)
+    wait("the node is known") { first.call("HELLO").size == 4 }
+    c = client("#{first.url},#{given.url}")
+    c.add("q", "a", replicate: 1)
+    first.call("CLUSTER", "FORGET", forgotten.call("HELLO")[1])
+    Disqo::Timing.stub(:now, Disqo::Timing.now + 10) { c.add("q", "b", replicate: 1) }
+    first.stop("KILL")
+    assert given.show(c.add("q", "c", replicate: 1, repeat: true))
+    given.stop("KILL")
+    assert_raises(Disqo::Error) { c.add("q", "d", replicate: 1, repeat: true) }
+  end
+
   # The client asks the node without a copy first.
   def test_a_failure_is_told_to_a_node_that_has_the_job
     nodes = cluster

@@ -13,6 +13,7 @@ module Disqo
     LIST_AGAIN = 10    # seconds until the next one: nodes are added and replaced while a client runs
 
     # What is known about a node: failures in a row, when it may be used again, and when it is asked for the others.
+    # That is 0 if it failed or was never used.
     State = Struct.new(:node, :failures, :not_before, :list_at)
 
     # Takes what Client.new takes.
@@ -28,6 +29,8 @@ module Disqo
         add(url.hostname, url.port || DEFAULT_PORT)
       end
       raise ArgumentError, "no address of a node" if @states.empty?
+
+      @given = @states.map(&:node)
     end
 
     # The nodes that may be used now. If there are none, the one whose turn is next.
@@ -44,7 +47,7 @@ module Disqo
     def lost(node)
       @mutex.synchronize do
         state = state(node)
-        return false if state.not_before > Timing.now # another thread has noted it
+        return false if state.nil? || state.not_before > Timing.now # another thread has removed or noted it
 
         news = (state.failures % NEWS_AGAIN).zero?
         state.failures += 1
@@ -58,7 +61,8 @@ module Disqo
     # Notes that a node works. From time to time, asks it for the others.
     def answered(node)
       due = @mutex.synchronize do
-        state = state(node)
+        next unless (state = state(node))
+
         state.failures = 0
         state.not_before = 0
         state.list_at = Timing.now + LIST_AGAIN if state.list_at <= Timing.now
@@ -79,19 +83,25 @@ module Disqo
       reply = node.run([["HELLO"]], LIST_LIMIT).first
       return if reply.is_a?(Refused)
 
-      @mutex.synchronize { reply.drop(2).each { |_, host, port| add(host, port.to_i) unless host.empty? } }
+      @mutex.synchronize { keep(reply.drop(2).filter_map { |_, host, port| add(host, port.to_i) unless host.empty? }) }
     rescue Error
       nil # it is asked again later
     end
 
+    # Removes the nodes that HELLO has not named, unless they work or the user gave them.
+    def keep(named)
+      gone, @states = @states.partition { |s| s.list_at.zero? && !named.include?(s.node) && !@given.include?(s.node) }
+      gone.each { |s| s.node.close }
+    end
+
+    # Adds a node if it is not in the list, and returns it.
     def add(host, port)
       url = @first.dup
       url.scheme = %w[disqos rediss].include?(@first.scheme) ? "rediss" : "redis"
       url.hostname = host
       url.port = port
-      return if @states.any? { |s| s.node.url == url }
-
-      @states << State.new(Node.new(url, @options), 0, 0, 0)
+      @states << State.new(Node.new(url, @options), 0, 0, 0) if @states.none? { |s| s.node.url == url }
+      @states.find { |s| s.node.url == url }.node
     end
   end
 end
