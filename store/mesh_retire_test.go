@@ -129,7 +129,8 @@ func TestRetireTellsOfJobsThatBecameDue(t *testing.T) {
 	}
 	m.nodes[0].s.refusers = m.nodes[0].s.others(m.nodes[0].s.index.find(&id))
 	m.nodes[0].retire(true)
-	m.pass(2000)
+	m.pass(10_000)
+	require.Equal(t, 1, m.countInState(id, "queued"), "%v", m.states(id))
 	require.Equal(t, []string{"b"}, m.nodes[got].fetch("q", 1))
 	m.pass(3000)
 	require.Empty(t, m.nodes[other].fetch("q", 1))
