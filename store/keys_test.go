@@ -318,6 +318,29 @@ func TestRivalThatIsInNoQueue(t *testing.T) {
 	require.Equal(t, 1, m.nodes[holder].s.counts.Jobs[ClassQueued]+m.nodes[other].s.counts.Jobs[ClassQueued])
 }
 
+// The only holder of a job is down while another job with its key is added. When it is back, it gives its job to a third
+// node before anybody asks about the key. The two jobs meet all the same.
+func TestRivalThatHasMoved(t *testing.T) {
+	t.Parallel()
+	for _, retry := range []uint32{0, 300} {
+		m := newMesh(t, 3)
+		spec := m.unique("a", 1, 0)
+		spec.ID, spec.Retry = m.nodes[0].newID("q", retry == 0), retry
+		first := m.nodes[0].addUnique(spec)
+		m.pass(20)
+		m.fail(0)
+		second := m.nodes[1].addUnique(m.unique("a", 1, 0))
+		m.pass(20)
+		require.NotEqual(t, first(), second())
+		m.connect(0)
+		m.moveJob("q", 0, 2)
+		m.pass(20)
+		require.Equal(t, "queued", m.states(first())[2])
+		m.pass(askLater + 20)
+		require.Equal(t, 1, m.countInState(first(), "queued")+m.countInState(second(), "queued"), "RETRY %d", retry)
+	}
+}
+
 // In a partition, two holders have queued a job, and one of them takes it for begun. The other one drops its copy for a
 // second job with the key. The first one must keep its own, because it may beat the second job at the same time.
 func TestBegunCopyOfABeatenJobStays(t *testing.T) {

@@ -64,7 +64,7 @@ const (
 	claimPause = 5   // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
 	claimTries = 5   // so often it is tried again if the key was free a moment ago
 	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is calm
-	askBatch   = 256 // keys that unasked nodes are asked about at a time
+	askBatch   = 256 // questions about keys with unasked nodes that are sent at a time
 	askPause   = 5   // milliseconds between two batches
 	askAgain   = 1000
 	askLater   = 2000 // until nodes with a new link are asked: by then they know which jobs are done

@@ -3,8 +3,8 @@ package store
 import "github.com/disqo/disqo/store/planted"
 
 // Nodes that could not be asked may have a job with the same key. The node that has the job in its queue or at a consumer
-// asks them when there is a link to them. If one of them also has a job with the key, one of the two is removed, unless
-// consumers have got both.
+// asks them when there is a link to them. It asks all others too, because such a job may have moved by then. If one of them
+// also has a job with the key, one of the two is removed, unless consumers have got both.
 //
 // Only an answer removes a job. A question may be old when it arrives: its job may have been done since, and the other
 // one added after that. So a node whose job would have to go asks back.
@@ -132,15 +132,15 @@ func (s *protocol) askRival(now int64, o *keyOwner, mine rival, to Set, fx *Effe
 
 // askUnasked goes on with asking nodes that could not be asked before.
 func (s *protocol) askUnasked(now int64, fx *Effects) {
-	left := askBatch
+	left, all := askBatch, s.claimable()
 	s.keys.unasked.Ascend(&keyOwner{id: s.claims.askPos}, func(o *keyOwner) bool {
 		if left--; left < 0 {
 			s.claims.askPos = o.id
 			return false
 		}
-		to := o.unasked.And(s.claimable())
-		if mine, here := s.rival(o); here && !to.Empty() {
-			s.askRival(now, o, mine, to, fx)
+		if mine, here := s.rival(o); here && !o.unasked.And(all).Empty() {
+			s.askRival(now, o, mine, all, fx)
+			left = max(0, left-all.Len()+1)
 			s.claims.found = true
 		}
 		return true
