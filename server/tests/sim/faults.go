@@ -259,6 +259,7 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	}
 	p.end(p.disk.Kill())
 	p.atRisk = append(p.atRisk, held...)
+	n.wholeSince = max(n.wholeSince, s.now+down+settleTime) // heal does not start a node that was still stopping
 	life := p.boot
 	s.in(down, func() {
 		if !p.alive && p.boot == life {
