@@ -167,12 +167,7 @@ func TestSearchOfTwoNodesThatHadTheJob(t *testing.T) {
 func TestSearchThatWaitsForALink(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 4)
-	var ids []ID
-	for range 20 {
-		id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 30))
-		ids = append(ids, id)
-	}
-	m.pass(5)
+	ids := m.addMany(20, 4, 30)
 	m.partition([]int{0, 2, 3}, []int{1})
 	m.pass(31_000)
 	m.restartAll(m.saveLogs(), 0, 1, 2, 3)
