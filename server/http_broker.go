@@ -143,6 +143,10 @@ func (h httpBroker) Figures() httpapi.Figures {
 		Known: s.Node.Size(), Reachable: s.Node.Reachable(), LostCopies: s.Node.Copies(), Leaving: s.Node.Leaving(),
 		Copies: histogram(&st.Copies),
 	}
+	fig.ClientMemoryMax, fig.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
+	for part, bytes := range s.ClientMemory.Usage().Parts {
+		fig.ClientMemory = append(fig.ClientMemory, httpapi.MemoryPart{Name: broker.Part(part).String(), Bytes: bytes})
+	}
 	for _, cmd := range s.commands.All() {
 		if cmd.WasCalled() {
 			fig.Commands = append(fig.Commands, httpapi.Command{Name: cmd.Name, Calls: histogram(&cmd.Took)})

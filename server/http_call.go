@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/httpapi"
-	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -46,18 +46,14 @@ func (h httpBroker) Call(ctx context.Context, who httpapi.Login, from string, co
 	}
 	c := h.s.newCaller(from, asLogin(who))
 	if c.conn = connOf(ctx); c.conn != nil {
-		c.s.Deliveries = &c.conn.Deliveries
+		c.s.Deliveries, c.client.Memory = &c.conn.Deliveries, c.conn.Memory()
 		c.conn.BeginRequest()
 	}
 	if err := c.execute(ctx, commands); err != nil {
 		c.end(h.s, 0)
 		return nil, err
 	}
-	values, err := parseReplies(c.s.Reply.B)
-	if err != nil {
-		c.end(h.s, 0)
-		return nil, err
-	}
+	values := c.takeReplies()
 	also := func(ctx context.Context, commands ...[][]byte) error {
 		if c.conn == nil {
 			return c.execute(ctx, commands)
@@ -80,7 +76,9 @@ func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 		case c.s.Parked() && !c.s.Halt():
 			c.s.ExecuteParked()
 		case i < len(commands) && !c.s.Parked() && !c.s.Halt():
-			c.s.Execute(commands[i])
+			if err := c.executeOne(commands[i]); err != nil {
+				return err
+			}
 			i++
 		default:
 			if err := c.wait(ctx); err != nil {
@@ -91,9 +89,46 @@ func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 	return c.s.WaitLogged()
 }
 
+// errEvicted ends the request of a client whose connection is closed because it holds too much.
+const errEvicted httpapi.Fault = "OOM the clients of this node hold more than maxmemory-clients"
+
+// executeOne executes a command. If clients hold much, a command with a large reply first waits for memory.
+func (c *caller) executeOne(args [][]byte) error {
+	memory := c.client.Memory
+	if memory.Crowded() && c.s.Amplifies(args) {
+		memory.AwaitReply(c.s.Config.Get().MaxJobSize)
+		c.s.BeginBatch(time.Now()) // the wait does not count for the command
+	}
+	if memory.Evicted() {
+		return errEvicted
+	}
+	c.s.Execute(args)
+	c.s.CountMemory()
+	return nil
+}
+
+// takeReplies returns the replies of the session. They keep its buffer, so a large reply is not in memory twice.
+func (c *caller) takeReplies() (values []any) {
+	b := c.s.Reply.B
+	if c.conn != nil {
+		c.conn.CountReplies(cap(b), min(len(b), session.HTTPJobBytes))
+	}
+	c.s.Reply.B = nil
+	c.s.Sent(len(b), 0)
+	for len(b) > 0 {
+		var v any
+		v, b = parseReply(b)
+		values = append(values, v)
+	}
+	return values
+}
+
 // end closes the session. sent is how many bytes of the replies may have reached the client; see session.Close.
 func (c *caller) end(s *Server, sent uint64) {
 	c.s.Close(sent, 0)
+	c.client.Memory.Set(broker.PartReplies, 0)
+	c.client.Memory.Set(broker.PartDeliveries, 0)
+	c.client.Memory.Set(broker.PartMulti, 0)
 	s.conns.Done()
 }
 
@@ -163,35 +198,28 @@ func (c *caller) wait(ctx context.Context) error {
 	return nil
 }
 
-// parseReplies reads the replies of a session that speaks RESP2.
-func parseReplies(b []byte) (values []any, err error) {
-	limits := resp.ReplyLimits{Line: len(b), Bulk: len(b), Array: len(b), Depth: 8}
-	for r := bytes.NewReader(b); r.Len() > 0; {
-		v, err := resp.ReadReply(r, limits)
-		if err != nil {
-			return nil, err
-		}
-		values = append(values, forHTTP(v))
+// parseReply returns the first reply in b as httpapi.Answer describes it, and the rest of b. A session has written b in
+// RESP2, so it is valid. Bulk strings share its memory.
+func parseReply(b []byte) (value any, rest []byte) {
+	line, rest, _ := bytes.Cut(b[1:], []byte("\r\n"))
+	switch b[0] {
+	case '+':
+		return string(line), rest
+	case '-':
+		return httpapi.Fault(line), rest
 	}
-	return values, nil
-}
-
-// forHTTP returns a reply as httpapi expects it: errors are of its own type, and each null is nil.
-func forHTTP(reply any) any {
-	switch v := reply.(type) {
-	case resp.ErrorReply:
-		return httpapi.Fault(v)
-	case []byte:
-		if v == nil {
-			return nil
-		}
-	case []any:
-		if v == nil {
-			return nil
-		}
-		for i := range v {
-			v[i] = forHTTP(v[i])
-		}
+	n, _ := strconv.ParseInt(string(line), 10, 64)
+	switch {
+	case b[0] == ':':
+		return n, rest
+	case n < 0:
+		return nil, rest
+	case b[0] == '$':
+		return rest[:n:n], rest[n+2:]
 	}
-	return reply
+	list := make([]any, n)
+	for i := range list {
+		list[i], rest = parseReply(rest)
+	}
+	return list, rest
 }

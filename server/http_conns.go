@@ -103,6 +103,9 @@ func (l *httpConns) limit(next http.Handler) http.Handler {
 		if scarce { // otherwise the server might close it while the client sends its next request
 			w.Header().Set("Connection", "close")
 		}
+		if c, ok := nc.(*conn.HTTP); ok {
+			defer c.CountBody(r)()
+		}
 		next.ServeHTTP(w, r)
 	})
 }

@@ -129,7 +129,9 @@ func (s *Server) admit(nc net.Conn) {
 	full := s.Clients.Len() >= cfg.MaxClients
 	if !full {
 		c = conn.New(s.Broker, s.commands, nc)
-		full = !s.Clients.Add(cfg.MaxClients, &c.Client)
+		if full = !s.Clients.Add(cfg.MaxClients, &c.Client); full {
+			c.Discard()
+		}
 	}
 	if full {
 		s.refuse(nc, "ERR max number of clients reached")

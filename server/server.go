@@ -112,7 +112,7 @@ func (s *Server) open(cfg *config.Config) error {
 	if err := s.SaveIdentity(cfg); err != nil {
 		return err
 	}
-	s.FitMemory(cfg.MaxMemory, 0)
+	s.FitMemory(cfg, 0)
 	return nil
 }
 

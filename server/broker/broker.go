@@ -57,6 +57,9 @@ type Broker struct {
 	PubSub   pubsub.Hub
 	ACLLog   acl.Log
 
+	ClientMemory ClientMemory
+	waited       waitedQueues
+
 	Build    Build
 	Started  time.Time
 	RunID    string
@@ -91,6 +94,7 @@ func New(o Options) (*Broker, error) {
 		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
 	b.ending, b.endBroker = context.WithCancel(context.Background())
+	b.ClientMemory.init(cfg.ClientMemory(), b.ending.Done(), b.Log, &b.Stats.Evicted)
 	var err error
 	if b.Identity, err = cluster.OpenIdentity(cfg.Path(cfg.ClusterConfigFile)); err != nil {
 		return nil, err
@@ -169,6 +173,7 @@ func (b *Broker) WriteTimeout() time.Duration {
 // Sample updates the statistics that are averages or maximum values. It must be called every SampleEvery.
 func (b *Broker) Sample(now time.Time, calls int64) {
 	b.logDiskState()
+	b.pruneWaitedQueues(now)
 	b.Stats.Rate.sample(now, [3]int64{calls, b.Stats.NetInput.Recent(), b.Stats.NetOutput.Recent()})
 	if used := b.Node.Used(); used > b.Stats.PeakMemory.Load() {
 		b.Stats.PeakMemory.Store(used)

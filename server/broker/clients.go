@@ -23,6 +23,7 @@ type Client struct {
 	HTTP   bool // a request over HTTP, without a connection of its own
 	FD     int
 	Joined time.Time
+	Memory *Account // what its connection holds; nil if it has none
 
 	wake       func()
 	disconnect func()
@@ -81,6 +82,21 @@ func (c *Client) CurrentName() string {
 	return ""
 }
 
+// shownNameMax is how many bytes of a name CLIENT LIST and the log show. A name can be as long as a job.
+const shownNameMax = 1024
+
+// ShownName returns the name of the client for CLIENT LIST and the log.
+func (c *Client) ShownName() string {
+	name := c.CurrentName()
+	if len(name) > shownNameMax {
+		return name[:shownNameMax] + "..."
+	}
+	return name
+}
+
+// connectionBytes is about what every connection takes besides its Account: its goroutine, small buffers and state.
+const connectionBytes = 20 << 10
+
 // UserName returns the name of the user.
 func (c *Client) UserName() string {
 	if l := c.Login.Load(); l.Name != "" {
@@ -103,7 +119,8 @@ func (c *Client) Line(now time.Time) string {
 	for _, f := range []struct {
 		on     bool
 		letter string
-	}{{c.Monitor.Load(), "O"}, {c.Subscribed(), "P"}, {c.Blocked.Load(), "b"}, {c.Closing.Load(), "c"}, {c.Unix, "U"}} {
+	}{{c.Monitor.Load(), "O"}, {c.Subscribed(), "P"}, {c.Blocked.Load(), "b"}, {c.Closing.Load(), "c"}, {c.Unix, "U"},
+		{c.Memory != nil && c.Memory.NoEvict.Load(), "e"}} {
 		if f.on {
 			flags += f.letter
 		}
@@ -113,9 +130,10 @@ func (c *Client) Line(now time.Time) string {
 	}
 	idle := (now.UnixMilli() - c.Active.Load()) / 1000
 	channels, patterns := c.Subscriptions()
-	return fmt.Sprintf("id=%d addr=%s fd=%d name=%s age=%d idle=%d flags=%s qbuf=%d qbuf-free=0 obl=%d oll=0 omem=%d events=r cmd=%s user=%s resp=%d sub=%d psub=%d db=%d\n",
-		c.ID, c.Addr, c.FD, c.CurrentName(), int(now.Sub(c.Joined).Seconds()), max(0, idle), flags,
-		c.InBuf.Load(), c.OutBuf.Load(), c.OutBuf.Load(), strings.ToLower(c.LastCommand()), c.UserName(), c.RESP.Load(), channels, patterns, c.Database.Load())
+	return fmt.Sprintf("id=%d addr=%s fd=%d name=%s age=%d idle=%d flags=%s qbuf=%d qbuf-free=0 obl=%d oll=0 omem=%d events=r cmd=%s user=%s resp=%d sub=%d psub=%d db=%d multi-mem=%d tot-mem=%d\n",
+		c.ID, c.Addr, c.FD, c.ShownName(), int(now.Sub(c.Joined).Seconds()), max(0, idle), flags,
+		c.InBuf.Load(), c.OutBuf.Load(), c.OutBuf.Load(), strings.ToLower(c.LastCommand()), c.UserName(), c.RESP.Load(), channels, patterns, c.Database.Load(),
+		c.Memory.Part(PartMulti), connectionBytes+c.Memory.Total())
 }
 
 // Clients is the set of connected clients.

@@ -9,13 +9,15 @@ import (
 )
 
 // collectorExtra is how many bytes the process may use besides the jobs before the garbage collector runs more often.
-// It is for connections, buffers and the program itself.
-const collectorExtra = 256 << 20
+// It is for connections and their buffers. Operators plan 256 MiB. The rest of that is for the program itself, which the
+// collector does not count, and for what is allocated while it runs.
+const collectorExtra = 208 << 20
 
 // FitMemory sets the limit of the garbage collector for maxmemory. It warns if the machine has too little memory.
-func (b *Broker) FitMemory(maxMemory, used int64) {
+func (b *Broker) FitMemory(cfg *config.Config, used int64) {
+	maxMemory := cfg.MaxMemory
 	if !b.embedded && os.Getenv("GOMEMLIMIT") == "" { // otherwise the limit is the user's
-		debug.SetMemoryLimit(collectorLimit(maxMemory, used, config.MachineMemory().Bytes))
+		debug.SetMemoryLimit(collectorLimit(maxMemory, used, cfg.ExtraClientMemory(), config.MachineMemory().Bytes))
 	}
 	machine := config.MachineMemory()
 	if safe := machine.Bytes - machine.Bytes/4; safe > 0 && (maxMemory == 0 || maxMemory > safe) {
@@ -26,11 +28,11 @@ func (b *Broker) FitMemory(maxMemory, used int64) {
 
 // collectorLimit returns the memory limit for the garbage collector. It is maxmemory or the memory in use, whichever is
 // more, plus a quarter for fragmentation. If the limit were lower than the memory in use, the collector would run all
-// the time.
-func collectorLimit(maxMemory, used, machine int64) int64 {
+// the time. clients is how much more than usual clients may hold.
+func collectorLimit(maxMemory, used, clients, machine int64) int64 {
 	limit := int64(math.MaxInt64)
 	if needed := max(maxMemory, used); maxMemory > 0 && needed <= math.MaxInt64/2 {
-		limit = needed + needed/4 + collectorExtra
+		limit = needed + needed/4 + collectorExtra + min(clients, math.MaxInt64/4)
 	}
 	if machine > 0 {
 		limit = min(limit, machine-machine/8)

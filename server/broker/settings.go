@@ -45,9 +45,10 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 	b.Node.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
 	b.Node.SetMaxQueues(int64(new.MaxQueues))
 	b.Node.SetDefaults(new.DefaultReplicate, new.DefaultSync)
-	if old.MaxMemory != new.MaxMemory {
+	if old.MaxMemory != new.MaxMemory || old.ClientMemory() != new.ClientMemory() {
 		b.Node.SetMaxMemory(new.MaxMemory)
-		b.FitMemory(new.MaxMemory, b.Node.Used())
+		b.ClientMemory.SetLimit(new.ClientMemory())
+		b.FitMemory(new, b.Node.Used())
 	}
 	if b.level != nil {
 		b.level.Set(LogLevel(new.LogLevel))

@@ -11,6 +11,7 @@ import (
 type Stats struct {
 	Connections Counter      // accepted
 	Rejected    Counter      // refused: maxclients, protected mode
+	Evicted     Counter      // clients closed for maxmemory-clients
 	NetInput    Counter      // bytes
 	NetOutput   Counter      // bytes
 	Blocked     atomic.Int64 // clients that wait in GETJOB now
@@ -22,7 +23,7 @@ type Stats struct {
 
 // Reset is CONFIG RESETSTAT.
 func (s *Stats) Reset() {
-	for _, c := range []*Counter{&s.Connections, &s.Rejected, &s.NetInput, &s.NetOutput} {
+	for _, c := range []*Counter{&s.Connections, &s.Rejected, &s.Evicted, &s.NetInput, &s.NetOutput} {
 		c.Reset()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 )
@@ -121,10 +122,22 @@ func infoMemory(s *session.Session, p func(string, any)) {
 	p("maxmemory", s.Config.Get().MaxMemory)
 	p("maxmemory_policy", s.Config.Get().MaxMemoryPolicy)
 	p("memory_level", s.Node.MemoryLevel())
+	infoClientMemory(s, p)
 	p("go_heap_bytes", heap)
 	p("go_goroutines", runtime.NumGoroutine())
 	p("go_maxprocs", runtime.GOMAXPROCS(0))
 	p("go_gc_cycles", cycles)
+}
+
+// infoClientMemory shows what clients hold. It is not a part of used_memory.
+func infoClientMemory(s *session.Session, p func(string, any)) {
+	usage := s.ClientMemory.Usage()
+	p("maxmemory_clients", s.ClientMemory.Limit())
+	p("mem_clients_normal", usage.RESP)
+	p("mem_clients_http", usage.HTTP)
+	for part := range broker.Parts {
+		p("mem_clients_"+part.String(), usage.Parts[part])
+	}
 }
 
 func infoStats(s *session.Session, p func(string, any)) {
@@ -137,6 +150,7 @@ func infoStats(s *session.Session, p func(string, any)) {
 	p("instantaneous_input_kbps", fmt.Sprintf("%.2f", rate[1]/1024))
 	p("instantaneous_output_kbps", fmt.Sprintf("%.2f", rate[2]/1024))
 	p("rejected_connections", s.Stats.Rejected.Recent())
+	p("evicted_clients", s.Stats.Evicted.Recent())
 	subscriptions := s.PubSub.Figures()
 	p("pubsub_channels", subscriptions.Channels)
 	p("pubsub_patterns", subscriptions.Patterns)

@@ -51,12 +51,13 @@ type Config struct {
 
 	// Memory and jobs.
 
-	MaxMemory       int64  // for jobs and queues; 0 = no limit
-	MaxMemoryPolicy string // when memory is full: "acks" (drop jobs that can never be delivered again) or "noeviction"
-	MaxJobSize      int64  // largest body of a job, 1kb..512mb
-	MaxQueueName    int    // longest queue name in bytes, 1..65535
-	MaxQueues       int    // queues at the same time, 1..1000000000
-	Databases       int    // name spaces for SELECT, 1 or more
+	MaxMemory        int64        // for jobs and queues; 0 = no limit
+	MaxMemoryClients ClientsLimit // for what all clients hold together; see ClientMemory
+	MaxMemoryPolicy  string       // when memory is full: "acks" (drop jobs that can never be delivered again) or "noeviction"
+	MaxJobSize       int64        // largest body of a job, 1kb..512mb
+	MaxQueueName     int          // longest queue name in bytes, 1..65535
+	MaxQueues        int          // queues at the same time, 1..1000000000
+	Databases        int          // name spaces for SELECT, 1 or more
 
 	// What one client may ask for.
 

@@ -57,6 +57,8 @@ var addedDirectives = []directive{
 		"commands queued by one MULTI"},
 	{"multi-max-bytes", readable | settable, size(func(c *Config) *int64 { return &c.MultiMaxBytes }, 64*mb, 1*kb, 1*gb),
 		"bytes queued by one MULTI"},
+	{"maxmemory-clients", readable | settable, clientsLimit(func(c *Config) *ClientsLimit { return &c.MaxMemoryClients }),
+		"memory that all clients together may hold, besides maxmemory; beyond it, those that hold the most are closed. 0 is no limit. auto is 144mb and an eighth of maxmemory, at most a quarter of the machine, but always enough for the limits of one client"},
 	{"shutdown-delay", readable | settable, number(func(c *Config) *int { return &c.ShutdownDelay }, 0, 0, 86400, "seconds"),
 		"after SIGTERM, keep serving and accepting clients for this long, so that load balancers have time to notice"},
 	{"shutdown-timeout", readable | settable, number(func(c *Config) *int { return &c.ShutdownTimeout }, 10, 0, 86400, "seconds"),

@@ -12,8 +12,9 @@
 //	batching.go   let other connections execute their commands before replies are sent
 //	output.go     send replies to clients that read slowly
 //	pushes.go     close clients that read MONITOR or messages of channels too slowly
+//	memory.go     count what the client holds, and wait for memory
 //	receipt.go    find out which jobs have arrived at the client
-//	http.go       do the same for HTTP clients
+//	http.go       do the same for HTTP clients; http_memory.go counts what they hold
 package conn
 
 import (
@@ -50,6 +51,7 @@ type Conn struct {
 	s   session.Session
 
 	eof           bool
+	reserved      int          // the bytes that are reserved for the large command that is arriving; 0 if none is
 	drainUntil    time.Time    // when to stop reading because the broker stops; zero if it does not stop
 	batchStart    time.Time    // when the current batch began
 	commandStart  time.Time    // when the first part of an incomplete command arrived; zero if there is none
@@ -82,6 +84,7 @@ func New(b *broker.Broker, commands *session.Commands, nc net.Conn) *Conn {
 	c.lastReadNanos.Store(c.lastRead.UnixNano())
 	c.onReadable = c.serveSocket
 	c.initClient()
+	c.openAccount()
 	c.s.Init(b, commands, &c.Client, c.Wake)
 	return c
 }
@@ -173,7 +176,9 @@ func (c *Conn) closeGracefully() {
 
 // run executes the commands that were received. now is the current time; it is read only once for each batch.
 func (c *Conn) run(now time.Time) {
+	c.Client.Memory.AwaitEvictions()
 	c.batchStart = now
+	executed := false
 	c.s.BeginBatch(now)
 	if c.s.Pops() > 0 { // the client has probably received them, because it sends something else
 		c.confirm(now)
@@ -181,17 +186,18 @@ func (c *Conn) run(now time.Time) {
 	if c.s.Parked() && !c.s.Closing && !c.s.Halt() {
 		c.s.ExecuteParked()
 	}
-	for !c.s.Closing && !c.s.Halt() {
+	for !c.s.Closing && !c.s.Halt() && !c.Client.Memory.Evicted() {
 		cmd, ok, err := c.dec.Next(c.s.Limits())
 		if err != nil {
+			c.reserved = 0
 			c.s.RefuseInput(err)
 			continue
 		}
 		if !ok {
 			break
 		}
-		c.commandStart = time.Time{}
-		c.s.Execute(cmd.Args)
+		c.commandStart, c.reserved, executed = time.Time{}, 0, true
+		c.execute(cmd.Args)
 		if len(c.s.Ready()) >= batchOutput {
 			if !c.flush() {
 				c.s.Closing = true
@@ -205,9 +211,13 @@ func (c *Conn) run(now time.Time) {
 	case c.commandStart.IsZero():
 		c.commandStart = now
 	}
-	if c.dec.Size() > session.BusyBytes {
+	switch {
+	case executed && c.b.ClientMemory.Tight():
+		c.dec.Shrink()
+	case c.dec.Size() > session.BusyBytes:
 		c.dec.Release()
 	}
+	c.countMemory()
 }
 
 // flush sends the replies of the batch, when everything that they confirm is safe in the log. It waits if the client
@@ -217,12 +227,7 @@ func (c *Conn) flush() bool {
 		return false // the broker stops, and the client must not get a confirmation
 	}
 	c.s.AddPushes()
-	b := c.s.Ready()
-	kept, pending, err := c.out.send(b, len(b) == len(c.s.Reply.B) && cap(b) > session.BusyBytes)
-	if c.b.Stats.NetOutput.Add(int64(len(b))); kept {
-		c.s.Reply.B = nil
-	}
-	c.s.Sent(len(b), session.BusyBytes)
+	pending, err := c.sendReady()
 	cfg := c.b.Config.Get()
 	switch limit := c.s.OutputLimit().Hard; {
 	case err != nil:
@@ -253,6 +258,26 @@ func (c *Conn) flush() bool {
 	return err == nil
 }
 
+// sendReady passes the replies that are ready to the output. It returns the results of output.send.
+func (c *Conn) sendReady() (pending int, err error) {
+	if c.Client.Memory.Evicted() {
+		c.out.fail(errEvicted)
+	}
+	b := c.s.Ready()
+	// The output may keep a large buffer instead of a copy, unless most of it is empty.
+	give := len(b) == len(c.s.Reply.B) && cap(b) > session.BusyBytes && len(b) > cap(b)/4
+	if give {
+		c.Client.Memory.Set(broker.PartReplies, 0) // it must not count twice
+	}
+	kept, pending, err := c.out.send(b, give)
+	if c.b.Stats.NetOutput.Add(int64(len(b))); kept {
+		c.s.Reply.B = nil
+	}
+	c.s.Sent(len(b), c.spareBytes())
+	c.Client.Memory.Set(broker.PartReplies, cap(c.s.Reply.B))
+	return pending, err
+}
+
 // unauthWriteTimeout is how long a client that has not logged in may take to accept its replies. It applies if only the
 // goroutine of the output can write.
 const unauthWriteTimeout = 100 * time.Millisecond
@@ -274,6 +299,9 @@ const eofCopiesTimeout = 10_000
 
 // close ends the connection. Jobs in replies that did not arrive return to their queues.
 func (c *Conn) close() {
+	if c.Client.Memory.Evicted() {
+		c.out.fail(errEvicted) // others wait for its memory, so it gets no time to read
+	}
 	c.logSlow()
 	if c.s.Unconfirmed() > 0 && c.out.failed() == nil {
 		c.awaitReceipt()
@@ -289,6 +317,7 @@ func (c *Conn) close() {
 	}
 	_ = c.nc.Close()
 	c.s.Close(sent, arrived)
+	c.closeAccount()
 	c.b.Clients.Remove(&c.Client)
 	c.b.Log.Debug("client closed", "client", c.Client.Addr)
 }

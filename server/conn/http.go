@@ -21,6 +21,7 @@ type HTTP struct {
 	Deliveries node.Deliveries // the latest deliveries to the client; only the current request may use them
 
 	b       *broker.Broker
+	memory  *broker.Account
 	group   *sync.WaitGroup
 	socket  syscall.RawConn
 	written atomic.Uint64 // bytes that the kernel has accepted
@@ -42,11 +43,15 @@ type sentReply struct {
 
 // NewHTTP returns an HTTP connection. group counts its goroutines.
 func NewHTTP(b *broker.Broker, nc net.Conn, group *sync.WaitGroup) *HTTP {
-	return &HTTP{Conn: nc, b: b, group: group, socket: socket.Raw(nc)}
+	memory := b.ClientMemory.Open(true, func() { go shutdownSocket(nc) }) // closing a socket may wait for its reader
+	return &HTTP{Conn: nc, b: b, memory: memory, group: group, socket: socket.Raw(nc)}
 }
 
 // Write implements net.Conn.
 func (c *HTTP) Write(b []byte) (int, error) {
+	if len(b) > httpCounted {
+		defer c.countWrite(len(b))()
+	}
 	n, err := c.Conn.Write(b)
 	c.written.Add(uint64(n))
 	return n, err
@@ -128,6 +133,7 @@ func (c *HTTP) check() {
 
 // Close implements net.Conn. It keeps the socket until the client has received the last responses.
 func (c *HTTP) Close() error {
+	c.closeAccount()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/socket"
+	"github.com/disqo/disqo/server/broker"
 )
 
 // errStalled is the error for a client that accepts no data.
@@ -30,6 +31,7 @@ type output struct {
 	timeout  func() time.Duration
 	lastRead func() time.Time // when the client last sent something; safe for any goroutine
 	wake     func()           // tells the connection that err was set
+	memory   *broker.Account
 
 	attempt func(fd uintptr) bool // stored to avoid an allocation for each write
 	try     []byte
@@ -40,8 +42,9 @@ type output struct {
 
 	mu      sync.Mutex
 	changed sync.Cond // signals that pending has decreased or err was set
-	queue   [][]byte  // data that the goroutine will send
+	queue   []chunk   // data that the goroutine will send
 	pending int       // bytes that the kernel has not accepted yet
+	held    int       // the capacity of the buffers with these bytes
 	least   int       // the minimum of pending since the last call of backlog
 	sending bool      // the goroutine is running
 	sent    uint64    // total number of bytes that the kernel has accepted
@@ -87,6 +90,7 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 	if o.err != nil || len(b) == 0 {
 		return false
 	}
+	size := cap(b)
 	if !o.sending {
 		n := o.writeNow(b)
 		o.sent += uint64(n)
@@ -98,21 +102,36 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 	}
 	o.pending += len(b)
 	if give {
-		o.queue = append(o.queue, b)
+		o.queue = append(o.queue, chunk{b, size})
+		o.hold(size)
 		return true
 	}
 	for len(b) > 0 {
 		last := len(o.queue) - 1
-		if last < 0 || len(o.queue[last]) == cap(o.queue[last]) {
-			o.queue = append(o.queue, make([]byte, 0, min(max(len(b), quietBytes), writeMax)))
+		if last < 0 || len(o.queue[last].b) == cap(o.queue[last].b) {
+			size = min(max(len(b), quietBytes), writeMax)
+			o.queue = append(o.queue, chunk{make([]byte, 0, size), size})
+			o.hold(size)
 			last++
 		}
-		chunk := o.queue[last]
-		n := min(len(b), cap(chunk)-len(chunk))
-		o.queue[last] = append(chunk, b[:n]...)
+		tail := &o.queue[last].b
+		n := min(len(b), cap(*tail)-len(*tail))
+		*tail = append(*tail, b[:n]...)
 		b = b[n:]
 	}
 	return false
+}
+
+// chunk is a part of the queue of an output.
+type chunk struct {
+	b    []byte
+	size int // of the buffer that b keeps in memory
+}
+
+// hold adds to the memory that the output holds. The caller must hold the lock.
+func (o *output) hold(bytes int) {
+	o.held += bytes
+	o.memory.Set(broker.PartOutput, o.held)
 }
 
 // writeNow writes as much as the kernel accepts without waiting. It returns the number of bytes.
@@ -131,14 +150,14 @@ func (o *output) drain() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for len(o.queue) > 0 && o.err == nil {
-		chunk := o.queue[0]
-		o.queue[0] = nil
+		b, size := o.queue[0].b, o.queue[0].size
+		o.queue[0] = chunk{}
 		o.queue = o.queue[1:]
-		for len(chunk) > 0 && o.err == nil {
+		for len(b) > 0 && o.err == nil {
 			o.mu.Unlock()
-			n, err := o.write(chunk[:min(len(chunk), writeMax)])
+			n, err := o.write(b[:min(len(b), writeMax)])
 			o.mu.Lock()
-			chunk = chunk[n:]
+			b = b[n:]
 			o.sent += uint64(n)
 			o.pending -= n
 			o.least = min(o.least, o.pending)
@@ -147,8 +166,10 @@ func (o *output) drain() {
 			}
 			o.changed.Broadcast()
 		}
+		o.hold(-size)
 	}
 	o.sending, o.queue = false, nil
+	o.hold(-o.held)
 	o.changed.Broadcast()
 	if o.err != nil {
 		o.wake()

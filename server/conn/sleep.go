@@ -82,6 +82,7 @@ func (c *Conn) await() error {
 			if !c.s.Halted() && !c.s.WaitsForCopies() {
 				c.s.Sent(0, quietBytes)
 				c.dec.Release()
+				c.countMemory()
 			}
 			runtime.Gosched() // another goroutine may be about to deliver a job
 			continue
@@ -148,7 +149,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 
 // large reports whether the connection uses more memory than a quiet one should.
 func (c *Conn) large() bool {
-	return !c.s.WaitsForCopies() && (cap(c.s.Reply.B) > quietBytes || c.dec.Buffered() == 0 && c.dec.Size() > quietBytes)
+	return !c.s.WaitsForCopies() && (cap(c.s.Reply.B) > quietBytes || c.dec.Buffered() == 0 && c.dec.Memory() > quietBytes)
 }
 
 // sleep reads until input arrives, Wake is called, or the time at is reached. If the connection may not read now, it
@@ -184,6 +185,9 @@ func (c *Conn) sleep(at time.Time) (got bool, err error) {
 // space returns the buffer for the next input. It is empty if the connection may not read now.
 func (c *Conn) space() []byte {
 	if c.eof || c.s.Closing || c.s.MustWait() && int64(c.dec.Buffered()) >= c.b.Config.Get().ClientInputBufferLimit {
+		return nil
+	}
+	if c.reserveInput(); c.Client.Memory.Evicted() {
 		return nil
 	}
 	return c.dec.Space()

@@ -63,11 +63,17 @@ func matchOne(pattern string, c byte) (matches bool, size int) {
 	return pattern[0] == c, 1
 }
 
-// matchClass matches one character with a pattern that begins with a class such as [a-c]. If the class has no end, the
-// whole pattern belongs to it.
+// matchClass matches one character with a pattern that begins with a class such as [a-c].
 func matchClass(pattern string, c byte) (matches bool, size int) {
+	negated, size := eachRange(pattern, func(low, high byte) { matches = matches || low <= c && c <= high })
+	return matches != negated, size
+}
+
+// eachRange calls yield with the ranges of the class at the beginning of a pattern. If the class has no end, the whole
+// pattern belongs to it.
+func eachRange(pattern string, yield func(low, high byte)) (negated bool, size int) {
 	i := 1
-	negated := i < len(pattern) && pattern[i] == '^'
+	negated = i < len(pattern) && pattern[i] == '^'
 	if negated {
 		i++
 	}
@@ -81,7 +87,7 @@ func matchClass(pattern string, c byte) (matches bool, size int) {
 			i += 2
 			high = pattern[i]
 		}
-		matches = matches || min(low, high) <= c && c <= max(low, high)
+		yield(min(low, high), max(low, high))
 	}
-	return matches != negated, min(i+1, len(pattern))
+	return negated, min(i+1, len(pattern))
 }

@@ -26,6 +26,10 @@ type Figures struct {
 
 	MemoryUsed, MemoryMax int64 // bytes used by jobs and queues; 0: no limit
 
+	ClientMemory    []MemoryPart // what clients hold
+	ClientMemoryMax int64        // bytes; 0: no limit
+	Evicted         int64        // clients that were closed because of that limit
+
 	Log     node.LogInfo
 	Loading bool
 
@@ -36,6 +40,12 @@ type Figures struct {
 	BadMessages          int64
 	Copies               Histogram // how long ADDJOBs waited for copies
 	LostCopies           node.Copies
+}
+
+// MemoryPart is the memory that is used for one purpose.
+type MemoryPart struct {
+	Name  string
+	Bytes int64
 }
 
 // Peer is another node of the cluster.

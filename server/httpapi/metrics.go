@@ -66,6 +66,13 @@ var metrics = []metric{
 
 	gauge("memory_used_bytes", "Bytes accounted to jobs and queues.", func(s *scrape) float64 { return float64(s.MemoryUsed) }),
 	gauge("memory_max_bytes", "maxmemory; 0 is no bound.", func(s *scrape) float64 { return float64(s.MemoryMax) }),
+	gauges("client_memory_bytes", "Bytes that clients hold, by what they are for.", []string{"part"}, func(s *scrape, emit emit) {
+		for _, part := range s.ClientMemory {
+			emit(float64(part.Bytes), part.Name)
+		}
+	}),
+	gauge("client_memory_max_bytes", "maxmemory-clients; 0 is no bound.", func(s *scrape) float64 { return float64(s.ClientMemoryMax) }),
+	counter("clients_evicted_total", "Clients closed because of maxmemory-clients.", func(s *scrape) float64 { return float64(s.Evicted) }),
 	gauge("loading", "1 while the append-only file is loaded.", func(s *scrape) float64 { return oneIf(s.Loading) }),
 
 	gauge("aof_enabled", "1 if there is an append-only file.", func(s *scrape) float64 { return oneIf(s.Log.State != "off") }),

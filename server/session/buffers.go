@@ -1,6 +1,13 @@
 package session
 
-import "sync"
+import (
+	"fmt"
+	"math"
+	"math/bits"
+	"sync"
+
+	"github.com/disqo/disqo/server/broker"
+)
 
 // BusyBytes is the amount of memory that a busy connection keeps for its replies.
 const BusyBytes = 64 << 10
@@ -18,7 +25,7 @@ var largeReplies = sync.Pool{New: func() any { return new([largeReply]byte) }}
 // growReplies makes space for n more bytes of replies if they need a large buffer.
 func (s *Session) growReplies(n int) {
 	have, b := len(s.Reply.B), s.Reply.B
-	if have+n <= max(cap(b), smallReply) || have+n > largeReply {
+	if have+n <= max(cap(b), smallReply) || have+n > largeReply || s.ClientMemory.Tight() {
 		return
 	}
 	s.Reply.B = append(largeReplies.Get().(*[largeReply]byte)[:0], b...)
@@ -28,7 +35,84 @@ func (s *Session) growReplies(n int) {
 func (s *Session) AddBody(body []byte) {
 	s.growReplies(len(body) + 32)
 	s.Reply.Bulk(body)
+	if cap(s.Reply.B) > largeReply {
+		s.Client.Memory.Set(broker.PartReplies, cap(s.Reply.B))
+	}
 }
+
+// HTTPJobBytes is the size at which a reply to an HTTP client takes no more jobs to deliver. As JSON, they need several
+// times as much memory.
+const HTTPJobBytes = 8 << 20
+
+// ReplyTakesMore is for commands that may return less than they were asked for, such as GETJOB. Called after each element,
+// it reports whether another may follow: the replies are shorter than limit, and clients have the memory for more.
+func (s *Session) ReplyTakesMore(limit int) bool {
+	n := len(s.Reply.B)
+	return n < limit && (n < largeReply || s.extendReplies(limit, 0))
+}
+
+// ExtendReply is for commands that must not return less because of other clients. Called after each element, it returns an
+// error if clients do not have the memory for more. limit is the size of the replies at which the command ends anyway.
+func (s *Session) ExtendReply(limit int) error {
+	if n := len(s.Reply.B); n < largeReply || n >= limit || s.extendReplies(limit, math.MaxInt) {
+		return nil
+	}
+	return s.errReplyMemory()
+}
+
+// extendReplies doubles the buffer of the replies if it is nearly full. For modest, see broker.Account.Admit.
+func (s *Session) extendReplies(limit, modest int) bool {
+	b := s.Reply.B
+	size := powerOfTwoAbove(len(b) + len(b)/2)
+	if size > limit/2 {
+		size = limit + limit/16 // the last element may end beyond the limit
+	}
+	if hasSpace := cap(b)-len(b) >= len(b)/8; hasSpace || size <= cap(b) {
+		s.Client.Memory.Set(broker.PartReplies, cap(b))
+		return !s.Client.Memory.Evicted()
+	}
+	return s.resizeReplies(size, modest)
+}
+
+// ReserveReply is for commands that know the size of their reply before they write it. It makes space for n more bytes, or
+// returns an error if clients do not have the memory.
+func (s *Session) ReserveReply(n int) error {
+	size := len(s.Reply.B) + n
+	if size <= max(cap(s.Reply.B), largeReply) {
+		s.growReplies(n)
+		return nil
+	}
+	if !s.resizeReplies(max(size, len(s.Reply.B)/4*5), math.MaxInt) { // EXEC may add many small replies to a large one
+		return s.errReplyMemory()
+	}
+	return nil
+}
+
+func (s *Session) resizeReplies(size, modest int) bool {
+	if !s.Client.Memory.Admit(broker.PartReplies, size, modest) {
+		return false
+	}
+	b := append(make([]byte, 0, size), s.Reply.B...)
+	s.freeReplies()
+	s.Reply.B = b
+	return true
+}
+
+func (s *Session) errReplyMemory() error {
+	return s.errClientMemory("this reply", "ask for less at once, or try again later")
+}
+
+// ErrReplyTooLarge returns the refusal of a command whose reply would exceed ReplyLimit. advice says what to do instead.
+func (s *Session) ErrReplyTooLarge(advice string) error {
+	limit, source := s.ReplyLimit(), "client-output-buffer-limit sets this limit"
+	if limit == replyMax {
+		source = "no reply is larger, whatever client-output-buffer-limit allows"
+	}
+	return Fault(fmt.Sprintf("ERR the reply would exceed %d bytes; %s (%s)", limit, advice, source))
+}
+
+// powerOfTwoAbove returns the lowest power of two that is greater than n.
+func powerOfTwoAbove(n int) int { return 1 << bits.Len(uint(n)) }
 
 // freeReplies frees the memory of the replies. They must have been sent.
 func (s *Session) freeReplies() {

@@ -25,7 +25,9 @@ func (s *Session) dropHeld() {
 		return
 	}
 	s.held = slices.DeleteFunc(s.held, func(h heldJob) bool { return !s.Node.HasDelivery(&h.id, h.token) })
-	s.heldMost = 2 * len(s.held)
+	if s.heldMost = 2 * len(s.held); cap(s.held) > 2*max(heldLeast, s.heldMost) {
+		s.held = append([]heldJob(nil), s.held...)
+	}
 }
 
 // HoldsJobs reports whether the client has held jobs that are not done. They would return if the connection ended.

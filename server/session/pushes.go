@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
 )
 
@@ -13,8 +14,9 @@ type pushes struct {
 	some    atomic.Bool // b is not empty
 	overrun atomic.Bool // see Overrun
 
-	mu sync.Mutex
-	b  []byte
+	mu     sync.Mutex
+	b      []byte
+	memory *broker.Account // counts b; nil before the first push
 }
 
 // push gives the client something that it gets without a command for it. If too much waits already, the client gets
@@ -30,6 +32,8 @@ func (s *Session) push(b []byte) {
 		p.b, first = nil, true
 		p.some.Store(false)
 		p.overrun.Store(true)
+	case !p.grow(s.Client.Memory, len(b)):
+		first = false
 	default:
 		p.b = append(p.b, b...)
 		p.some.Store(true)
@@ -40,6 +44,24 @@ func (s *Session) push(b []byte) {
 	}
 }
 
+// grow makes space for n more bytes. It counts the memory before it allocates it, because one message can go to thousands
+// of subscribers. It returns false if the client is evicted. The caller holds the lock.
+func (p *pushes) grow(memory *broker.Account, n int) bool {
+	size := len(p.b) + n
+	if size > cap(p.b) {
+		size, p.memory = max(size, cap(p.b)/2*3), memory
+		memory.Set(broker.PartPushes, size)
+	}
+	if memory.Evicted() {
+		p.b = nil
+		return false
+	}
+	if size > cap(p.b) {
+		p.b = append(make([]byte, 0, size), p.b...)
+	}
+	return true
+}
+
 // take returns what was pushed since the last call.
 func (p *pushes) take() []byte {
 	p.mu.Lock()
@@ -47,6 +69,7 @@ func (p *pushes) take() []byte {
 	b := p.b
 	p.b = nil
 	p.some.Store(false)
+	p.memory.Set(broker.PartPushes, 0)
 	return b
 }
 
@@ -82,7 +105,12 @@ func (s *Session) AddPushes() {
 		at = s.pendingAdds[0].at
 	}
 	b := s.pushes.take()
-	s.Reply.B = slices.Insert(s.Reply.B, at, b...)
+	if len(s.Reply.B) == 0 && len(b) > cap(s.Reply.B) {
+		s.Reply.B = b
+	} else {
+		s.Reply.B = slices.Insert(s.Reply.B, at, b...)
+	}
+	s.Client.Memory.Set(broker.PartReplies, cap(s.Reply.B))
 	if s.keepUntil = at + len(b); s.InExec {
 		s.replyStart = s.keepUntil
 	}

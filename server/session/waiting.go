@@ -44,6 +44,9 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	s.growReplies(s.fetchedBytes) // the next reply is probably as large, and the node should not wait for an allocation under its lock
 	from, first := len(s.Reply.B), len(s.sent)
 	limit := from + s.ReplyLimit()
+	if s.Client.HTTP {
+		limit = min(limit, from+HTTPJobBytes)
+	}
 	s.Reply.Array(req.Count)
 	head := len(s.Reply.B) - from
 	got, err = s.Node.Fetch(req.Queues, node.Taking{Token: req.Token || req.Held}, req.Count, &s.Logged, func(j *node.Job) bool {
@@ -55,7 +58,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		if req.Held {
 			s.held = append(s.held, heldJob{d.id, j.Token})
 		}
-		return len(s.Reply.B) < limit
+		return s.ReplyTakesMore(limit)
 	})
 	if got == 0 {
 		s.Reply.B = s.Reply.B[:from]
@@ -172,9 +175,7 @@ func (w *waiter) reset() {
 	w.done.Store(false)
 	w.ticket, w.until, w.got, w.job, w.logged = nil, 0, false, Delivery{}, node.LogPos{}
 	w.counters, w.token, w.held, w.pop = false, false, false, nil
-	if w.reply.B = w.reply.B[:0]; cap(w.reply.B) > waiterBytes {
-		w.reply.B = nil
-	}
+	w.reply.B = w.reply.B[:0]
 }
 
 // waiterBytes is the amount of memory that a waiter keeps for its next reply.
@@ -186,6 +187,11 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	if s.RightsLost() {
 		s.Client.Blocked.Store(false)
 		s.Fail(ErrRightsLost)
+		return
+	}
+	if err := s.admitWait(queues); err != nil {
+		s.Client.Blocked.Store(false)
+		s.Fail(err)
 		return
 	}
 	w := s.spareWaiter
@@ -204,6 +210,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	ticket, err := s.Node.Block(queues, how, w)
 	if err != nil {
+		s.releaseWait()
 		s.Client.Blocked.Store(false)
 		s.Fail(err)
 		return
@@ -222,6 +229,7 @@ func (s *Session) WaitIsOver() bool { return s.waiter.done.Load() }
 // endWait removes the waiter from its queues. It must be claimed, and its reply must be complete.
 func (s *Session) endWait() {
 	s.Node.Unblock(s.waiter.ticket)
+	s.releaseWait()
 	s.spareWaiter, s.waiter = s.waiter, nil
 	s.Client.Blocked.Store(false)
 	s.Stats.Blocked.Add(-1)
@@ -270,6 +278,9 @@ func (s *Session) replyToWaiter(w *waiter, errText string) {
 		w.pop.none(&s.Reply)
 	default:
 		s.Reply.NullArray()
+	}
+	if cap(w.reply.B) > waiterBytes {
+		w.reply.B = nil
 	}
 	if w.silent {
 		s.removeReply(from)

@@ -1,0 +1,154 @@
+package broker
+
+import (
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// ClientMemory counts the memory that all clients of a node hold, and keeps it within maxmemory-clients. It is separate
+// from maxmemory, so clients cannot take the space of jobs. As the total grows, the node takes ever harder measures:
+//
+//	above 3/4 of the limit   large requests are refused or shortened (Admit), and spare buffers are freed (Tight)
+//	above 7/8                large transfers wait until others are done (Await)
+//	above the limit          the clients that hold the most are closed, as in Redis
+//
+// Each connection has an Account. An ordinary command changes no part of it, so it writes nothing that threads share.
+type ClientMemory struct {
+	limit   atomic.Int64 // bytes; noLimit if there is none
+	total   atomic.Int64 // of all accounts
+	leaving atomic.Int64 // the part of total that evicted clients have not freed yet
+
+	turn    chan struct{} // has an element while a client is the first in the line of Await
+	freed   chan struct{} // wakes that client
+	inLine  atomic.Int32  // clients in Await
+	stalled atomic.Bool   // a client has waited in vain, so others need not try
+
+	stop    <-chan struct{} // closed when the broker must stop
+	log     *slog.Logger
+	evicted *Counter
+
+	mu        sync.Mutex // taken before Account.mu
+	accounts  map[*Account]struct{}
+	gone      chan struct{} // closed when leaving becomes 0
+	evictedAt time.Time
+}
+
+// noLimit is so high that no total reaches three quarters of it.
+const noLimit = math.MaxInt64 / 2
+
+func (m *ClientMemory) init(limit int64, stop <-chan struct{}, log *slog.Logger, evicted *Counter) {
+	m.stop, m.log, m.evicted = stop, log, evicted
+	m.turn, m.freed, m.accounts = make(chan struct{}, 1), make(chan struct{}, 1), map[*Account]struct{}{}
+	m.SetLimit(limit)
+}
+
+// SetLimit sets the limit in bytes; 0 means no limit. Clients are closed at once if they hold more.
+func (m *ClientMemory) SetLimit(bytes int64) {
+	if bytes == 0 || bytes > noLimit {
+		bytes = noLimit
+	}
+	m.limit.Store(bytes)
+	m.evict(nil)
+}
+
+// Limit returns the limit in bytes, or 0 if there is none.
+func (m *ClientMemory) Limit() int64 { return m.limit.Load() % noLimit }
+
+// Tight reports whether clients hold so much that connections should keep no spare buffers.
+func (m *ClientMemory) Tight() bool { return m.total.Load() > m.limit.Load()/4*3 }
+
+// fits reports whether a transfer of more bytes can begin without a wait.
+func (m *ClientMemory) fits(more int64) bool { return m.total.Load()+more <= m.limit.Load()/8*7 }
+
+// exceeds reports whether more bytes would exceed the limit, even after the evicted clients are gone.
+func (m *ClientMemory) exceeds(more int64) bool {
+	return m.total.Load()-m.leaving.Load()+more > m.limit.Load()
+}
+
+// changed is called after the total has changed by delta, without the lock of the account.
+func (m *ClientMemory) changed(a *Account, delta int64) {
+	if delta > 0 {
+		if m.exceeds(0) {
+			m.evict(a)
+		}
+		return
+	}
+	if m.stalled.Load() && !m.Tight() {
+		m.stalled.Store(false)
+	}
+	if m.inLine.Load() > 0 {
+		select {
+		case m.freed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// evict closes the clients that hold the most until the others are within the limit. grown is the account that has just
+// grown; it may be nil.
+func (m *ClientMemory) evict(grown *Account) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.exceeds(0) {
+		a := m.largest(grown, 0)
+		if a == nil {
+			return
+		}
+		if m.gone == nil {
+			m.gone = make(chan struct{})
+		}
+		a.mu.Lock()
+		a.frozen = true
+		m.leaving.Add(a.Total())
+		a.mu.Unlock()
+		m.evictedAt = time.Now()
+		m.evicted.Add(1)
+		a.evicted.Store(true)
+		close(a.onEvicted)
+		a.disconnect()
+	}
+}
+
+// largest returns the account that holds the most and may be evicted, or nil. grown counts with more bytes, and is
+// chosen in a tie, because it has not allocated its memory yet. The caller holds the lock.
+func (m *ClientMemory) largest(grown *Account, more int64) (largest *Account) {
+	most := int64(0)
+	for a := range m.accounts {
+		bytes := a.Total()
+		if a == grown {
+			bytes += more
+		}
+		winsTie := a == grown && bytes == most && bytes > 0
+		if (bytes > most || winsTie) && !a.NoEvict.Load() && !a.Evicted() {
+			largest, most = a, bytes
+		}
+	}
+	return largest
+}
+
+// ClientUsage says what clients hold, in bytes.
+type ClientUsage struct {
+	Parts      [Parts]int64
+	RESP, HTTP int64 // the sums of all parts, by the protocol of the clients
+}
+
+// Usage returns what clients hold now.
+func (m *ClientMemory) Usage() (u ClientUsage) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for a := range m.accounts {
+		sum := &u.RESP
+		if a.http {
+			sum = &u.HTTP
+		}
+		for p := range Parts {
+			bytes := a.Part(p)
+			u.Parts[p] += bytes
+			*sum += bytes
+		}
+	}
+	return u
+}

@@ -1,0 +1,79 @@
+package conn
+
+import (
+	"errors"
+	"time"
+
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/session"
+)
+
+// errEvicted ends the output of a client that holds the most when all clients hold too much.
+var errEvicted = errors.New("the clients hold more than maxmemory-clients")
+
+// openAccount begins to count the memory of the client.
+func (c *Conn) openAccount() {
+	c.Client.Memory = c.b.ClientMemory.Open(false, func() {
+		c.Client.Killed.Store(true)
+		go c.Client.Kill() // closing a socket may wait for its reader, which may be the caller
+	})
+	c.out.memory = c.Client.Memory
+}
+
+// Discard frees a connection that will not be served.
+func (c *Conn) Discard() { c.closeAccount() }
+
+func (c *Conn) closeAccount() {
+	c.Client.Memory.Close(func() []any {
+		return []any{"client", c.Client.Addr, "id", c.Client.ID, "name", c.Client.ShownName(), "user", c.Client.UserName()}
+	})
+}
+
+// countMemory brings the account of the client up to date.
+func (c *Conn) countMemory() {
+	c.Client.Memory.Set(broker.PartInput, max(c.dec.Memory(), c.reserved))
+	c.s.CountMemory()
+}
+
+// reserveInput is called before each read. If the buffer must grow for a large command, it reserves the memory. It waits
+// for it only once for each command: if commands waited half-way, they could wait for each other.
+func (c *Conn) reserveInput() {
+	demand := c.dec.Demand()
+	switch {
+	case demand <= c.reserved:
+		return
+	case c.reserved > 0 || c.s.MustWait(): // a client that waits for a job must get it at once
+		c.Client.Memory.Set(broker.PartInput, demand)
+	default:
+		c.Client.Memory.Await(broker.PartInput, demand)
+		if !c.commandStart.IsZero() {
+			c.commandStart = time.Now() // the client is not to blame for the wait
+		}
+	}
+	c.reserved = demand
+}
+
+// execute executes a command. If clients hold much, a command with a large reply first waits for memory.
+func (c *Conn) execute(args [][]byte) {
+	a := c.Client.Memory
+	if !a.Crowded() || !c.s.Amplifies(args) {
+		c.s.Execute(args)
+		return
+	}
+	a.AwaitReply(c.b.Config.Get().MaxJobSize)
+	if c.Client.Killed.Load() {
+		c.s.Closing = true
+		return
+	}
+	c.s.BeginBatch(time.Now()) // the wait does not count for the command
+	c.s.Execute(args)
+	c.countMemory()
+}
+
+// spareBytes returns up to which size the connection keeps an empty buffer between two batches.
+func (c *Conn) spareBytes() int {
+	if c.b.ClientMemory.Tight() {
+		return quietBytes
+	}
+	return session.BusyBytes
+}

@@ -1,0 +1,107 @@
+package session
+
+import (
+	"fmt"
+	"math"
+	"unsafe"
+
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/pubsub"
+)
+
+// What a session holds is counted in the account of its client; see broker.ClientMemory. Memory that a command can do
+// without is admitted before it is allocated. All other memory is counted after each batch.
+
+// modestLists is the size up to which the subscriptions or the wait of a client are never refused because of other clients.
+// It is enough for hundreds of channels or queues.
+const modestLists = 64 << 10
+
+// ticketBytes is what a waiter takes for each of its queues.
+const ticketBytes = 64
+
+// CountMemory brings the account of the client up to date. It writes nothing if no part has changed.
+func (s *Session) CountMemory() {
+	a := s.Client.Memory
+	a.Set(broker.PartReplies, cap(s.Reply.B))
+	a.Set(broker.PartMulti, s.queuedBytes())
+	a.Set(broker.PartSubscriptions, s.subscriptionBytes())
+	a.Set(broker.PartDeliveries, cap(s.sent)*int(unsafe.Sizeof(Delivery{}))+cap(s.held)*int(unsafe.Sizeof(heldJob{}))+
+		cap(s.pendingAdds)*int(unsafe.Sizeof(pendingAdd{})))
+	a.Set(broker.PartName, len(s.Client.CurrentName()))
+}
+
+// queuedBytes returns the size of the commands that wait for EXEC or are parked.
+func (s *Session) queuedBytes() (bytes int) {
+	if s.tx != nil {
+		bytes = cap(s.tx.buf)
+	}
+	for _, arg := range s.parked {
+		bytes += cap(arg) + int(unsafe.Sizeof(arg))
+	}
+	return bytes
+}
+
+func (s *Session) subscriptionBytes() int {
+	if sub := s.Client.Subscriber.Load(); sub != nil {
+		return sub.Memory()
+	}
+	return 0
+}
+
+// errClientMemory returns the refusal of a command that needs more memory than clients have left.
+func (s *Session) errClientMemory(what, advice string) error {
+	return Fault(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
+		what, s.ClientMemory.Limit(), advice))
+}
+
+// GrowTransaction makes the buffer of the open transaction hold size bytes. After an error, the caller must abort it.
+func (s *Session) GrowTransaction(size int) error {
+	t := s.tx
+	if size <= cap(t.buf) {
+		return nil
+	}
+	// The buffer doubles, because append would leave five times its size as garbage.
+	size = max(size, min(powerOfTwoAbove(cap(t.buf)), int(s.Config.Get().MultiMaxBytes)))
+	if !s.Client.Memory.Admit(broker.PartMulti, size, math.MaxInt) {
+		return s.errClientMemory("this MULTI", "nothing of it will be executed")
+	}
+	t.buf = append(make([]byte, 0, size), t.buf...)
+	return nil
+}
+
+// AdmitSubscriptions returns an error if the client may not subscribe to these channels or patterns now.
+func (s *Session) AdmitSubscriptions(names [][]byte) error {
+	if !s.Client.Memory.Admit(broker.PartSubscriptions, s.subscriptionBytes()+pubsub.MemoryOf(names), modestLists) {
+		return s.errClientMemory("these subscriptions", "use patterns, or try again later")
+	}
+	return nil
+}
+
+// admitWait returns an error if the client may not wait for these queues now. Otherwise releaseWait must follow.
+func (s *Session) admitWait(queues [][]byte) error {
+	if !s.Client.Memory.Admit(broker.PartWaits, len(queues)*ticketBytes, modestLists) {
+		return s.errClientMemory("this wait", "wait for fewer queues, or try again later")
+	}
+	if err := s.AdmitWait(queues); err != nil {
+		s.releaseWait()
+		return Fault(err.Error())
+	}
+	return nil
+}
+
+func (s *Session) releaseWait() { s.Client.Memory.Set(broker.PartWaits, 0) }
+
+// amplifiers are the commands that make the node hold much more than they have bytes themselves: bodies of jobs, or a
+// message for each subscriber.
+var amplifiers = map[string]bool{
+	"getjob": true, "qpeek": true, "show": true, "jscan": true, "exec": true, "publish": true, "lrange": true, "lindex": true,
+	"lpop": true, "rpop": true, "blpop": true, "brpop": true, "lmpop": true, "blmpop": true,
+	"lmove": true, "blmove": true, "rpoplpush": true, "brpoplpush": true,
+}
+
+// Amplifies reports whether a command should wait for memory if clients hold much. Commands that add or acknowledge jobs
+// never do.
+func (s *Session) Amplifies(args [][]byte) bool {
+	cmd := s.find(args[0])
+	return cmd != nil && amplifiers[cmd.Name] && (s.tx == nil || cmd.Name == "exec") && s.Authenticated(s.Config.Get())
+}
