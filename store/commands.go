@@ -56,7 +56,7 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 		waits = !s.startCopies(now, h, j, spec, fx)
 	}
 	s.insert(h, j, q)
-	if j.qtime == 0 && !waits {
+	if j.qtime == 0 && j.state != WaitRepl {
 		s.putInQueue(now, h, j)
 	}
 	s.logJob(h, fx)
@@ -125,16 +125,26 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 	}
 	s.makeLive(q, now)
 	q.atime = now
-	if q.pause&PauseOut == 0 && q.jobs.Len() > 0 {
+	if q.deliverable() && how.Move == nil {
 		if w.Claim() {
-			w.Deliver(s.pop(now, q, how, fx))
-			fx.Wakes = append(fx.Wakes, w)
+			s.deliver(now, q, how, w, fx)
 		}
 		return nil, nil
 	}
 	t := s.wait(q, w, how)
-	s.requestJobs(now, q, false, fx)
+	if q.deliverable() {
+		s.serveWaiters(now, q, fx)
+	} else {
+		s.requestJobs(now, q, false, fx)
+	}
 	return t, nil
+}
+
+// Serve gives the jobs of a queue to those who wait for them; see Effects.Postpone.
+func (s *Shard) Serve(now int64, name []byte, fx *Effects) {
+	if q := s.lookup(name); q != nil && q.unserved {
+		s.serveWaiters(now, q, fx)
+	}
 }
 
 // Unblock takes a ticket out of its line, if it still stands there.

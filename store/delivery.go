@@ -27,6 +27,9 @@ type Ticket struct {
 	prev, next *Ticket
 }
 
+// Move returns what the waiter wants to move, or nil.
+func (t *Ticket) Move() *Move { return t.how.Move }
+
 // waitList is the line of waiting consumers of a queue: first come, first served.
 type waitList struct {
 	first, last *Ticket
@@ -90,20 +93,44 @@ func (s *jobTable) leave(q *queue, t *Ticket) {
 }
 
 // serveWaiters delivers jobs of a queue to its waiting consumers, and then to other nodes that asked for some. After
-// each change a queue has no job to deliver or no waiting consumer.
+// each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served.
 func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
-	for q.pause&PauseOut == 0 && q.waiters.first != nil && q.jobs.Len() > 0 {
-		t := q.waiters.first
-		s.leave(q, t)
-		if !t.waiter.Claim() && !planted.Is(planted.DoubleHandOff) {
-			continue
+	if fx.Postpone {
+		if q.waiters.first != nil || len(s.demand) > 0 {
+			q.unserved, fx.Unserved = true, append(fx.Unserved, q.name)
 		}
-		t.waiter.Deliver(s.pop(now, q, t.how, fx))
-		fx.Wakes = append(fx.Wakes, t.waiter)
+		return
+	}
+	q.unserved = false
+	for q.waiters.first != nil && q.deliverable() {
+		t := q.waiters.first
+		if t.how.Move != nil { // that needs a second shard
+			q.unserved, fx.Movers = true, append(fx.Movers, t)
+			return
+		}
+		s.leave(q, t)
+		if t.waiter.Claim() || planted.Is(planted.DoubleHandOff) {
+			s.deliver(now, q, t.how, t.waiter, fx)
+		}
 	}
 	if len(s.demand) > 0 && q.live {
 		s.serveDemand(now, q, fx)
 	}
+}
+
+// deliverable reports whether a live queue has a job for a consumer.
+func (q *queue) deliverable() bool { return q.pause&PauseOut == 0 && q.jobs.Len() > 0 }
+
+// deliver ends the wait of a consumer whose claim was taken. The queue must have a job.
+func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effects) {
+	for more, bytes := how.More, how.MoreBytes; ; more-- {
+		j := s.pop(now, q, how, fx)
+		w.Deliver(j)
+		if bytes -= len(j.Body); more == 0 || bytes <= 0 || q.jobs.Len() == 0 {
+			break
+		}
+	}
+	fx.Wakes = append(fx.Wakes, w)
 }
 
 // pop delivers the next job to a consumer. The queue must have one. The lease begins.

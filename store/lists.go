@@ -29,6 +29,11 @@ func (d Side) String() string {
 type Taking struct {
 	Side  Side // the end of the list from which it takes; 0: the end from which the consumers of the list take
 	Token bool // it wants a token
+
+	// These are for consumers that wait.
+	More      int   // how many jobs it takes besides the first one, if they are queued
+	MoreBytes int   // it takes no further job when the bodies have this size
+	Move      *Move // instead of a delivery, its job is moved; see ServeMover
 }
 
 // opposite returns the other end.
@@ -55,7 +60,7 @@ type list struct {
 func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effects) {
 	l := &q.list
 	s.makeLive(q, now)
-	empty := q.jobs.Len() == 0 && q.counts.Jobs[ClassWaiting] == 0
+	empty := q.jobs.Len() == 0
 	if l.tail == 0 || empty && side == l.pushed {
 		s.setTail(q, side, fx)
 	}
@@ -104,9 +109,14 @@ func (s *jobTable) takesLast(q *queue, side Side, fx *Effects) bool {
 	return last
 }
 
-// Push adds jobs to one queue, as Add does, and then serves its waiting consumers. With existing, it adds them only if
-// a job is queued. It returns how many jobs are queued or wait for copies then, and how many of these producers must
-// wait.
+// ElementCost returns what Used counts for an element of that size.
+func ElementCost(size int) int64 { return jobCost + int64(chunkSize(size)) }
+
+// Push adds jobs to one list, all of them or none, and then serves its waiting consumers. With existing, it adds them
+// only if a job is queued. It returns the length of the list, and for how many jobs the producer must wait.
+//
+// Unlike a job of Add, an element is queued before its copies exist, so all commands see the whole push at once. Only
+// the answer waits: the Adder is told when an element has its copies, is gone, or no other node takes one.
 func (s *Shard) Push(now int64, specs []Spec, existing bool, fx *Effects) (length, waiting int, err error) {
 	name := specs[0].Queue
 	if existing && s.Len(name) == 0 {
@@ -116,15 +126,25 @@ func (s *Shard) Push(now int64, specs []Spec, existing bool, fx *Effects) (lengt
 	for i := range specs {
 		var waits bool
 		if q, waits, err = s.add(now, &specs[i], fx); err != nil {
-			return 0, waiting, err
+			s.undoPush(now, specs[:i], fx)
+			return 0, 0, err
 		}
 		if waits {
 			waiting++
 		}
 	}
-	length = s.Len(name) + q.counts.Jobs[ClassWaiting]
+	length = q.jobs.Len()
 	s.serveWaiters(now, q, fx)
 	return length, waiting, nil
+}
+
+// undoPush removes the first elements of a push that has failed. Nobody has seen them.
+func (s *Shard) undoPush(now int64, added []Spec, fx *Effects) {
+	for i := range added {
+		h := s.index.find(&added[i].ID)
+		delete(s.adders, h)
+		s.discard(now, h, fx)
+	}
 }
 
 // List calls yield with up to n queued jobs of a list, until yield returns false. from counts from the given end. It
@@ -137,26 +157,22 @@ func (s *jobTable) List(name []byte, side Side, from, n int, yield func(*Job) bo
 // last reports whether the jobs at that end of a list are delivered last.
 func (q *queue) last(side Side) bool { return side == q.list.tail || q.list.tail == 0 && side == Right }
 
-// Remove deletes queued jobs at one end of a list, as if they were acknowledged. It visits n jobs from position from
-// on, and deletes up to most of those that match. It returns how many it left, and how many it deleted.
-func (s *Shard) Remove(now int64, name []byte, side Side, from, n, most int, matches func(*Job) bool, fx *Effects) (left, deleted int) {
-	for ; n > 0 && deleted < most && len(fx.Outbox.Buf) < maxOutbox; n-- {
-		q := s.lookup(name) // it may have gone with its last job
-		if q == nil || !q.live || from+left >= q.jobs.Len() {
-			break
-		}
-		at := from + left
-		if q.last(side) {
-			at = q.jobs.Len() - 1 - at
-		}
-		if h, _ := q.jobs.GetAt(at); matches(s.jobView(h)) {
-			s.purgeJob(now, h, q, fx)
-			deleted++
-		} else {
-			left++
-		}
+// Remove deletes the job at a position of a list, which counts from the given end. The position must exist.
+func (s *Shard) Remove(now int64, name []byte, side Side, at int, fx *Effects) {
+	q := s.lookup(name)
+	if q.last(side) {
+		at = q.jobs.Len() - 1 - at
 	}
-	return left, deleted
+	h, _ := q.jobs.GetAt(at)
+	s.purgeJob(now, h, q, fx)
+}
+
+// RemovalSize returns the size of the record that Remove usually writes for a job with so many holders.
+func RemovalSize(name []byte, holders int) int {
+	if holders <= 1 {
+		return delSize
+	}
+	return putFixed + len(name) + holdersSize(uint16(holders))
 }
 
 // setTail says where the tail of a list is.

@@ -21,9 +21,18 @@ const journalKeep = 64 << 10
 // Reset empties the journal.
 func (j *Journal) Reset() {
 	if cap(j.Buf) > journalKeep {
-		j.Buf = nil
+		j.Buf, j.Ends = nil, nil
 	}
 	j.Buf, j.Ends, j.Awaited = j.Buf[:0], j.Ends[:0], false
+}
+
+// Take moves the records of another journal to the end of this one.
+func (j *Journal) Take(from *Journal) {
+	for _, end := range from.Ends {
+		j.Ends = append(j.Ends, len(j.Buf)+end)
+	}
+	j.Buf, j.Awaited = append(j.Buf, from.Buf...), j.Awaited || from.Awaited
+	from.Reset()
 }
 
 func (j *Journal) end() { j.Ends = append(j.Ends, len(j.Buf)) }

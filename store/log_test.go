@@ -218,7 +218,9 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 	case 17:
 		l.move(name)
 	case 18:
-		l.s.Remove(l.now, name, Side(1+l.rnd.IntN(2)), l.rnd.IntN(3), 5, 2, func(j *Job) bool { return len(j.Body) == 1 }, &l.fx)
+		if at := l.rnd.IntN(3); at < l.s.Len(name) {
+			l.s.Remove(l.now, name, Side(1+l.rnd.IntN(2)), at, &l.fx)
+		}
 	case 19:
 		switch l.rnd.IntN(20) {
 		case 0:

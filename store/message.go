@@ -396,8 +396,18 @@ type Mail struct {
 // Reset empties the outbox.
 func (o *Outbox) Reset() {
 	if cap(o.Buf) > journalKeep {
-		o.Buf = nil
+		o.Buf, o.Mail = nil, nil
 	}
 	clear(o.Mail)
 	o.Buf, o.Mail = o.Buf[:0], o.Mail[:0]
+}
+
+// Take moves the messages of another outbox to the end of this one.
+func (o *Outbox) Take(from *Outbox) {
+	for _, m := range from.Mail {
+		m.End += len(o.Buf)
+		o.Mail = append(o.Mail, m)
+	}
+	o.Buf = append(o.Buf, from.Buf...)
+	from.Reset()
 }

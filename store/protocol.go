@@ -99,8 +99,8 @@ const maxOutbox = 1 << 20
 
 // drop removes a job. If its producer still waits for copies, the producer and the other holders are told.
 func (s *protocol) drop(now int64, h uint32, fx *Effects) {
+	s.notifyAdder(h, ErrRemoved, fx)
 	if j := s.slots.get(h); j.state == WaitRepl {
-		s.notifyAdder(h, ErrRemoved, fx)
 		s.freeKey(&j.id, fx)
 		s.send(now, s.others(h), true, &Message{Kind: MsgDelJob, Flags: FlagVoid, ID: j.id}, fx)
 	}

@@ -55,9 +55,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 		outcome, added = Gone, ErrRemoved // it is not done, and may have too few copies
 	}
 	s.end(now, h, outcome, false, fx)
-	if j.state == WaitRepl {
-		s.notifyAdder(h, added, fx)
-	}
+	s.notifyAdder(h, added, fx)
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // The node that takes an ADDJOB asks others to hold copies (REPLJOB). They confirm (GOTJOB). Until SYNC nodes hold the
-// job, the producer waits and the job is in the state WaitRepl. This node goes on until REPLICATE nodes hold it.
+// job, the producer waits and the job is in the state WaitRepl; an element of a list is queued meanwhile. This node goes
+// on until REPLICATE nodes hold it.
 
 // These errors tell an Adder why a job is not added.
 var (
@@ -37,7 +38,7 @@ const (
 	copiesPatient = 5    // so often, three seconds in all, the same nodes are asked again before others are
 )
 
-// startCopies asks other nodes to hold a new job. It reports whether the job may be queued here at once.
+// startCopies asks other nodes to hold a new job. It reports whether the producer may get its answer at once.
 func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Effects) (ready bool) {
 	c := s.addCopies(h)
 	c.flags |= flagSpreading
@@ -61,7 +62,9 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 	if own.Len() >= int(c.sync) {
 		return true
 	}
-	j.state = WaitRepl
+	if spec.Side == 0 {
+		j.state = WaitRepl
+	}
 	if spec.Adder != nil {
 		s.adders[h] = spec.Adder
 	}
@@ -235,9 +238,11 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 		return
 	}
 	n := s.confirmed(h).Len()
-	if j.state == WaitRepl && n >= int(c.sync) {
+	if n >= int(c.sync) {
 		s.notifyAdder(h, nil, fx)
-		s.endWaitRepl(now, h, j, fx)
+		if j.state == WaitRepl {
+			s.endWaitRepl(now, h, j, fx)
+		}
 	}
 	if n >= int(j.repl) && j.state != WaitRepl && c.flags&flagSpreading != 0 { // endWaitRepl may have given it away
 		if c.flags&flagRepairing != 0 {
@@ -267,6 +272,11 @@ func (s *protocol) endWaitRepl(now int64, h uint32, j *slot, fx *Effects) {
 		q := s.putInQueue(now, h, j)
 		s.serveWaiters(now, q, fx)
 	}
+}
+
+// awaited reports whether a producer waits for the copies of a job.
+func (s *protocol) awaited(h uint32) bool {
+	return s.slots.get(h).state == WaitRepl || s.adders[h] != nil
 }
 
 // notifyAdder ends the wait of a job's producer, if one waits.
@@ -318,8 +328,8 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	}
 	holders, confirmed := s.holders(h), s.confirmed(h)
 	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
-	more := 1
-	if j.state != WaitRepl {
+	more, awaited := 1, s.awaited(h)
+	if !awaited {
 		more = max(0, int(j.repl)-confirmed.Len()-again.Len())
 		if c.tries >= copiesPatient {
 			more = max(more, 1)
@@ -332,23 +342,23 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	to := again.And(s.view.Linked).Or(fresh)
 	s.sendCopy(now, h, to, fx)
 	longest := int64(copiesMax)
-	if j.state == WaitRepl {
+	if awaited {
 		longest = copiesAddMax
 	}
 	s.reschedule(h, func() {
 		c.tries = min(c.tries+1, 10)
 		c.actAt = now + min(longest, int64(copiesFirst)<<c.tries) + s.jitter()/10
-		if to.Empty() && s.refusers.Empty() && j.state != WaitRepl && c.tries > copiesPatient {
+		if to.Empty() && s.refusers.Empty() && !awaited && c.tries > copiesPatient {
 			c.actAt, s.copiesMissing = 0, true // Resume goes on
 		}
 	})
 }
 
 // copyRefused is called when another node does not take a copy of a new job. If its producer waits, another node is
-// asked. If none is left, the job is refused.
+// asked. If none is left, the job is refused. An element of a list stays, because commands may have seen it.
 func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.state != WaitRepl {
+	if !s.awaited(h) {
 		return // retryCopies goes on
 	}
 	if s.canHandOut(h) {
@@ -363,6 +373,8 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	}
 	if s.pending(h).And(s.view.Reachable).Minus(s.refusing(now)).Or(s.confirmed(h)).Len() < int(c.sync) {
 		s.notifyAdder(h, ErrRefused, fx)
-		s.acknowledge(now, h, j, fx)
+		if j.state == WaitRepl {
+			s.acknowledge(now, h, j, fx)
+		}
 	}
 }

@@ -10,7 +10,7 @@ const drainWait = 2000
 func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
 	switch {
-	case j.state == Acked || j.state == WaitRepl:
+	case j.state == Acked || j.state == WaitRepl, s.awaited(h) && !s.view.Ending:
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0:
 		s.drop(now, h, fx)

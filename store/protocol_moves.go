@@ -9,13 +9,12 @@ package store
 type Move struct {
 	From []byte // the queue whose next job moves
 	Side Side   // from which end of the list
-	ID   *ID    // instead of From and Side: a job that was delivered, with the number of its delivery
-	Turn uint8
 
 	To     []byte
 	ToSide Side
 	NewID  func(ttl uint32, atMostOnce bool) ID
-	Moved  ID // the new id, when the job has moved
+	Moved  ID    // the new id, when the job has moved
+	Err    error // why ServeMover did not move it
 }
 
 // MoveJob moves a job from one shard to another, or within one. It reports whether there was such a job, and calls look
@@ -36,32 +35,40 @@ func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) 
 		return false, err
 	}
 	old := from.slots.get(h)
-	if old.state == Queued {
-		from.takeFromQueue(now, h, old)
-	}
+	from.takeFromQueue(now, h, old)
 	job := *from.jobView(h)
 	look(&job)
 	newH := to.addMoved(now, q, &job, m, fx)
+	if a, c := from.adders[h], to.slots.copies(newH); a != nil && c != nil { // its producer waits for the new copies now
+		delete(from.adders, h)
+		to.adders[newH], c.sync = a, from.slots.copies(h).sync
+	}
 	from.acknowledgeMoved(now, h, old, to.slots.get(newH).id, fx)
 	tellAllMoved(now, from, to, fx)
 	to.serveWaiters(now, q, fx)
 	return true, nil
 }
 
+// ServeMover moves a job for a waiter in Effects.Movers, if it is still its turn, and then serves the waiters after it.
+// from and to are the shards of its Move. refused is why no job can be moved now; nil: one can.
+func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effects) {
+	m := t.how.Move
+	if q := t.queue; q != nil && q.waiters.first == t && q.deliverable() {
+		from.leave(q, t)
+		if t.waiter.Claim() {
+			if m.Err = refused; refused == nil {
+				_, m.Err = MoveJob(now, from, to, m, t.waiter.Deliver, fx)
+			}
+			fx.Wakes = append(fx.Wakes, t.waiter)
+		}
+	}
+	from.Serve(now, m.From, fx)
+}
+
 // toBeMoved returns the job that a Move is about, 0 if there is none.
 func (s *Shard) toBeMoved(m *Move, fx *Effects) uint32 {
-	if m.ID != nil {
-		h := s.index.find(m.ID)
-		if h == 0 {
-			return 0
-		}
-		if j := s.slots.get(h); j.state != Active || j.flags&flagDelivered == 0 || j.flags>>turnShift != m.Turn {
-			return 0
-		}
-		return h
-	}
 	q := s.lookup(m.From)
-	if q == nil || !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 {
+	if q == nil || !q.live || !q.deliverable() {
 		return 0
 	}
 	at := 0

@@ -107,7 +107,7 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	switch {
 	case j.retry == 0 || j.state == Acked || c != nil && c.flags&flagMoved != 0:
 		return 0
-	case j.state == WaitRepl: // nodes that were away must confirm again
+	case s.awaited(h): // nodes that were away must confirm again
 		if r.level == 0 && r.ask {
 			s.setPending(h, s.pending(h).Or(s.others(h).And(r.back.Or(s.view.Lost))))
 		}

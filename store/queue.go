@@ -26,6 +26,7 @@ type queue struct {
 	num        uint32 // its index in jobTable.queues
 	refs       int    // jobs that belong to it, in whatever state
 	live       bool
+	unserved   bool // it may have both jobs and waiters, because Serve or ServeMover is about to be called
 	pause      Pause
 	recordedIn uint32                // the log segment with its settings, or a later one; 0: none
 	jobs       *order                // queued jobs in order of delivery

@@ -46,7 +46,13 @@ type Effects struct {
 	Claimed []Claimed
 	Ended   []Ended // jobs that have died, or whose end somebody waits for
 
-	Scheduled []string // schedules that have changed
+	Scheduled []string  // schedules that have changed
+	Movers    []*Ticket // waiters whose turn has come to move a job: call ServeMover, without holding the shard
+
+	// The caller sets Postpone for a change that is only a step of an atomic command. Then no waiting consumer and no other
+	// node gets a job. Unserved lists the queues instead: call Serve for each after the last step.
+	Postpone bool
+	Unserved []string
 }
 
 // Shard has the jobs of the queues whose hash belongs to it, and everything that can be done to them. Its methods that

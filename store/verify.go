@@ -378,7 +378,7 @@ func (s *Shard) verifyState(h uint32, hashes []uint16) error {
 		return s.badJob(h, "it is dead, but should not be")
 	case (j.state == Queued || j.returns()) && isDead(s.generation(h)):
 		return s.badJob(h, "it is not dead, but should be")
-	case s.adders[h] != nil && j.state != WaitRepl:
+	case s.adders[h] != nil && (c == nil || j.state == Acked):
 		return s.badJob(h, "its adder waits, but it does not wait for copies")
 	case c == nil && (j.state == Acked || j.state == WaitRepl):
 		return s.badJob(h, "its state needs other holders, but it has none")

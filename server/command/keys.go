@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/glob"
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -13,31 +12,28 @@ import (
 
 // DEL list [list ...]
 func del(s *session.Session, args [][]byte) {
-	done := int64(0)
-	all := func(length int) int {
-		if length > 0 {
-			done++
-		}
-		return length
-	}
-	for _, name := range args[1:] {
-		if err := s.Node.Trim(name, node.Left, all, &s.Logged); err != nil {
-			s.Fail(err)
-			return
-		}
-	}
-	s.Reply.Int(done)
+	s.Atomically(args[1:], true, func() {
+		deleted, err := s.Node.DeleteLists(args[1:])
+		replyRemoved(s, deleted, err)
+	})
 }
 
 // EXISTS list [list ...]
 func exists(s *session.Session, args [][]byte) {
-	n := int64(0)
-	for _, name := range args[1:] {
-		if s.Node.QueueLen(name) > 0 {
-			n++
+	s.Atomically(args[1:], false, func() {
+		n := int64(0)
+		for _, name := range args[1:] {
+			if s.Node.QueueLen(name) > 0 {
+				n++
+			}
 		}
-	}
-	s.Reply.Int(n)
+		s.Reply.Int(n)
+	})
+}
+
+// allLists returns the function of a command that looks at all lists at once.
+func allLists(run func(*session.Session, [][]byte)) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) { s.Atomically(nil, false, func() { run(s, args) }) }
 }
 
 // TYPE list
@@ -75,7 +71,7 @@ func keys(s *session.Session, args [][]byte) {
 	})
 	if len(s.Reply.B) >= limit {
 		s.Reply.B = s.Reply.B[:from]
-		s.Errorf("ERR the reply would exceed %d bytes; use SCAN", s.ReplyLimit())
+		refuseLargeReply(s, "use SCAN")
 		return
 	}
 	names := slices.Clone(s.Reply.B[from:])

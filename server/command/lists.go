@@ -2,8 +2,8 @@ package command
 
 import (
 	"bytes"
+	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/disqo/disqo/server/config"
@@ -35,7 +35,7 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 			}
 		}
 		if err != nil {
-			s.Fail(err)
+			s.RefuseList(err)
 			return
 		}
 		s.Push(&node.Push{Queue: args[1], Bodies: args[2:], Side: side, Existing: existing, Retry: defaultRetry})
@@ -48,19 +48,43 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 func pop(side node.Side) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
 		p := session.Pop{Queues: args[1:2], Side: side, Count: 1}
+		var err error
 		if len(args) == 3 {
-			n, err := parseCount(args[2])
-			if err != nil {
-				s.Fail(err)
-				return
-			}
-			if p.Count, p.Shape = n, session.Elements; n == 0 && s.Node.QueueLen(args[1]) > 0 {
-				s.Reply.Array(0)
-				return
-			}
+			p.Shape = session.Elements
+			p.Count, err = parseCount(args[2])
 		}
-		s.Pop(&p)
+		switch {
+		case len(args) > 3:
+			s.Errorf("ERR wrong number of arguments for '%cpop' command", side.String()[0])
+		case err != nil:
+			s.Fail(err)
+		case p.Count > 0:
+			take(s, &p)
+		case s.Node.QueueLen(args[1]) > 0:
+			s.Reply.Array(0)
+		default:
+			s.Reply.NullArray()
+		}
 	}
+}
+
+// take replies with elements, if the names of the lists are valid.
+func take(s *session.Session, p *session.Pop) {
+	if validNames(s, p.Queues) {
+		s.Pop(p)
+	}
+}
+
+// validNames replies with an error if the name of a list is too long.
+func validNames(s *session.Session, lists [][]byte) bool {
+	cfg := s.Config.Get()
+	for _, name := range lists {
+		if err := checkQueueName(name, cfg); err != nil {
+			s.RefuseList(err)
+			return false
+		}
+	}
+	return true
 }
 
 // blockingPop returns the function of BLPOP or BRPOP.
@@ -74,7 +98,7 @@ func blockingPop(side node.Side) func(*session.Session, [][]byte) {
 			s.Fail(err)
 			return
 		}
-		s.Pop(&session.Pop{Queues: args[1:last], Side: side, Count: 1, Shape: session.NamedElement, Blocks: true, Timeout: timeout})
+		take(s, &session.Pop{Queues: args[1:last], Side: side, Count: 1, Shape: session.NamedElement, Blocks: true, Timeout: timeout})
 	}
 }
 
@@ -116,7 +140,7 @@ func popMany(s *session.Session, args [][]byte, at int, p session.Pop) {
 		}
 		p.Count = int(min(n, math.MaxInt32))
 	}
-	s.Pop(&p)
+	take(s, &p)
 }
 
 // numberedQueues returns the queues after their number, which is args[at]. At least one more argument follows them.
@@ -140,39 +164,48 @@ func queuesOfBLMPop(args [][]byte, _ *config.Config) ([][]byte, error) {
 // LLEN list
 func lLen(s *session.Session, args [][]byte) { s.Reply.Int(int64(s.Node.QueueLen(args[1]))) }
 
-const rangeBytes = 64 << 10 // how much LRANGE copies before other clients may use the list
-
-// LRANGE list start stop
+// LRANGE list start stop. It measures the reply first, so a refusal copies nothing.
 func lRange(s *session.Session, args [][]byte) {
 	first, last, ok := parseRange(s, args)
 	if !ok {
 		return
 	}
-	first, n := within(first, last, s.Node.QueueLen(args[1]))
-	from := len(s.Reply.B)
-	limit := from + s.ReplyLimit()
-	s.Reply.Array(n)
-	head, got := len(s.Reply.B)-from, 0
-	for more := true; more && got < n && len(s.Reply.B) < limit; {
-		more = false
-		if got > 0 {
-			s.Reply.B = slices.Grow(s.Reply.B, 2*rangeBytes) // List holds a lock
+	s.Atomically(args[1:2], false, func() {
+		from, n := within(first, last, s.Node.QueueLen(args[1]))
+		limit, size := s.ReplyLimit(), n*emptyElement
+		if size <= limit {
+			s.Node.List(args[1], node.Left, from, n, func(j *node.Job) bool {
+				size += len(j.Body) + digits(len(j.Body)) - 1
+				return size <= limit
+			})
 		}
-		end := min(limit, len(s.Reply.B)+rangeBytes)
-		s.Node.List(args[1], node.Left, int(first)+got, n-got, func(j *node.Job) bool {
-			s.AddBody(j.Body)
-			got++
-			more = true
-			return len(s.Reply.B) < end
+		if size > limit {
+			refuseLargeReply(s, "ask for fewer elements")
+			return
+		}
+		s.Reply.Array(n)
+		s.GrowReplies(size)
+		s.Node.List(args[1], node.Left, from, n, func(j *node.Job) bool {
+			s.Reply.Bulk(j.Body)
+			return true
 		})
+	})
+}
+
+// emptyElement is the size of an element without bytes in a reply.
+const emptyElement = len("$0\r\n\r\n")
+
+// digits returns the number of decimal digits of n.
+func digits(n int) (count int) {
+	for count = 1; n >= 10; n /= 10 {
+		count++
 	}
-	switch {
-	case got < n && len(s.Reply.B) >= limit:
-		s.Reply.B = s.Reply.B[:from]
-		s.Errorf("ERR the reply would exceed %d bytes; ask for fewer elements", s.ReplyLimit())
-	case got < n: // others have taken some meanwhile
-		s.SetArrayLen(from, head, got)
-	}
+	return count
+}
+
+// refuseLargeReply replies that the reply of a list command would be too large.
+func refuseLargeReply(s *session.Session, advice string) {
+	s.RefuseList(session.Fault(fmt.Sprintf("ERR the reply would exceed %d bytes (client-output-buffer-limit, 64mb at most); %s", s.ReplyLimit(), advice)))
 }
 
 // parseRange parses the positions start and stop in args[2] and args[3]. If one is invalid, it replies with an error.
@@ -188,7 +221,7 @@ func parseRange(s *session.Session, args [][]byte) (first, last int64, ok bool) 
 }
 
 // within converts two positions, which may count from the end, into the first position and a number of elements.
-func within(first, last int64, length int) (from int64, n int) {
+func within(first, last int64, length int) (from, n int) {
 	l := int64(length)
 	if first < 0 {
 		first = max(0, first+l)
@@ -198,16 +231,20 @@ func within(first, last int64, length int) (from int64, n int) {
 	}
 	last = min(last, l-1)
 	if first > last {
-		return first, 0
+		return 0, 0
 	}
-	return first, int(last - first + 1)
+	return int(first), int(last - first + 1)
 }
 
 // LINDEX list position
 func lIndex(s *session.Session, args [][]byte) {
 	at, ok := strictInt(args[2])
-	if !ok && s.Node.QueueLen(args[1]) > 0 { // Redis checks the position last
-		s.Fail(session.ErrNotInteger)
+	if !ok {
+		if s.Node.QueueLen(args[1]) > 0 { // Redis checks the position last
+			s.Fail(session.ErrNotInteger)
+		} else {
+			s.Reply.Null()
+		}
 		return
 	}
 	side := node.Left
@@ -263,8 +300,12 @@ func lPos(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	found := positions(s.Node, args[1], args[2], rank, max(count, 0), longest, count < 0)
+	var found []int
+	most := int64(s.ReplyLimit() / positionBytes)
+	s.Atomically(args[1:2], false, func() { found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest) })
 	switch {
+	case int64(len(found)) > most:
+		refuseLargeReply(s, "use a smaller COUNT")
 	case count >= 0:
 		s.Reply.Array(len(found))
 		for _, at := range found {
@@ -277,10 +318,23 @@ func lPos(s *session.Session, args [][]byte) {
 	}
 }
 
-// positions returns where a list has an element. It skips as many matches as rank says, from the end if rank is
-// negative, and visits up to longest elements, or all if that is 0. It returns up to count positions, or all if count
-// is 0; one if only is set.
-func positions(n *node.Node, list, element []byte, rank, count, longest int64, only bool) (found []int) {
+// positionBytes is the largest size of a position in a reply.
+const positionBytes = len(":2147483647\r\n")
+
+// wantedPositions returns how many positions LPOS looks for, at most limit. count is -1 without COUNT.
+func wantedPositions(count, limit int64) int64 {
+	switch {
+	case count < 0:
+		return 1
+	case count == 0:
+		return limit
+	}
+	return min(count, limit)
+}
+
+// positions returns up to count places where a list has an element. It skips as many matches as rank says, from the end
+// if rank is negative, and visits up to longest elements, or all if that is 0.
+func positions(n *node.Node, list, element []byte, rank, count, longest int64) (found []int) {
 	side, skip, length := node.Left, rank-1, 0
 	if rank < 0 {
 		side, skip, length = node.Right, -rank-1, n.QueueLen(list)
@@ -302,7 +356,7 @@ func positions(n *node.Node, list, element []byte, rank, count, longest int64, o
 		} else {
 			found = append(found, length-at)
 		}
-		return !only && (count == 0 || int64(len(found)) < count)
+		return int64(len(found)) < count
 	})
 	return found
 }
@@ -321,12 +375,19 @@ func lRem(s *session.Session, args [][]byte) {
 	case n < 0:
 		side, most = node.Right, -max(n, -math.MaxInt64)
 	}
-	deleted, err := s.Node.RemoveEqual(args[1], args[3], side, int(most), &s.Logged)
+	s.Atomically(args[1:2], true, func() {
+		deleted, err := s.Node.RemoveEqual(args[1], args[3], side, int(min(most, math.MaxInt32)))
+		replyRemoved(s, deleted, err)
+	})
+}
+
+// replyRemoved replies with the result of a command that removes something.
+func replyRemoved(s *session.Session, n int, err error) {
 	if err != nil {
-		s.Fail(err)
+		s.RefuseList(err)
 		return
 	}
-	s.Reply.Int(int64(deleted))
+	s.Reply.Int(int64(n))
 }
 
 // LTRIM list start stop
@@ -335,23 +396,15 @@ func lTrim(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	before := 0
-	err := s.Node.Trim(args[1], node.Right, func(length int) int {
+	s.Atomically(args[1:2], true, func() {
+		length := s.Node.QueueLen(args[1])
 		from, n := within(first, last, length)
-		if n == 0 {
-			return length
+		if err := s.Node.Trim(args[1], from, length-from-n); err != nil {
+			s.RefuseList(err)
+			return
 		}
-		before = int(from)
-		return length - before - n
-	}, &s.Logged)
-	if err == nil {
-		err = s.Node.Trim(args[1], node.Left, func(int) int { return before }, &s.Logged)
-	}
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	s.Reply.Status("OK")
+		s.Reply.Status("OK")
+	})
 }
 
 // parseCount parses the number of elements that LPOP takes.
@@ -421,12 +474,9 @@ func move(s *session.Session, args [][]byte, from, to node.Side, seconds []byte)
 	case seconds != nil:
 		timeout, err = parseSeconds(seconds)
 	}
-	if err == nil {
-		err = checkQueueName(args[2], s.Config.Get())
-	}
 	if err != nil {
 		s.Fail(err)
-		return
+	} else if validNames(s, args[1:3]) {
+		s.Move(&node.Move{From: args[1], Side: from, To: args[2], ToSide: to}, seconds != nil, timeout)
 	}
-	s.Move(&node.Move{From: args[1], Side: from, To: args[2], ToSide: to}, seconds != nil, timeout)
 }

@@ -21,9 +21,10 @@ import (
 //
 // Errors are *replication.Shortage, those of store.Shard.Add, and those of a log without space.
 func (n *Node) Add(spec *store.Spec, async bool, logged *LogPos) (id store.ID, waits bool, err error) {
-	if err = n.plan(spec, async); err != nil {
+	if err = n.plan(spec, async, n.MemoryLevel() > 0); err != nil {
 		return store.ID{}, false, err
 	}
+	spec.ID = n.newID(store.Hash16(spec.Queue), spec.TTL, spec.Retry == 0)
 	need := reservation{spec.PutSize() + aof.RecordOverhead + changeSize, aof.Ordinary}
 	var refused error
 	err = n.apply(n.byHash(spec.ID.Hash()), need, logged,
@@ -50,26 +51,25 @@ func (n *Node) Logged() LogPos {
 	return LogPos{}
 }
 
-// plan decides how many nodes hold a new job, and gives it an id. An error says why there are too few nodes.
-func (n *Node) plan(spec *store.Spec, async bool) error {
+// plan decides how many nodes hold a new job. An error says why there are too few nodes.
+func (n *Node) plan(spec *store.Spec, async, lowMemory bool) error {
 	n.fillCopies(spec)
 	copies := spec.Sync
 	if async {
 		copies, spec.Sync = spec.Repl, 1
 	}
-	leaving, lowMemory := n.Leaving(), n.MemoryLevel() > 0
+	leaving := n.Leaving()
 	spec.External = leaving || lowMemory
 	view := n.peers.view.Load()
 	_, err := replication.Plan(replication.Situation{
 		Copies: int(copies), Reachable: view.Reachable.Len(), Full: view.Full.Len(), Leaving: leaving, LowMemory: lowMemory,
 	})
-	if err != nil {
-		return err
-	}
-	hash := store.Hash16(spec.Queue)
-	random := [2]uint64{n.rand(), n.rand()}
-	spec.ID = store.NewID(hash, random, n.identity.Load().idPrefix, spec.TTL, spec.Retry == 0)
-	return nil
+	return err
+}
+
+// newID returns the id for a new job of the queue with that hash.
+func (n *Node) newID(hash uint16, ttl uint32, atMostOnce bool) store.ID {
+	return store.NewID(hash, [2]uint64{n.rand(), n.rand()}, n.identity.Load().idPrefix, ttl, atMostOnce)
 }
 
 // fillCopies sets Repl and Sync if they are 0. If the producer set neither, Sync counts only peers whose links answer,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -15,7 +16,9 @@ const never = math.MaxInt64
 // shard is a shard of the store with its lock.
 type shard struct {
 	number     int
+	gate       sync.Mutex // locked by a Hold, and by those who had to wait for one; taken before mu
 	mu         sync.Mutex
+	held       bool // only the Hold that has the gate may change the shard; under mu
 	store      *store.Shard
 	fx         store.Effects // reused; under mu
 	frame      []byte        // buffer for messages, reused; under mu
@@ -37,6 +40,19 @@ func (sh *shard) read(look func(s *store.Shard)) {
 	look(sh.store)
 }
 
+// readSettled is read, but does not show what another caller's Hold has done only in part.
+func (n *Node) readSettled(sh *shard, look func(s *store.Shard)) {
+	sh.mu.Lock()
+	if sh.held && n.hold == nil {
+		sh.mu.Unlock()
+		sh.gate.Lock()
+		defer sh.gate.Unlock()
+		sh.mu.Lock()
+	}
+	defer sh.mu.Unlock()
+	look(sh.store)
+}
+
 // change changes a shard. It runs under the shard's lock, so it must not block. It must not keep s or fx.
 type change func(s *store.Shard, now int64, fx *store.Effects)
 
@@ -51,6 +67,8 @@ type change func(s *store.Shard, now int64, fx *store.Effects)
 //
 // apply adds to logged what must be safe before a client may get the answer. If there is an error, the log had no space
 // and the change did not run.
+//
+// A change waits while a Hold has its shard. The changes of the Hold itself leave steps 3, 5 and 6 to its end.
 func (n *Node) apply(sh *shard, need reservation, logged *LogPos, do change) error {
 	return n.applyToTwo(sh, nil, need, logged, do)
 }
@@ -58,6 +76,29 @@ func (n *Node) apply(sh *shard, need reservation, logged *LogPos, do change) err
 // applyToTwo is apply for a change that may also change a second shard. The log gets the records of both as one batch,
 // so a crash leaves all of the change or nothing of it. second is nil if there is none.
 func (n *Node) applyToTwo(sh, second *shard, need reservation, logged *LogPos, do change) error {
+	if n.hold != nil {
+		return n.hold.apply(sh, second, need, do)
+	}
+	var out outcome
+	err := n.applyUnlessHeld(sh, second, need, do, &out)
+	if err == errHeld {
+		err = n.applyAfterHolds(sh, second, need, do, &out)
+	}
+	if err == nil {
+		logged.Add(out.logged)
+		n.carryOut(&out)
+	}
+	return err
+}
+
+// Reasons why a change did not run, and can run later.
+var (
+	errHeld       = errors.New("node: a Hold has the shard")
+	errLogChanged = errors.New("node: the log was switched on or off")
+)
+
+// applyUnlessHeld does the steps 1 to 4 of apply, or returns errHeld.
+func (n *Node) applyUnlessHeld(sh, second *shard, need reservation, do change, out *outcome) error {
 	for {
 		j := n.journal.Load()
 		if err := j.reserve(need); err != nil {
@@ -66,30 +107,55 @@ func (n *Node) applyToTwo(sh, second *shard, need reservation, logged *LogPos, d
 			}
 			return err
 		}
-		out, ok := n.applyLocked(sh, second, j, need, do)
-		if !ok {
+		err := n.applyLocked(sh, second, j, need, do, out)
+		if err != nil {
 			j.unreserve(need)
+		}
+		if err != errLogChanged {
+			return err
+		}
+	}
+}
+
+// applyAfterHolds waits until no Hold has the shards, and does the steps 1 to 4 of apply before the next Hold begins.
+func (n *Node) applyAfterHolds(sh, second *shard, need reservation, do change, out *outcome) error {
+	low, high := inOrder(sh, second)
+	low.gate.Lock()
+	defer low.gate.Unlock()
+	if high != nil {
+		high.gate.Lock()
+		defer high.gate.Unlock()
+	}
+	return n.applyUnlessHeld(sh, second, need, do, out)
+}
+
+// inOrder returns two shards in the order in which they are locked, so that two changes cannot wait for each other.
+// second may be nil.
+func inOrder(sh, second *shard) (low, high *shard) {
+	if second != nil && second.number < sh.number {
+		return second, sh
+	}
+	return sh, second
+}
+
+// carryOut does the steps 5 and 6 of apply. No shard is locked.
+func (n *Node) carryOut(out *outcome) {
+	n.timers.reschedule(out.nextTimer, n.queues.taken.Load() > 0)
+	for _, w := range out.wakes {
+		if planted.Is(planted.LostWake) {
 			continue
 		}
-		logged.Add(out.logged)
-		n.timers.reschedule(out.nextTimer, n.queues.taken.Load() > 0)
-		for _, w := range out.wakes {
-			if planted.Is(planted.LostWake) {
-				continue
-			}
-			w.(Waiter).Await(out.logged)
-			w.Wake()
-		}
-		for _, a := range out.added {
-			a.Adder.Added(a.Err)
-		}
-		for i := range out.moved {
-			n.tellMoved(&out.moved[i])
-		}
-		if out.rare != nil {
-			n.settleRare(out.rare)
-		}
-		return nil
+		w.(Waiter).Await(out.logged)
+		w.Wake()
+	}
+	for _, a := range out.added {
+		a.Adder.Added(a.Err)
+	}
+	for i := range out.moved {
+		n.tellMoved(&out.moved[i])
+	}
+	if out.rare != nil {
+		n.settleRare(out.rare)
 	}
 }
 
@@ -100,7 +166,7 @@ func (n *Node) onEachShard(do change) {
 	}
 }
 
-// settleRare tells others about the rare outcomes, and adds jobs whose keys are free.
+// settleRare tells others about the rare outcomes, adds jobs whose keys are free, and moves jobs for those who wait.
 func (n *Node) settleRare(r *rareOutcome) {
 	for i := range r.ended {
 		n.onEnd(&r.ended[i])
@@ -110,6 +176,9 @@ func (n *Node) settleRare(r *rareOutcome) {
 	}
 	for i := range r.claimed {
 		n.addClaimed(&r.claimed[i])
+	}
+	for _, t := range r.movers {
+		n.serveMover(t)
 	}
 }
 
@@ -128,43 +197,50 @@ type rareOutcome struct {
 	claimed   []store.Claimed // jobs whose keys are free
 	ended     []store.Ended   // jobs whose end somebody waits for, and those that died
 	scheduled []string        // schedules that changed
+	movers    []*store.Ticket // waiters whose turn has come to move a job
 }
 
-// applyLocked is the part of applyToTwo under the locks of the shards. It reports false, and changes nothing, if the
-// log was switched on or off since j was loaded. If do panics, the lock is released, and the records that do made are
-// appended.
-func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do change) (out outcome, ok bool) {
-	if second != nil && second.number < sh.number { // always in the same order, so that two changes cannot wait for each other
-		second.mu.Lock()
-		defer second.mu.Unlock()
+// applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errLogChanged, nothing has
+// changed. If do panics, the lock is released, and the records that do made are appended.
+func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do change, out *outcome) error {
+	low, high := inOrder(sh, second)
+	low.mu.Lock()
+	defer low.mu.Unlock()
+	if high != nil {
+		high.mu.Lock()
+		defer high.mu.Unlock()
 	}
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if second != nil && second.number > sh.number {
-		second.mu.Lock()
-		defer second.mu.Unlock()
+	switch {
+	case low.held || high != nil && high.held:
+		return errHeld
+	case n.journal.Load() != j:
+		return errLogChanged
 	}
-	if n.journal.Load() != j {
-		return out, false
-	}
+	defer func() { out.logged = n.logAndPost(&sh.fx, &sh.frame, j, need) }()
+	n.run(sh, second, j, do, out)
+	return nil
+}
+
+// run runs a change, and moves to out what is to be done without the locks. Records and messages stay in sh.fx. The
+// locks of the shards are held.
+func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
 	n.prepare(sh, j)
 	if second != nil {
 		n.prepare(second, j)
 	}
-	defer func() { out.logged = n.logAndPost(sh, j, need) }()
-	do(sh.store, n.clock.Now(), &sh.fx)
+	fx := &sh.fx
+	do(sh.store, n.clock.Now(), fx)
 	out.nextTimer = n.finish(sh)
 	if second != nil {
 		out.nextTimer = min(out.nextTimer, n.finish(second))
 	}
-	out.wakes, sh.fx.Wakes = sh.fx.Wakes, nil
-	out.added, sh.fx.Added = sh.fx.Added, nil
-	out.moved, sh.fx.Moved = sh.fx.Moved, nil
-	if len(sh.fx.Claimed)+len(sh.fx.Ended)+len(sh.fx.Scheduled) > 0 {
-		out.rare = &rareOutcome{sh.fx.Claimed, sh.fx.Ended, sh.fx.Scheduled}
-		sh.fx.Claimed, sh.fx.Ended, sh.fx.Scheduled = nil, nil, nil
+	out.wakes, fx.Wakes = fx.Wakes, nil
+	out.added, fx.Added = fx.Added, nil
+	out.moved, fx.Moved = fx.Moved, nil
+	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers) > 0 {
+		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers}
+		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers = nil, nil, nil, nil
 	}
-	return out, true
 }
 
 // prepare gets a shard ready for a change.
@@ -192,15 +268,15 @@ func (n *Node) finish(sh *shard) (nextTimer int64) {
 }
 
 // logAndPost appends the records of a change to the log, and posts its messages to other nodes. It returns the position
-// that must be safe before the answer. The shard's lock is held.
-func (n *Node) logAndPost(sh *shard, j *journal, need reservation) LogPos {
+// that must be safe before the answer. frame is a buffer for messages. The shard's lock is held, or its gate.
+func (n *Node) logAndPost(fx *store.Effects, frame *[]byte, j *journal, need reservation) LogPos {
 	awaited, logged := false, LogPos{}
 	if j != nil {
-		awaited = sh.fx.Journal.Awaited
-		logged = j.append(&sh.fx.Journal, need)
+		awaited = fx.Journal.Awaited
+		logged = j.append(&fx.Journal, need)
 	}
-	if len(sh.fx.Outbox.Mail) > 0 {
-		n.post(sh, j)
+	if len(fx.Outbox.Mail) > 0 {
+		n.post(&fx.Outbox, frame, j)
 	}
 	if !awaited {
 		return LogPos{}

@@ -169,6 +169,8 @@ func (n *Node) findFiguresPeers(now int64) bool {
 		f.viewAt = now
 	}
 	others := store.SetOf(numbers...)
+	f.mu.Unlock() // a change may have to wait for a Hold that reads the figures
+	defer f.mu.Lock()
 	for i := range n.shards {
 		for pos := int64(0); pos >= 0; {
 			_ = n.apply(&n.shards[i], reservation{}, &LogPos{}, func(s *store.Shard, _ int64, _ *store.Effects) {

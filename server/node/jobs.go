@@ -32,7 +32,7 @@ type Delivered struct {
 func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
 	for len(jobs) > 0 && err == nil {
 		sh, k := n.byHash(jobs[0].ID.Hash()), 1
-		for k < min(len(jobs), fetchBatch) && n.byHash(jobs[k].ID.Hash()) == sh {
+		for k < min(len(jobs), FetchBatch) && n.byHash(jobs[k].ID.Hash()) == sh {
 			k++
 		}
 		err = n.apply(sh, forJobs(k), logged, func(s *store.Shard, now int64, fx *store.Effects) {

@@ -3,17 +3,20 @@ package node
 import (
 	"bytes"
 	"cmp"
+	"errors"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 )
 
-// The methods in this file use a queue as a list of Redis.
+// The methods in this file use a queue as a list of Redis. Push and Move are atomic by themselves. The others work in
+// batches, so a caller makes them atomic with a Hold.
 
-// listBatch is how many jobs of a list are pushed, read or removed before the shard's lock is released for a moment.
+// listBatch is how many jobs of a list are read or removed before the shard's lock is released for a moment.
 const listBatch = 256
 
-const pushBytes = 1 << 20 // the largest batch of a push, unless one element is larger
+// ErrMemory is the error of a push for which the node has no memory.
+var ErrMemory = errors.New("node: no memory for the elements")
 
 // Push has the options of Node.Push.
 type Push struct {
@@ -25,60 +28,65 @@ type Push struct {
 	Adder    store.Adder // is told about each job whose copies the producer must wait for
 }
 
-// Push adds jobs to one end of a list. It returns the length of the list, and for how many jobs the producer must wait.
-// These are among ids. If there is an error, some of the jobs may have been added.
-func (n *Node) Push(p *Push, logged *LogPos) (ids []store.ID, length, waiting int, err error) {
-	sh := n.byQueue(p.Queue)
-	for from := 0; from < len(p.Bodies); {
-		bodies := p.nextBatch(from)
-		from += len(bodies)
-		specs := make([]store.Spec, 1) // on the stack
-		if len(bodies) > 1 {
-			specs = make([]store.Spec, len(bodies))
-		}
-		need := reservation{0, aof.Ordinary}
-		for i, body := range bodies {
-			spec := &specs[i]
-			*spec = store.Spec{Queue: p.Queue, Body: body, Side: p.Side, Retry: p.Retry, TTL: store.Forever, Adder: p.Adder}
-			if err := n.plan(spec, false); err != nil {
-				return ids, length, waiting, err
-			}
-			need.bytes += spec.PutSize() + aof.RecordOverhead + changeSize
-		}
-		need.bytes += changeSize + len(p.Queue) // the note about the list
-		waits := 0
-		var refused error
-		err := n.apply(sh, need, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-			length, waits, refused = s.Push(now, specs, p.Existing, fx)
-		})
-		waiting += waits
-		if err = cmp.Or(err, refused); err != nil || length == 0 {
-			return ids, length, waiting, err
-		}
-		for i := 0; waits > 0 && i < len(specs); i++ {
-			ids = append(ids, specs[i].ID)
-		}
-	}
-	return ids, length, waiting, nil
+// Growth is what pushes add to the memory and to the log.
+type Growth struct {
+	memory int64
+	logged int
 }
 
-// nextBatch returns the next bodies that are added in one change: not too many, and not too many bytes.
-func (p *Push) nextBatch(from int) [][]byte {
-	end, size := from, 0
-	for end < len(p.Bodies) && end-from < listBatch && (end == from || size+len(p.Bodies[end]) <= pushBytes) {
-		size += len(p.Bodies[end])
-		end++
+// AddGrowth adds what a push of these elements needs.
+func (n *Node) AddGrowth(g *Growth, queue []byte, bodies [][]byte) {
+	record := (&store.Spec{Queue: queue, Repl: uint16(n.DefaultCopies())}).PutSize() + aof.RecordOverhead
+	for _, body := range bodies {
+		g.memory += store.ElementCost(len(body))
+		g.logged += record + len(body)
 	}
-	return p.Bodies[from:end]
+	g.logged += changeSize + len(queue) // the note about the list, and a delivery
+}
+
+// HasMemory reports whether the node takes new elements of that size. Unlike ADDJOB, a push is not passed to other nodes
+// when memory is low, since that would tear the list apart.
+func (n *Node) HasMemory(g Growth) bool {
+	limit := n.maxMemory.Load()
+	fits := limit <= 0 || n.usedAtMost.Load()+g.memory <= limit || n.Used()+g.memory <= limit
+	return fits && n.MemoryLevel() == 0
+}
+
+// Push adds jobs to one end of a list: all of them, or none if there is an error. It returns the length of the list, and
+// for how many jobs the producer must wait. The owner of a Hold checks HasMemory itself, once for all its pushes.
+func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
+	var g Growth
+	if n.AddGrowth(&g, p.Queue, p.Bodies); n.hold == nil && !n.HasMemory(g) {
+		return 0, 0, ErrMemory
+	}
+	spec := store.Spec{Queue: p.Queue, Side: p.Side, Retry: p.Retry, TTL: store.Forever, Adder: p.Adder}
+	if err := n.plan(&spec, false, false); err != nil {
+		return 0, 0, err
+	}
+	spec.External = false // a node that leaves hands the elements over later, like its other jobs
+
+	specs, hash := make([]store.Spec, 1), store.Hash16(p.Queue) // one fits on the stack
+	if len(p.Bodies) > 1 {
+		specs = make([]store.Spec, len(p.Bodies))
+	}
+	for i, body := range p.Bodies {
+		spec.ID, spec.Body = n.newID(hash, spec.TTL, spec.Retry == 0), body
+		specs[i] = spec
+	}
+	var refused error
+	err = n.apply(n.byHash(hash), reservation{g.logged, aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
+	})
+	return length, waiting, cmp.Or(err, refused)
 }
 
 // List calls yield with up to count jobs of a list, from position from on, counted from side, until yield returns
-// false. yield runs under the shard's lock. If the list changes meanwhile, a job may be shown twice or not at all.
+// false. yield runs under the shard's lock.
 func (n *Node) List(name []byte, side store.Side, from, count int, yield func(*store.Job) bool) {
 	sh := n.byQueue(name)
 	for count > 0 {
 		seen, want := 0, min(listBatch, count)
-		sh.read(func(s *store.Shard) { seen = s.List(name, side, from, want, yield) })
+		n.readSettled(sh, func(s *store.Shard) { seen = s.List(name, side, from, want, yield) })
 		if seen < want {
 			return
 		}
@@ -87,67 +95,106 @@ func (n *Node) List(name []byte, side store.Side, from, count int, yield func(*s
 }
 
 // RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how
-// many it deleted.
-func (n *Node) RemoveEqual(name, body []byte, side store.Side, most int, logged *LogPos) (deleted int, err error) {
-	matches := func(j *store.Job) bool { return bytes.Equal(j.Body, body) }
-	for from := 0; deleted < most; {
-		left, gone := 0, 0
-		err := n.apply(n.byQueue(name), forJobs(listBatch), logged, func(s *store.Shard, now int64, fx *store.Effects) {
-			left, gone = s.Remove(now, name, side, from, listBatch, most-deleted, matches, fx)
-		})
-		from, deleted = from+left, deleted+gone
-		if err != nil || left+gone == 0 {
-			return deleted, err
+// many it deleted. It needs a Hold.
+func (n *Node) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
+	var found []int
+	at := 0
+	n.List(name, side, 0, n.QueueLen(name), func(j *store.Job) bool {
+		if bytes.Equal(j.Body, body) {
+			found = append(found, at-len(found)) // where it is when those before it are gone
 		}
-	}
-	return deleted, nil
+		at++
+		return len(found) < most
+	})
+	return len(found), n.remove(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
 }
 
-// Trim deletes jobs at one end of a list. excess says how many, given the length of the list. It is called under the
-// shard's lock, so a job that another client pushes meanwhile does not count.
-func (n *Node) Trim(name []byte, side store.Side, excess func(length int) int, logged *LogPos) error {
-	all := func(*store.Job) bool { return true }
-	for left := -1; left != 0; {
-		gone := 0
-		err := n.apply(n.byQueue(name), forJobs(listBatch), logged, func(s *store.Shard, now int64, fx *store.Effects) {
-			if left < 0 {
-				left = excess(s.Len(name))
+// Trim deletes so many jobs at the left and at the right end of a list. It needs a Hold.
+func (n *Node) Trim(name []byte, left, right int) error {
+	return n.remove(name, left+right, func(i int) (store.Side, int) {
+		if i < left {
+			return store.Left, 0
+		}
+		return store.Right, 0
+	})
+}
+
+// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any. It needs a Hold.
+func (n *Node) DeleteLists(names [][]byte) (deleted int, err error) {
+	lengths, bytes := make(map[string]int, len(names)), 0
+	for _, name := range names {
+		if _, seen := lengths[string(name)]; !seen {
+			lengths[string(name)] = n.QueueLen(name)
+			bytes += lengths[string(name)] * n.removalSize(name)
+		}
+	}
+	err = n.hold.reserve(reservation{min(bytes, AtomicLogBytes), aof.Urgent})
+	for i := 0; i < len(names) && err == nil; i++ {
+		if length := n.QueueLen(names[i]); length > 0 {
+			deleted++
+			err = n.Trim(names[i], length, 0)
+		}
+	}
+	return deleted, err
+}
+
+// remove deletes count jobs of a list. position says where the i-th one is when those before it are gone. The log's space
+// for all of them is reserved first, up to AtomicLogBytes, so that a command is refused before it has changed anything.
+func (n *Node) remove(name []byte, count int, position func(i int) (store.Side, int)) error {
+	sh, size := n.byQueue(name), n.removalSize(name)
+	err := n.hold.reserve(reservation{min(count*size, AtomicLogBytes), aof.Urgent})
+	for from := 0; from < count && err == nil; from += listBatch {
+		end := min(count, from+listBatch)
+		err = n.apply(sh, reservation{(end - from) * size, aof.Urgent}, nil, func(s *store.Shard, now int64, fx *store.Effects) {
+			for i := from; i < end; i++ {
+				side, at := position(i)
+				s.Remove(now, name, side, at, fx)
 			}
-			_, gone = s.Remove(now, name, side, 0, min(left, listBatch), listBatch, all, fx)
 		})
-		if err != nil || gone == 0 {
-			return err
-		}
-		left -= gone
 	}
-	return nil
+	return err
 }
 
-// Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move. look is called
-// with the job, under the locks of two shards, so it must not block.
+// removalSize returns what the removal of an element usually writes to the log, in bytes.
+func (n *Node) removalSize(name []byte) int {
+	return store.RemovalSize(name, n.DefaultCopies()) + aof.RecordOverhead
+}
+
+// Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
+// for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
 func (n *Node) Move(m *store.Move, look func(*store.Job), logged *LogPos) (moved bool, err error) {
-	m.NewID = func(ttl uint32, atMostOnce bool) store.ID {
-		return store.NewID(store.Hash16(m.To), [2]uint64{n.rand(), n.rand()}, n.identity.Load().idPrefix, ttl, atMostOnce)
-	}
-	from, to := n.byQueue(m.From), n.byQueue(m.To)
-	if m.ID != nil {
-		from = n.byHash(m.ID.Hash())
-	}
-	size := 0
-	measure := func(j *store.Job) bool {
-		size = len(j.Body)
-		return true
-	}
-	if m.ID != nil {
-		n.Get(m.ID, func(j *store.Job) { measure(j) })
-	} else {
-		n.List(m.From, m.Side, 0, 1, measure)
-	}
+	hash := store.Hash16(m.To)
+	m.NewID = func(ttl uint32, atMostOnce bool) store.ID { return n.newID(hash, ttl, atMostOnce) }
 	var refused error
-	err = n.changeTwo(from, to, toMove(size, m.To), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
+	err = n.changeTwo(n.byQueue(m.From), n.byHash(hash), n.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
 		moved, refused = store.MoveJob(now, from, to, m, look, fx)
 	})
 	return moved, cmp.Or(err, refused)
+}
+
+// serveMover moves a job for a waiter whose turn has come. If the log has no space for that, the waiter gets the error.
+func (n *Node) serveMover(t *store.Ticket) {
+	m := t.Move()
+	serve := func(need reservation, refused error) error {
+		return n.changeTwo(n.byQueue(m.From), n.byQueue(m.To), need, &LogPos{}, func(from, to *store.Shard, now int64, fx *store.Effects) {
+			store.ServeMover(now, from, to, t, refused, fx)
+		})
+	}
+	if err := serve(n.forMove(m), nil); err != nil {
+		_ = serve(reservation{}, err)
+	}
+}
+
+// forMove returns the reservation for the job that a Move would take now.
+func (n *Node) forMove(m *store.Move) reservation {
+	size := 0
+	if n.journal.Load() != nil {
+		n.List(m.From, m.Side, 0, 1, func(j *store.Job) bool {
+			size = len(j.Body)
+			return true
+		})
+	}
+	return toMove(size, m.To)
 }
 
 // receiveMoved gives a copy the id and queue that the job has got at another node.

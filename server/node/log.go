@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/store"
 )
 
 // LogOptions say where the log is and how it is written.
@@ -79,9 +80,7 @@ func (n *Node) attach(log *aof.Log, firstSegment uint32, hasImage, snapshot bool
 func (n *Node) detach(j *journal) {
 	n.journal.Store(nil)
 	for i := range n.shards {
-		n.shards[i].mu.Lock() // a change that has seen the old log holds this lock until it has appended
-		//lint:ignore SA2001 that is all
-		n.shards[i].mu.Unlock()
+		n.readSettled(&n.shards[i], func(*store.Shard) {}) // whoever has seen the old log keeps the shard until it has appended
 	}
 	j.compactor.stop()
 	n.lastSegment = j.log.Head()

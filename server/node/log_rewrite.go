@@ -155,10 +155,10 @@ func (c *compactor) waitIfBusy(err error) error {
 }
 
 // eachLive calls yield for each segment with live records of a shard. Several shards may have records in the same
-// segment.
+// segment. A record is still needed if only a change that is not in the log yet has replaced it.
 func (n *Node) eachLive(yield func(segment uint32, bytes int64)) {
 	for i := range n.shards {
-		n.shards[i].read(func(s *store.Shard) { s.Live(yield) })
+		n.readSettled(&n.shards[i], func(s *store.Shard) { s.Live(yield) })
 	}
 }
 

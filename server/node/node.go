@@ -11,6 +11,12 @@ import (
 
 // Node is a running broker without client connections. All methods are safe for concurrent use.
 type Node struct {
+	*state
+	hold *Hold // nil, except in the Node that Hold.Begin returns
+}
+
+// state is what a Node shares with those of its Holds.
+type state struct {
 	identity atomic.Pointer[identity]
 	startID  uint64 // random, new each time the node starts, never 0
 	clock    Clock
@@ -61,11 +67,11 @@ func New(o Options) (*Node, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
 	}
-	n := &Node{
+	n := &Node{state: &state{
 		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, onLogFailure: o.OnFail, onEnd: o.OnEnd, watched: o.Watched,
 		scheduledJob: o.ScheduledJob, onScheduleError: o.OnScheduleError,
 		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards),
-	}
+	}}
 	n.hashShift = uint(16 - bits.TrailingZeros(uint(o.Shards)))
 	n.SetID(o.ID)
 	n.queues.max.Store(o.MaxQueues)

@@ -189,7 +189,7 @@ func TestLargeFetchAndPeek(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, Options{})
 	var want []string
-	for i := range 3 * fetchBatch / 2 {
+	for i := range 3 * FetchBatch / 2 {
 		add(t, n, spec("q", fmt.Sprint(i)))
 		want = append(want, fmt.Sprint(i))
 	}
@@ -201,12 +201,12 @@ func TestLargeFetchAndPeek(t *testing.T) {
 		return bodies
 	}
 	require.Equal(t, want, peek(1000, false))
-	require.Equal(t, want[:fetchBatch+1], peek(fetchBatch+1, false))
+	require.Equal(t, want[:FetchBatch+1], peek(FetchBatch+1, false))
 	back := peek(1000, true)
 	slices.Reverse(back)
 	require.Equal(t, want, back)
-	require.Equal(t, want[:fetchBatch+2], fetch(t, n, fetchBatch+2, "q"))
-	require.Equal(t, want[fetchBatch+2:], fetch(t, n, 1000, "q"))
+	require.Equal(t, want[:FetchBatch+2], fetch(t, n, FetchBatch+2, "q"))
+	require.Equal(t, want[FetchBatch+2:], fetch(t, n, 1000, "q"))
 }
 
 func TestMemoryLevels(t *testing.T) {

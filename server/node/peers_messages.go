@@ -16,9 +16,8 @@ import (
 const maxKeptFrame = 64 << 10
 
 // post puts the messages of a change into the outboxes of the peers. j is the log that has the records of the change,
-// or nil. The shard's lock is held.
-func (n *Node) post(sh *shard, j *journal) {
-	out := &sh.fx.Outbox
+// or nil. frame is a buffer.
+func (n *Node) post(out *store.Outbox, frame *[]byte, j *journal) {
 	if n.peers.links == nil {
 		out.Reset()
 		return
@@ -28,19 +27,19 @@ func (n *Node) post(sh *shard, j *journal) {
 		mail := &out.Mail[i]
 		payload := out.Buf[from:mail.End]
 		from = mail.End
-		sh.frame = append(replication.BeginFrame(sh.frame[:0], byte(mail.Kind)), payload...)
-		replication.EndFrame(sh.frame, 0)
+		*frame = append(replication.BeginFrame((*frame)[:0], byte(mail.Kind)), payload...)
+		replication.EndFrame(*frame, 0)
 		var wait replication.LogWait
 		if mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog) {
 			wait = logWaiter{j}
 		}
 		mail.To.Each(func(number uint16) bool {
-			n.peers.links.Post(n.peers.index.ID(number), sh.frame, wait)
+			n.peers.links.Post(n.peers.index.ID(number), *frame, wait)
 			return true
 		})
 	}
-	if cap(sh.frame) > maxKeptFrame {
-		sh.frame = nil
+	if cap(*frame) > maxKeptFrame {
+		*frame = nil
 	}
 	out.Reset()
 }

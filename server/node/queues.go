@@ -7,8 +7,8 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// fetchBatch is how many jobs are delivered, shown or put back before the shard's lock is released for a moment.
-const fetchBatch = 64
+// FetchBatch is how many jobs are delivered, shown or put back before the shard's lock is released for a moment.
+const FetchBatch = 64
 
 // Fetch delivers up to count jobs. It takes one job from each queue in turn, or many at a time if there is only one
 // queue. It stops when yield returns false or all queues are empty.
@@ -19,7 +19,7 @@ const fetchBatch = 64
 func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPos, yield func(*store.Job) bool) (got int, err error) {
 	perQueue := 1
 	if len(queues) == 1 {
-		perQueue = fetchBatch
+		perQueue = FetchBatch
 	}
 	more := true
 	deliver := func(j *store.Job) bool {
@@ -50,7 +50,7 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 // Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many.
 func (n *Node) Kick(name []byte, count int, logged *LogPos) (kicked int, err error) {
 	for after := int64(0); kicked < count; {
-		k, want := 0, min(fetchBatch, count-kicked)
+		k, want := 0, min(FetchBatch, count-kicked)
 		err = n.apply(n.byQueue(name), forJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 			k, after = s.Kick(now, name, after, want, fx)
 		})

@@ -27,7 +27,7 @@ func (n *Node) OrphanAck(id *store.ID) (expires int64, ok bool) {
 func (n *Node) Peek(name []byte, count int, newest bool, yield func(*store.Job) bool) {
 	sh := n.byQueue(name)
 	for from := 0; from < count; {
-		seen, want := 0, min(fetchBatch, count-from)
+		seen, want := 0, min(FetchBatch, count-from)
 		sh.read(func(s *store.Shard) { seen = s.Peek(name, from, want, newest, yield) })
 		if seen < want {
 			return
@@ -38,7 +38,7 @@ func (n *Node) Peek(name []byte, count int, newest bool, yield func(*store.Job) 
 
 // QueueLen returns how many jobs are in a queue.
 func (n *Node) QueueLen(name []byte) (l int) {
-	n.byQueue(name).read(func(s *store.Shard) { l = s.Len(name) })
+	n.readSettled(n.byQueue(name), func(s *store.Shard) { l = s.Len(name) })
 	return l
 }
 

@@ -1,6 +1,9 @@
 package session
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // BusyBytes is the amount of memory that a busy connection keeps for its replies.
 const BusyBytes = 64 << 10
@@ -22,6 +25,12 @@ func (s *Session) growReplies(n int) {
 		return
 	}
 	s.Reply.B = append(largeReplies.Get().(*[largeReply]byte)[:0], b...)
+}
+
+// GrowReplies makes space for n more bytes of replies.
+func (s *Session) GrowReplies(n int) {
+	s.growReplies(n)
+	s.Reply.B = slices.Grow(s.Reply.B, n)
 }
 
 // AddBody replies with the body of a job.

@@ -19,6 +19,7 @@ type Command struct {
 	Run func(s *Session, args [][]byte)
 	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
 	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
+	Lists  ListUse
 
 	Took broker.Histogram // empty unless Commands.Timed
 
@@ -116,7 +117,7 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 	original := map[string]*Command{}
 	for i := range catalog.Commands {
 		row := &catalog.Commands[i]
-		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues}
+		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
 		if cmd.Run == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}

@@ -15,7 +15,7 @@ import (
 // they may overtake it (catalog.Overtakes).
 type pendingAdd struct {
 	id      node.ID
-	more    []node.ID    // other jobs of the same push
+	push    bool         // its jobs are in their list already, so it cannot fail any more
 	left    atomic.Int32 // jobs without enough copies
 	at      int          // the position of its reply in Reply.B
 	size    int          // the length of its reply
@@ -40,6 +40,9 @@ const (
 
 // Added implements node.Adder.
 func (a *pendingAdd) Added(err error) {
+	if a.push {
+		err = nil
+	}
 	switch err {
 	case nil:
 		if a.left.Add(-1) > 0 {
@@ -69,7 +72,7 @@ const (
 // Add adds a job and replies with its ID. If other nodes must have copies, the reply is sent only when they do. timeout
 // is the maximum wait in milliseconds; 0 means no limit. With async, the reply is sent at once.
 func (s *Session) Add(spec *node.Spec, timeout int64, async bool) {
-	a := s.takePendingAdd(1)
+	a := s.takePendingAdd(1, false)
 	spec.Adder = a
 	id, waits, err := s.Node.Add(spec, async, &s.Logged)
 	if !waits {
@@ -92,12 +95,13 @@ func (s *Session) Add(spec *node.Spec, timeout int64, async bool) {
 }
 
 // takePendingAdd returns a pendingAdd for some jobs. If they do not wait for copies, it can be used again.
-func (s *Session) takePendingAdd(jobs int) *pendingAdd {
+func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
 	a := s.sparePendingAdd
 	if s.sparePendingAdd = nil; a == nil {
 		a = &pendingAdd{wake: s.wake}
 	}
 	a.left.Store(int32(jobs))
+	a.push = push
 	return a
 }
 
@@ -131,7 +135,7 @@ func (s *Session) settlePendingAdds() bool {
 	kept := s.pendingAdds[:0]
 	s.nextAddTimeout = 0
 	moved := 0 // how many bytes the following replies have moved
-	for _, a := range s.pendingAdds {
+	for i, a := range s.pendingAdds {
 		a.at += moved
 		text := ""
 		switch a.outcome.Load() {
@@ -157,6 +161,10 @@ func (s *Session) settlePendingAdds() bool {
 				now = s.Node.Now()
 			}
 			if a.until != 0 && now >= a.until {
+				if a.push {
+					s.abandon(kept, s.pendingAdds[i:])
+					return true
+				}
 				text = s.giveUp(a)
 			}
 			if text == "" {
@@ -170,7 +178,6 @@ func (s *Session) settlePendingAdds() bool {
 		s.pendingAddBytes -= a.bytes
 		if text != "" {
 			moved += s.replaceByError(a, text)
-			a.giveUp(s.Node) // the jobs that still wait
 		}
 	}
 	clear(s.pendingAdds[len(kept):])
@@ -185,9 +192,6 @@ const giveUpRetry = 1000
 // longer, or has just finished.
 func (s *Session) giveUp(a *pendingAdd) string {
 	confirmed, silent, ok, err := s.Node.GiveUp(&a.id, &s.Logged)
-	for i := 0; err == nil && !ok && i < len(a.more); i++ {
-		confirmed, silent, ok, err = s.Node.GiveUp(&a.more[i], &s.Logged)
-	}
 	if err != nil { // the log has no space for the change
 		a.until += giveUpRetry
 		return ""
@@ -218,15 +222,12 @@ func (s *Session) LimitCopiesWait(ms int64) {
 	s.nextAddTimeout = until
 }
 
-// giveUp ends the wait for the copies of all jobs.
-func (a *pendingAdd) giveUp(n *node.Node) {
-	if len(a.more) == 0 && a.outcome.Load() != addWaits {
-		return
-	}
-	_, _, _, _ = n.GiveUp(&a.id, &node.LogPos{})
-	for i := range a.more {
-		_, _, _, _ = n.GiveUp(&a.more[i], &node.LogPos{})
-	}
+// abandon ends the connection without the replies of the late adds and all after them. The first of these is a push whose
+// client has closed its side. It cannot be taken back, and its copies do not exist, so there is no true answer.
+func (s *Session) abandon(kept, late []*pendingAdd) {
+	s.Reply.B, s.parked, s.Closing = s.Reply.B[:late[0].at], nil, true
+	s.cancel(late)
+	s.pendingAdds = kept
 }
 
 // asTaken returns the error that says which job has the key already, or nil.
@@ -259,13 +260,14 @@ func (s *Session) replaceByError(a *pendingAdd, text string) int {
 	return moved
 }
 
-// cancelPendingAdds gives up all ADDJOBs that wait, because their client is gone. Otherwise their jobs would wait for
-// copies until their TTL ends.
-func (s *Session) cancelPendingAdds() {
-	for _, a := range s.pendingAdds {
-		a.giveUp(s.Node)
+// cancel gives up ADDJOBs that wait, because their client is gone. Otherwise their jobs would wait for copies until their
+// TTL ends.
+func (s *Session) cancel(adds []*pendingAdd) {
+	for _, a := range adds {
+		if !a.push && a.outcome.Load() == addWaits {
+			_, _, _, _ = s.Node.GiveUp(&a.id, &node.LogPos{})
+		}
 	}
-	s.pendingAdds = nil
 }
 
 // forgetPendingAdds removes the ADDJOBs from the given position on, because their replies are suppressed. Their jobs

@@ -11,7 +11,9 @@
 //	commands.go       the table of commands
 //	waiting.go        GETJOB
 //	copies.go         ADDJOB
+//	lists.go          LPUSH, BRPOP, LMOVE and the like
 //	transaction.go    MULTI and EXEC
+//	atomic.go         makes a list command atomic, or those of an EXEC
 //	pushes.go         what clients get without a command for it: MONITOR, and messages of channels
 //	subscriptions.go  SUBSCRIBE and UNSUBSCRIBE
 //	rights.go         which user may run which command

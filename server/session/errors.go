@@ -26,6 +26,7 @@ const (
 	ErrRightsLost Fault = "NOPERM the rights of this user have changed meanwhile"
 	ErrLeaving    Fault = "LEAVING This node is leaving the cluster, please connect to a different one"
 
+	errOOM          Fault = "OOM command not allowed when used memory > 'maxmemory'."
 	errTimeoutValue Fault = "ERR timeout is not an integer or out of range"
 	errTimeoutSign  Fault = "ERR timeout is negative"
 )
@@ -39,6 +40,7 @@ var nodeErrors = []struct {
 	{node.ErrMaxLen, "MAXLEN Queue is already longer than the specified MAXLEN count"},
 	{node.ErrTooManyQueues, "ERR the node has as many queues as max-queues allows; use existing ones or raise it"},
 	{node.ErrFull, "OOM the node cannot address more jobs; consume some or add a node"},
+	{node.ErrMemory, string(errOOM)},
 	{node.ErrNoJob, "NOJOB Job not known in the context of this node."},
 	{node.ErrTooLate, "TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery."},
 	{node.ErrLogBusy, "MISCONF Errors writing to the AOF file: the disk does not keep up, try again later"},

@@ -24,7 +24,7 @@ func (s *Session) Execute(args [][]byte) {
 		}
 		s.Reply.Error(fault)
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
-		s.queue(args)
+		s.queue(cmd, args)
 	case s.WaitsForCopies() && cmd.Flags&catalog.Overtakes == 0:
 		s.park(args)
 		return
@@ -117,8 +117,9 @@ func fullName(cmd *Command, args [][]byte) string {
 
 // run executes an admitted command.
 func (s *Session) run(cmd *Command, args [][]byte) {
-	if s.Node.MemoryLevel() >= 2 && !s.Node.EvictDelivered() && cmd.Flags&catalog.DenyOOM != 0 {
-		s.Reply.Error("OOM command not allowed when used memory > 'maxmemory'.")
+	checked := s.InExec && cmd.Lists != NoLists // EXEC has decided for all its list commands
+	if !checked && s.memoryFull() && cmd.Flags&catalog.DenyOOM != 0 {
+		s.Fail(errOOM)
 		return
 	}
 	s.Client.Command.Store(&cmd.Name)
@@ -141,6 +142,9 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 	}
 	s.Latency.Note(cfg.LatencyMonitorThreshold, event, took)
 }
+
+// memoryFull reports whether memory is full, although everything that may go was evicted.
+func (s *Session) memoryFull() bool { return s.Node.MemoryLevel() >= 2 && !s.Node.EvictDelivered() }
 
 // Fail replies with an error.
 func (s *Session) Fail(err error) { s.Reply.Error(ErrorText(err)) }

@@ -20,7 +20,7 @@ type Pop struct {
 	Blocks  bool  // it waits if all lists are empty
 	Timeout int64 // milliseconds; 0: none
 
-	Move *node.Move // for BLMOVE: what to do with the element
+	Move *node.Move // for LMOVE: what to do with the element
 
 	from string // the queue that a waiting command got its job from
 }
@@ -52,19 +52,32 @@ func (p *Pop) head(r *resp.Reply, queue string, n int) {
 
 // Pop replies with elements of a list, or waits for one.
 func (s *Session) Pop(p *Pop) {
-	for _, q := range p.Queues {
+	oneStep := p.Count <= node.FetchBatch
+	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no hold
+	if !replied && (!oneStep || len(p.Queues) > 1) {
+		replied = true // with an error, if the hold does not begin
+		s.Atomically(p.Queues, true, func() { replied = s.popFirst(p, p.Queues) })
+	}
+	if !replied {
+		s.awaitElement(p)
+	}
+}
+
+// popFirst replies with elements of the first list that has some. It returns false if all are empty.
+func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
+	for _, q := range lists {
 		from, first := len(s.Reply.B), len(s.sent)
 		got, err := s.take(q, p.Side, p.Count)
-		if err != nil && got == 0 {
-			s.Fail(err)
-			return
-		}
-		if got > 0 {
+		switch {
+		case got > 0:
 			s.insertHead(p, string(q), from, first)
-			return
+			return true
+		case err != nil:
+			s.RefuseList(err)
+			return true
 		}
 	}
-	s.awaitElement(p)
+	return false
 }
 
 // elsewhereTimeout is how long a command that does not block waits for an element of another node, in milliseconds.
@@ -74,7 +87,7 @@ const elsewhereTimeout = 200
 // that does not block waits, too, but not for long, if another node has elements.
 func (s *Session) awaitElement(p *Pop) {
 	waiting := *p
-	if !p.Blocks && slices.ContainsFunc(p.Queues, s.Node.HasElsewhere) {
+	if !p.Blocks && !s.InExec && slices.ContainsFunc(p.Queues, s.Node.HasElsewhere) {
 		waiting.Timeout = elsewhereTimeout
 	}
 	switch waiting.Queues = nil; { // they share the memory of the arguments
@@ -87,6 +100,11 @@ func (s *Session) awaitElement(p *Pop) {
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
 	}
+}
+
+// taking returns how a command that waits takes its elements. Their reply should not exceed limit.
+func (p *Pop) taking(limit int) node.Taking {
+	return node.Taking{Side: p.Side, More: p.Count - 1, MoreBytes: limit, Move: p.Move}
 }
 
 // none replies that there is no element.
@@ -135,41 +153,12 @@ func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
 	switch {
 	case err != nil:
 		s.Reply.B = s.Reply.B[:from]
-		s.Fail(err)
+		s.RefuseList(err)
 	case !moved:
 		later := *m
-		later.To = slices.Clone(m.To) // it shares the memory of the arguments
+		later.From, later.To = slices.Clone(m.From), slices.Clone(m.To) // they share the memory of the arguments
 		s.awaitElement(&Pop{Queues: [][]byte{m.From}, Side: m.Side, Count: 1, Move: &later, Blocks: blocks, Timeout: timeout})
 	}
-}
-
-// completeMove moves the element that a command got after its wait. Its reply begins at the position from.
-func (s *Session) completeMove(m *node.Move, from, first int) {
-	d := s.sent[first]
-	s.sent = s.sent[:first]
-	s.pops--
-	m.ID, m.Turn = &d.id, d.turn
-	moved, err := s.Node.Move(m, func(*node.Job) {}, &s.Logged)
-	if err != nil {
-		d.Return(s.Node)
-		s.Reply.B = s.Reply.B[:from]
-		s.Fail(err)
-	} else if !moved {
-		s.Reply.B = s.Reply.B[:from]
-		s.Reply.Null()
-	}
-}
-
-// completePop completes the reply to a command that has waited and got one element, which is at the position from.
-func (s *Session) completePop(p *Pop, from, first int) {
-	if p.Move != nil {
-		s.completeMove(p.Move, from, first)
-		return
-	}
-	if p.Count > 1 {
-		_, _ = s.take([]byte(p.from), p.Side, p.Count-1) // what came with the first one
-	}
-	s.insertHead(p, p.from, from, first)
 }
 
 // endPops acknowledges those of the arrived jobs that were popped. It returns false if the log has no space for that now.
@@ -199,16 +188,16 @@ func (s *Session) endPops(arrived []Delivery) bool {
 func (s *Session) Pops() int { return s.pops }
 
 // Push adds elements to a list and replies with its length. If other nodes must have copies, the reply is sent only
-// when they do.
+// when they do, or when none can take them.
 func (s *Session) Push(p *node.Push) {
-	a := s.takePendingAdd(len(p.Bodies))
+	a := s.takePendingAdd(len(p.Bodies), true)
 	p.Adder = a
-	ids, length, waiting, err := s.Node.Push(p, &s.Logged)
+	length, waiting, err := s.Node.Push(p, &s.Logged)
 	if waiting == 0 {
 		s.sparePendingAdd = a
 	}
 	if err != nil {
-		s.Fail(err)
+		s.RefuseList(err)
 		return
 	}
 	at := len(s.Reply.B)
@@ -218,7 +207,6 @@ func (s *Session) Push(p *node.Push) {
 	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {
 		a.outcome.CompareAndSwap(addWaits, addDone)
 	}
-	a.id, a.more = ids[0], ids[1:]
 	for _, body := range p.Bodies {
 		a.bytes += len(body)
 	}

@@ -14,6 +14,7 @@ import (
 // Session is the conversation with one client. Only one goroutine may use it. Commands use its exported fields.
 type Session struct {
 	*broker.Broker
+	Node     *node.Node // that of the broker, or that of hold while it has begun
 	Client   *broker.Client
 	Commands *Commands
 
@@ -49,6 +50,8 @@ type Session struct {
 	replyStart   int              // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
 	keepUntil    int              // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
 	tx           *transaction     // the open transaction; nil if there is none
+	hold         *node.Hold       // see atomic.go; nil until it is needed
+	listRefused  bool             // the node has refused a list command of the current EXEC
 	sent         []Delivery       // jobs in replies that may not have arrived completely
 	pops         int              // how many of them were popped from lists
 	held         []heldJob        // see held.go
@@ -65,6 +68,7 @@ type Session struct {
 // client.
 func (s *Session) Init(b *broker.Broker, commands *Commands, client *broker.Client, wake func()) {
 	s.Broker, s.Commands, s.Client, s.wake = b, commands, client, wake
+	s.Node = b.Node
 	s.Deliveries = &node.Deliveries{}
 	s.stripe = commands.sessions.Add(1) % countStripes
 	s.Reply.Proto = 2
@@ -161,9 +165,6 @@ func (s *Session) Close(sent, arrived uint64) {
 	if w := s.waiter; w != nil {
 		if !w.takeClaim() {
 			w.waitUntilDone()
-			if w.pop != nil {
-				w.pop.Move = nil // the element goes back, because nobody gets it
-			}
 			s.settleWaiter()
 		} else {
 			s.endWait()
@@ -172,7 +173,8 @@ func (s *Session) Close(sent, arrived uint64) {
 	if s.jobWait != nil {
 		s.endJobWait()
 	}
-	s.cancelPendingAdds()
+	s.cancel(s.pendingAdds)
+	s.pendingAdds = nil
 	for i := range s.sent {
 		switch d := &s.sent[i]; {
 		case d.end <= arrived:

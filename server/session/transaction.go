@@ -1,9 +1,15 @@
 package session
 
-import "github.com/tidwall/redcon"
+import (
+	"iter"
 
-// transaction has the commands since MULTI. EXEC executes them in order and replies with one array. Commands of other
-// clients may be executed in between.
+	"github.com/tidwall/redcon"
+
+	"github.com/disqo/disqo/server/node"
+)
+
+// transaction has the commands since MULTI. EXEC executes them in order and replies with one array. Its list commands
+// are atomic; see atomic.go.
 type transaction struct {
 	buf     []byte // the commands, each encoded as an array of bulk strings
 	n       int    // number of commands
@@ -16,11 +22,28 @@ func (t *transaction) abort() {
 	t.buf, t.n = nil, 0
 }
 
+// commands returns the commands with their numbers. The slice of arguments is reused.
+func (t *transaction) commands() iter.Seq2[int, [][]byte] {
+	return func(yield func(int, [][]byte) bool) {
+		var args [][]byte
+		for i, rest := 0, t.buf; i < t.n; i++ {
+			if _, args, _, rest, _ = redcon.ReadNextCommand(rest, args[:0]); !yield(i, args) {
+				return
+			}
+		}
+	}
+}
+
 // queue stores a command for EXEC.
-func (s *Session) queue(args [][]byte) {
+func (s *Session) queue(cmd *Command, args [][]byte) {
 	t, cfg := s.tx, s.Config.Get()
 	if t.aborted {
 		s.Reply.Status("QUEUED")
+		return
+	}
+	if cmd.Lists == PushesToList && !s.Node.HasMemory(node.Growth{}) {
+		t.abort()
+		s.Fail(errOOM)
 		return
 	}
 	size := int64(len(t.buf))
@@ -73,26 +96,52 @@ func Exec(s *Session, _ [][]byte) {
 		s.Reply.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
 	}
-	s.InExec = true
+	lists := s.findListSpan(t)
+	if !s.hasMemoryFor(&lists) {
+		s.Reply.Error("EXECABORT Transaction discarded because of: " + string(errOOM))
+		return
+	}
+	s.InExec, s.listRefused = true, false
 	defer func() { s.InExec = false }()
+	defer s.endHold() // if a command panics
 	s.Reply.Array(t.n)
-	rest, limit := t.buf, len(s.Reply.B)+s.ReplyLimit()
-	var args [][]byte
-	for range t.n {
-		_, args, _, rest, _ = redcon.ReadNextCommand(rest, args[:0])
-		if len(s.Reply.B) >= limit {
-			s.Reply.Error(errExecFull)
-			continue
+	limit := len(s.Reply.B) + s.ReplyLimit()
+	for i, args := range t.commands() {
+		if i == lists.first {
+			s.beginListSpan(&lists)
 		}
-		// An earlier command may have changed what the client may run.
-		cmd, full, fault := s.admit(args)
-		if fault != "" {
-			s.Reply.Error(fault)
-			continue
+		s.execOne(args, limit, &lists)
+		if i == lists.last {
+			s.endListSpan(&lists, limit)
 		}
+	}
+}
+
+// execOne executes a command of EXEC, unless the replies have reached limit.
+func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
+	if len(s.Reply.B) >= limit {
+		s.Reply.Error(errExecFull)
+		return
+	}
+	cmd, full, fault := s.admit(args) // an earlier command may have changed what the client may run
+	isList := cmd != nil && cmd.Lists != NoLists
+	switch {
+	case fault != "":
+		s.Reply.Error(fault)
+	case isList && lists.err != nil:
+		s.Fail(lists.err)
+	case isList && s.listRefused:
+		s.Reply.Error(errAfterRefusal)
+	case s.holds() && !runsInHold(cmd):
+		s.postpone(lists, cmd, full)
+	default:
 		s.run(cmd, full)
 	}
 }
+
+// errAfterRefusal is the reply to the list commands of an EXEC after one was refused for a reason that Redis does not
+// have. Programs do not expect such an error: their LTRIM would delete what their LRANGE has not shown.
+const errAfterRefusal = "ERR not executed: an earlier list command of this EXEC was refused"
 
 // errExecFull is the reply to a command of EXEC that was not executed because the whole reply is already too large.
 const errExecFull = "ERR not executed: the replies of this EXEC exceed client-output-buffer-limit; ask for less in one MULTI"

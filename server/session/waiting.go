@@ -2,6 +2,7 @@ package session
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -120,8 +121,7 @@ type waiter struct {
 	silent   bool   // CLIENT REPLY suppresses the reply to this command
 
 	reply    resp.Reply
-	got      bool
-	job      Delivery
+	jobs     []Delivery // their positions count from the beginning of reply
 	jobToken int64
 	logged   node.LogPos // the log must be safe up to here before the reply is sent
 }
@@ -134,20 +134,28 @@ func (w *waiter) takeClaim() bool { return w.claimed.CompareAndSwap(false, true)
 
 // Deliver implements node.Waiter.
 func (w *waiter) Deliver(j *node.Job) {
-	w.got, w.jobToken = true, j.Token
-	w.job = Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, popped: w.pop != nil}
-	if w.pop != nil {
-		w.pop.from = j.Queue
+	if w.moves() { // the element is safe in its new list
 		w.reply.Bulk(j.Body)
 		return
 	}
-	w.reply.Array(1)
-	WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.counters, w.token)
+	d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, popped: w.pop != nil, start: uint64(len(w.reply.B))}
+	if w.pop != nil {
+		w.pop.from = j.Queue
+		w.reply.Bulk(j.Body)
+	} else {
+		w.reply.Array(1)
+		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.counters, w.token)
+	}
+	d.end = uint64(len(w.reply.B))
+	w.jobs, w.jobToken = append(w.jobs, d), j.Token
 }
 
-// Await implements node.Waiter. Only at-most-once jobs must wait until their delivery is in the log.
+// moves reports whether the waiter is an LMOVE.
+func (w *waiter) moves() bool { return w.pop != nil && w.pop.Move != nil }
+
+// Await implements node.Waiter. Only a move and the delivery of an at-most-once job must wait until they are in the log.
 func (w *waiter) Await(pos node.LogPos) {
-	if w.got && w.job.id.AtMostOnce() {
+	if w.moves() || slices.ContainsFunc(w.jobs, func(d Delivery) bool { return d.id.AtMostOnce() }) {
 		w.logged = pos
 	}
 }
@@ -170,10 +178,14 @@ func (w *waiter) waitUntilDone() {
 func (w *waiter) reset() {
 	w.claimed.Store(false)
 	w.done.Store(false)
-	w.ticket, w.until, w.got, w.job, w.logged = nil, 0, false, Delivery{}, node.LogPos{}
+	w.ticket, w.until, w.logged = nil, 0, node.LogPos{}
 	w.counters, w.token, w.held, w.pop = false, false, false, nil
-	if w.reply.B = w.reply.B[:0]; cap(w.reply.B) > waiterBytes {
-		w.reply.B = nil
+}
+
+// forget empties the reply, and frees it if it is large.
+func (w *waiter) forget() {
+	if w.reply.B, w.jobs = w.reply.B[:0], w.jobs[:0]; cap(w.reply.B) > waiterBytes {
+		w.reply.B, w.jobs = nil, nil
 	}
 }
 
@@ -200,7 +212,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	how := node.Taking{Token: w.token || w.held}
 	if w.pop != nil {
-		how.Side = w.pop.Side
+		how = w.pop.taking(s.ReplyLimit())
 	}
 	ticket, err := s.Node.Block(queues, how, w)
 	if err != nil {
@@ -249,21 +261,10 @@ func (s *Session) replyToWaiter(w *waiter, errText string) {
 	s.endWait()
 	from := len(s.Reply.B)
 	switch {
-	case w.got:
-		first := len(s.sent)
-		s.Logged.Add(w.logged)
-		w.job.start = s.sentBytes + uint64(from)
-		s.Reply.B = append(s.Reply.B, w.reply.B...)
-		w.job.end = s.sentBytes + uint64(len(s.Reply.B))
-		s.sent = append(s.sent, w.job)
-		s.Deliveries.Add(&w.job.id, w.job.turn)
-		if w.held {
-			s.held = append(s.held, heldJob{w.job.id, w.jobToken})
-		}
-		if w.pop != nil {
-			s.pops++
-			s.completePop(w.pop, from, first)
-		}
+	case len(w.reply.B) > 0:
+		s.addDelivered(w)
+	case w.moves() && w.pop.Move.Err != nil:
+		s.Fail(w.pop.Move.Err)
 	case errText != "":
 		s.Reply.Error(errText)
 	case w.pop != nil:
@@ -274,6 +275,26 @@ func (s *Session) replyToWaiter(w *waiter, errText string) {
 	if w.silent {
 		s.removeReply(from)
 	}
+}
+
+// addDelivered replies with the jobs that a waiter has got.
+func (s *Session) addDelivered(w *waiter) {
+	from, first := len(s.Reply.B), len(s.sent)
+	s.Logged.Add(w.logged)
+	s.Reply.B = append(s.Reply.B, w.reply.B...)
+	for _, d := range w.jobs {
+		d.start, d.end = s.sentBytes+uint64(from)+d.start, s.sentBytes+uint64(from)+d.end
+		s.sent = append(s.sent, d)
+		s.Deliveries.Add(&d.id, d.turn)
+		if w.held {
+			s.held = append(s.held, heldJob{d.id, w.jobToken})
+		}
+	}
+	if w.pop != nil {
+		s.pops += len(w.jobs)
+		s.insertHead(w.pop, w.pop.from, from, first)
+	}
+	w.forget()
 }
 
 // WriteJob writes a job in the format of GETJOB and QPEEK.

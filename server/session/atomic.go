@@ -1,0 +1,184 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/node"
+)
+
+// A list command that needs several steps, and the list commands of an EXEC, run in a node.Hold. Meanwhile Session.Node
+// is the node of that hold, so every change that the session makes belongs to it.
+
+// ListUse says what a command has to do with lists.
+type ListUse uint8
+
+const (
+	NoLists      ListUse = iota
+	UsesLists            // it reads or changes the lists that it names, or reads all if it names none
+	PushesToList         // its arguments are a list and new elements
+)
+
+// Atomically runs do as one step for all other clients. do may use the given lists, or all if there are none. writes says
+// that it changes them. If the log has no space, do is not called, and the reply is an error.
+func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
+	if !s.holds() {
+		if err := s.beginHold(lists, writes, node.Growth{}); err != nil {
+			s.Fail(err)
+			return
+		}
+		defer s.endHold()
+	}
+	do()
+}
+
+// RefuseList replies that a list command cannot be done for a reason that Redis does not have, such as a limit.
+func (s *Session) RefuseList(err error) {
+	s.listRefused = true
+	s.Fail(err)
+}
+
+// holds reports whether the hold has begun.
+func (s *Session) holds() bool { return s.Node != s.Broker.Node }
+
+func (s *Session) beginHold(lists [][]byte, writes bool, g node.Growth) error {
+	if s.hold == nil {
+		s.hold = s.Node.NewHold()
+	}
+	if len(lists) == 0 {
+		s.hold.IncludeAll()
+	}
+	for _, name := range lists {
+		s.hold.Include(name)
+	}
+	held, err := s.hold.Begin(writes, g)
+	if err == nil {
+		s.Node = held
+	}
+	return err
+}
+
+// endHold ends the hold, if it has begun.
+func (s *Session) endHold() {
+	if s.holds() {
+		s.Node = s.Broker.Node
+		s.hold.End(&s.Logged)
+	}
+}
+
+// listSpan is the part of a transaction from its first list command to its last one.
+type listSpan struct {
+	first, last int      // the numbers of these commands; -1: there is none
+	lists       [][]byte // the full names that they use
+	wide        bool     // the span may use other queues, too
+	writes      bool
+	denyOOM     bool // a command is refused when memory is full
+	growth      node.Growth
+
+	err       error // why the hold has not begun
+	postponed []postponed
+}
+
+// runsInHold reports whether a command between two list commands is executed in its place. These commands use queues, so
+// their order matters. All others are postponed to the end of the span, because they may wait for locks whose owners wait
+// for the hold.
+func runsInHold(cmd *Command) bool {
+	switch cmd.Name {
+	case "select", "getjob", "qscan", "jscan":
+		return true
+	}
+	return cmd.Lists != NoLists || cmd.Flags&(catalog.NamesQueue|catalog.NamesJobs) != 0
+}
+
+// findListSpan finds out what the list commands of a transaction need.
+func (s *Session) findListSpan(t *transaction) listSpan {
+	span, cfg := listSpan{first: -1, last: -1}, s.Config.Get()
+	wide := false // that of the span, if another list command follows
+	for i, args := range t.commands() {
+		cmd := s.find(args[0])
+		if cmd.Lists == NoLists {
+			wide = wide || cmd.Name == "select" || span.first >= 0 && runsInHold(cmd)
+			continue
+		}
+		if span.last = i; span.first < 0 {
+			span.first = i
+		}
+		names, _ := cmd.queuesIn(args, cfg)
+		if span.wide = span.wide || wide || len(names) == 0; !span.wide {
+			for _, name := range names {
+				span.lists = append(span.lists, s.FullName(name))
+			}
+		}
+		span.writes = span.writes || cmd.Flags&catalog.Write != 0
+		span.denyOOM = span.denyOOM || cmd.Flags&catalog.DenyOOM != 0
+		if cmd.Lists == PushesToList {
+			s.Node.AddGrowth(&span.growth, args[1], args[2:])
+		}
+	}
+	if span.wide {
+		span.lists = nil
+	}
+	return span
+}
+
+// hasMemoryFor reports whether the list commands of a transaction may run. As in Redis, this is decided once for all.
+func (s *Session) hasMemoryFor(span *listSpan) bool {
+	if span.denyOOM && s.memoryFull() {
+		return false
+	}
+	return span.growth == node.Growth{} || s.Node.HasMemory(span.growth)
+}
+
+func (s *Session) beginListSpan(span *listSpan) {
+	span.err = s.beginHold(span.lists, span.writes, span.growth)
+}
+
+// postponed is a command that is executed at the end of a list span.
+type postponed struct {
+	cmd      *Command
+	args     [][]byte
+	database int
+	at       replyMark // where its reply belongs
+}
+
+// replyMark is a place among the replies: the lengths of Reply.B, sent and pendingAdds when it was the end.
+type replyMark struct{ bytes, sent, adds int }
+
+func (s *Session) mark() replyMark { return replyMark{len(s.Reply.B), len(s.sent), len(s.pendingAdds)} }
+
+func (s *Session) postpone(span *listSpan, cmd *Command, args [][]byte) {
+	span.postponed = append(span.postponed, postponed{cmd, slices.Clone(args), int(s.Client.Database.Load()), s.mark()})
+}
+
+// endListSpan ends the hold, and executes the postponed commands. Their replies are put in their places: the replies after
+// the first such place are taken out, and come back piece by piece.
+func (s *Session) endListSpan(span *listSpan, limit int) {
+	if s.endHold(); len(span.postponed) == 0 {
+		return
+	}
+	base, end, database := span.postponed[0].at, s.mark(), int(s.Client.Database.Load())
+	bytes, sent, adds := slices.Clone(s.Reply.B[base.bytes:]), slices.Clone(s.sent[base.sent:]), slices.Clone(s.pendingAdds[base.adds:])
+	s.Reply.B, s.sent, s.pendingAdds = s.Reply.B[:base.bytes], s.sent[:base.sent], s.pendingAdds[:base.adds]
+	for i, p := range span.postponed {
+		if s.SelectDatabase(p.database); len(s.Reply.B) < limit {
+			s.run(p.cmd, p.args)
+		} else {
+			s.Reply.Error(errExecFull)
+		}
+		from, to := p.at, end
+		if i+1 < len(span.postponed) {
+			to = span.postponed[i+1].at
+		}
+		moved := len(s.Reply.B) - from.bytes
+		s.Reply.B = append(s.Reply.B, bytes[from.bytes-base.bytes:to.bytes-base.bytes]...)
+		for _, d := range sent[from.sent-base.sent : to.sent-base.sent] {
+			d.start, d.end = d.start+uint64(moved), d.end+uint64(moved)
+			s.sent = append(s.sent, d)
+		}
+		for _, a := range adds[from.adds-base.adds : to.adds-base.adds] {
+			a.at += moved
+			s.pendingAdds = append(s.pendingAdds, a)
+		}
+	}
+	s.SelectDatabase(database)
+}
