@@ -1,9 +1,9 @@
 package session
 
 import (
-	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 	"sync"
 
 	"github.com/disqo/disqo/server/broker"
@@ -51,8 +51,8 @@ func (s *Session) ReplyTakesMore(limit int) bool {
 	return n < limit && (n < largeReply || s.extendReplies(limit, 0))
 }
 
-// ExtendReply is for commands that must not return less because of other clients. Called after each element, it returns an
-// error if clients do not have the memory for more. limit is the size of the replies at which the command ends anyway.
+// ExtendReply is for commands that should not return less because of other clients. Called after each element, it returns an
+// error if the reply is very large and clients do not have the memory for more. limit is the size of the replies at which the command ends anyway.
 func (s *Session) ExtendReply(limit int) error {
 	if n := len(s.Reply.B); n < largeReply || n >= limit || s.extendReplies(limit, math.MaxInt) {
 		return nil
@@ -80,6 +80,7 @@ func (s *Session) ReserveReply(n int) error {
 	size := len(s.Reply.B) + n
 	if size <= max(cap(s.Reply.B), largeReply) {
 		s.growReplies(n)
+		s.Reply.B = slices.Grow(s.Reply.B, n)
 		return nil
 	}
 	if !s.resizeReplies(max(size, len(s.Reply.B)/4*5), math.MaxInt) { // EXEC may add many small replies to a large one
@@ -100,15 +101,6 @@ func (s *Session) resizeReplies(size, modest int) bool {
 
 func (s *Session) errReplyMemory() error {
 	return s.errClientMemory("this reply", "ask for less at once, or try again later")
-}
-
-// ErrReplyTooLarge returns the refusal of a command whose reply would exceed ReplyLimit. advice says what to do instead.
-func (s *Session) ErrReplyTooLarge(advice string) error {
-	limit, source := s.ReplyLimit(), "client-output-buffer-limit sets this limit"
-	if limit == replyMax {
-		source = "no reply is larger, whatever client-output-buffer-limit allows"
-	}
-	return Fault(fmt.Sprintf("ERR the reply would exceed %d bytes; %s (%s)", limit, advice, source))
 }
 
 // powerOfTwoAbove returns the lowest power of two that is greater than n.
