@@ -61,7 +61,7 @@ func (b *broadcasts) set(queue string, all bool) error {
 		text.WriteString(strconv.QuoteToASCII(name) + "\n")
 	}
 	if text.Len() > broadcastsMax {
-		return errors.New("there are too many queues with the policy broadcast")
+		return fmt.Errorf("there are too many queues with the policy broadcast: their names have a fixed limit of %d bytes", broadcastsMax)
 	}
 	if err := config.ReplaceFile(b.file, []byte(text.String())); err != nil {
 		return fmt.Errorf("the policy cannot be saved: %w", err)

@@ -89,30 +89,41 @@ func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 	return c.s.WaitLogged()
 }
 
-// errEvicted ends the request of a client whose connection is closed because it holds too much.
-const errEvicted httpapi.Fault = "OOM the clients of this node hold more than maxmemory-clients"
+// errClientMemory ends a request for which clients do not have the memory.
+const errClientMemory httpapi.Fault = "OOM the clients of this node hold too much memory for this request (maxmemory-clients); try again later"
 
 // executeOne executes a command. If clients hold much, a command with a large reply first waits for memory.
 func (c *caller) executeOne(args [][]byte) error {
 	memory := c.client.Memory
 	if memory.Crowded() && c.s.Amplifies(args) {
-		memory.AwaitReply(c.s.Config.Get().MaxJobSize)
+		defer c.conn.AwaitReply()()
 		c.s.BeginBatch(time.Now()) // the wait does not count for the command
 	}
 	if memory.Evicted() {
-		return errEvicted
+		return errClientMemory
 	}
 	c.s.Execute(args)
-	c.s.CountMemory()
+	c.countMemory()
 	return nil
+}
+
+// countMemory brings the account of the connection up to date.
+func (c *caller) countMemory() {
+	if c.conn == nil {
+		return
+	}
+	c.s.CountMemory()
+	converted := 0
+	if c.s.Unconfirmed() > 0 {
+		converted = len(c.s.Reply.B)
+	}
+	c.conn.CountReplies(cap(c.s.Reply.B), converted)
 }
 
 // takeReplies returns the replies of the session. They keep its buffer, so a large reply is not in memory twice.
 func (c *caller) takeReplies() (values []any) {
 	b := c.s.Reply.B
-	if c.conn != nil {
-		c.conn.CountReplies(cap(b), min(len(b), session.HTTPJobBytes))
-	}
+	c.countMemory()
 	c.s.Reply.B = nil
 	c.s.Sent(len(b), 0)
 	for len(b) > 0 {
@@ -126,8 +137,7 @@ func (c *caller) takeReplies() (values []any) {
 // end closes the session. sent is how many bytes of the replies may have reached the client; see session.Close.
 func (c *caller) end(s *Server, sent uint64) {
 	c.s.Close(sent, 0)
-	c.client.Memory.Set(broker.PartReplies, 0)
-	c.client.Memory.Set(broker.PartDeliveries, 0)
+	c.client.Memory.Set(broker.PartDeliveries, 0) // the replies count until the response is written
 	c.client.Memory.Set(broker.PartMulti, 0)
 	s.conns.Done()
 }

@@ -104,7 +104,7 @@ func (l *httpConns) limit(next http.Handler) http.Handler {
 			w.Header().Set("Connection", "close")
 		}
 		if c, ok := nc.(*conn.HTTP); ok {
-			defer c.CountBody(r)()
+			defer c.CountBody(r, errClientMemory)()
 		}
 		next.ServeHTTP(w, r)
 	})

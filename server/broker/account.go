@@ -3,7 +3,6 @@ package broker
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // Part is a kind of memory that a client holds.
@@ -46,6 +45,7 @@ type Account struct {
 	disconnect func()
 	evicted    atomic.Bool
 	onEvicted  chan struct{} // closed when evicted is set
+	transferAt atomic.Int64  // when its last large transfer began, as a result of ClientMemory.now; 0: never
 
 	mu     sync.Mutex // held while the next fields are changed
 	parts  [Parts]atomic.Int64
@@ -165,105 +165,16 @@ func (a *Account) mayGrow(size, more, modest int64) bool {
 		others := m.total.Load() - a.Total()
 		return others+size <= limit/4*3 && !m.exceeds(more)
 	}
+	return !a.wouldBeEvicted(more) // a refusal is better
+}
+
+// wouldBeEvicted reports whether the client would be the first to go if it held more bytes.
+func (a *Account) wouldBeEvicted(more int64) bool {
+	m := a.all
 	if !m.exceeds(more) {
-		return true
+		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.largest(a, more) != a // a refusal is better than being evicted
-}
-
-const (
-	// linePatience is how long the first client in the line waits for memory. If none is freed by then, those that hold
-	// it are not about to finish.
-	linePatience = time.Second
-	// lineTimeout limits the whole wait of a client, including the time behind others.
-	lineTimeout = 10 * time.Second
-	// evictionPatience is how long after an eviction clients wait for its memory.
-	evictionPatience = 100 * time.Millisecond
-)
-
-// Await is Set for a large transfer that the client has asked for. If the memory is not there, it first waits for other
-// transfers to end, in a line with other clients. So many clients that send or fetch large jobs at the same time are slowed
-// down, and not closed. The caller must hold no lock.
-func (a *Account) Await(p Part, bytes int) {
-	if a == nil {
-		return
-	}
-	m, more := a.all, int64(bytes)-a.Part(p)
-	canFit := more <= m.limit.Load()/8*7
-	if canFit && (m.inLine.Load() > 0 || !m.fits(more)) {
-		m.inLine.Add(1)
-		defer m.inLine.Add(-1)
-		select {
-		case m.turn <- struct{}{}:
-			defer func() { <-m.turn }()
-			a.awaitRoom(more)
-		case <-time.After(lineTimeout):
-		case <-a.onEvicted:
-		case <-m.stop:
-		}
-	}
-	a.Set(p, bytes)
-	a.AwaitEvictions()
-}
-
-// awaitRoom is called by the first client in the line. It waits until more bytes fit, or until that seems hopeless.
-func (a *Account) awaitRoom(more int64) {
-	m := a.all
-	patience := time.NewTimer(linePatience)
-	defer patience.Stop()
-	for !m.fits(more) {
-		if m.stalled.Load() {
-			return
-		}
-		select {
-		case <-m.freed:
-		case <-patience.C:
-			m.stalled.Store(true)
-		case <-a.onEvicted:
-			return
-		case <-m.stop:
-			return
-		}
-	}
-	m.stalled.Store(false)
-}
-
-// Crowded reports whether a command whose reply may be large must call AwaitReply first.
-func (a *Account) Crowded() bool {
-	return a != nil && (a.all.Tight() || a.all.inLine.Load() > 0)
-}
-
-// AwaitReply is Await for a reply of unknown size. It reserves space for one job; the caller sets PartReplies afterwards.
-func (a *Account) AwaitReply(maxJob int64) {
-	a.Await(PartReplies, int(a.Part(PartReplies)+min(maxJob, a.all.limit.Load()/16)))
-}
-
-// AwaitEvictions waits briefly while the limit is exceeded only because evicted clients have not run yet. Otherwise
-// thousands of clients could allocate memory before the first victim frees any.
-func (a *Account) AwaitEvictions() {
-	if m := a.all; m.total.Load() > m.limit.Load() {
-		a.awaitVictims()
-	}
-}
-
-func (a *Account) awaitVictims() {
-	m, timeout := a.all, time.After(linePatience)
-	for m.total.Load() > m.limit.Load() {
-		m.mu.Lock()
-		gone, patience := m.gone, evictionPatience-time.Since(m.evictedAt)
-		m.mu.Unlock()
-		if gone == nil || patience <= 0 {
-			return
-		}
-		select {
-		case <-gone:
-		case <-time.After(patience):
-		case <-timeout:
-			return
-		case <-a.onEvicted:
-			return
-		}
-	}
+	return m.largest(a, more) == a
 }

@@ -12,7 +12,7 @@ import (
 // from maxmemory, so clients cannot take the space of jobs. As the total grows, the node takes ever harder measures:
 //
 //	above 3/4 of the limit   large requests are refused or shortened (Admit), and spare buffers are freed (Tight)
-//	above 7/8                large transfers wait until others are done (Await)
+//	above 7/8                large transfers wait until others are done (transfers.go)
 //	above the limit          the clients that hold the most are closed, as in Redis
 //
 // Each connection has an Account. An ordinary command changes no part of it, so it writes nothing that threads share.
@@ -21,12 +21,15 @@ type ClientMemory struct {
 	total   atomic.Int64 // of all accounts
 	leaving atomic.Int64 // the part of total that evicted clients have not freed yet
 
-	turn    chan struct{} // has an element while a client is the first in the line of Await
-	freed   chan struct{} // wakes that client
-	inLine  atomic.Int32  // clients in Await
-	stalled atomic.Bool   // a client has waited in vain, so others need not try
+	turn     chan struct{} // has an element while a client is the first in the line for large transfers
+	freed    chan struct{} // wakes that client
+	inLine   atomic.Int32  // clients in that line
+	stalled  atomic.Bool   // a client has waited in vain, so others need not try
+	moved    atomic.Int64  // bytes that were transferred since the first client last looked
+	expected atomic.Int64  // bytes of replies that are about to be counted
 
 	stop    <-chan struct{} // closed when the broker must stop
+	started time.Time
 	log     *slog.Logger
 	evicted *Counter
 
@@ -40,7 +43,7 @@ type ClientMemory struct {
 const noLimit = math.MaxInt64 / 2
 
 func (m *ClientMemory) init(limit int64, stop <-chan struct{}, log *slog.Logger, evicted *Counter) {
-	m.stop, m.log, m.evicted = stop, log, evicted
+	m.stop, m.log, m.evicted, m.started = stop, log, evicted, time.Now()
 	m.turn, m.freed, m.accounts = make(chan struct{}, 1), make(chan struct{}, 1), map[*Account]struct{}{}
 	m.SetLimit(limit)
 }
@@ -61,7 +64,12 @@ func (m *ClientMemory) Limit() int64 { return m.limit.Load() % noLimit }
 func (m *ClientMemory) Tight() bool { return m.total.Load() > m.limit.Load()/4*3 }
 
 // fits reports whether a transfer of more bytes can begin without a wait.
-func (m *ClientMemory) fits(more int64) bool { return m.total.Load()+more <= m.limit.Load()/8*7 }
+func (m *ClientMemory) fits(more int64) bool {
+	return m.total.Load()+m.expected.Load()+more <= m.limit.Load()/8*7
+}
+
+// now returns a positive time in nanoseconds.
+func (m *ClientMemory) now() int64 { return 1 + int64(time.Since(m.started)) }
 
 // exceeds reports whether more bytes would exceed the limit, even after the evicted clients are gone.
 func (m *ClientMemory) exceeds(more int64) bool {
@@ -79,12 +87,7 @@ func (m *ClientMemory) changed(a *Account, delta int64) {
 	if m.stalled.Load() && !m.Tight() {
 		m.stalled.Store(false)
 	}
-	if m.inLine.Load() > 0 {
-		select {
-		case m.freed <- struct{}{}:
-		default:
-		}
-	}
+	m.wakeLine()
 }
 
 // evict closes the clients that hold the most until the others are within the limit. grown is the account that has just
@@ -112,14 +115,24 @@ func (m *ClientMemory) evict(grown *Account) {
 	}
 }
 
+// A client that is transferring one job ranks as if it held no more than transferRank bytes, which is a little more than the
+// buffers of a busy connection. Otherwise many clients that hold less than a job each could keep all large jobs out.
+const (
+	transferRank  = 160 << 10
+	transferLasts = 3 * time.Second
+)
+
 // largest returns the account that holds the most and may be evicted, or nil. grown counts with more bytes, and is
 // chosen in a tie, because it has not allocated its memory yet. The caller holds the lock.
 func (m *ClientMemory) largest(grown *Account, more int64) (largest *Account) {
-	most := int64(0)
+	most, now, oneJob := int64(0), m.now(), m.limit.Load()/8
 	for a := range m.accounts {
 		bytes := a.Total()
 		if a == grown {
 			bytes += more
+		}
+		if at := a.transferAt.Load(); at != 0 && now-at < int64(transferLasts) && bytes <= oneJob {
+			bytes = min(bytes, transferRank)
 		}
 		winsTie := a == grown && bytes == most && bytes > 0
 		if (bytes > most || winsTie) && !a.NoEvict.Load() && !a.Evicted() {

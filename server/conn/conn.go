@@ -176,7 +176,6 @@ func (c *Conn) closeGracefully() {
 
 // run executes the commands that were received. now is the current time; it is read only once for each batch.
 func (c *Conn) run(now time.Time) {
-	c.Client.Memory.AwaitEvictions()
 	c.batchStart = now
 	executed := false
 	c.s.BeginBatch(now)
@@ -282,10 +281,10 @@ func (c *Conn) sendReady() (pending int, err error) {
 // goroutine of the output can write.
 const unauthWriteTimeout = 100 * time.Millisecond
 
-// limitOutput waits until at most limit bytes are unsent. Meanwhile the connection reads nothing, so the timeouts for
+// limitOutput waits until the unsent replies take at most limit bytes. Meanwhile the connection reads nothing, so the timeouts for
 // input start again.
 func (c *Conn) limitOutput(limit int) error {
-	err := c.out.await(limit)
+	err := c.out.awaitFreed(limit)
 	c.lastRead = time.Now()
 	if !c.commandStart.IsZero() {
 		c.commandStart = c.lastRead

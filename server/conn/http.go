@@ -49,6 +49,7 @@ func NewHTTP(b *broker.Broker, nc net.Conn, group *sync.WaitGroup) *HTTP {
 
 // Write implements net.Conn.
 func (c *HTTP) Write(b []byte) (int, error) {
+	c.memory.Set(broker.PartReplies, 0) // they have become this response
 	if len(b) > httpCounted {
 		defer c.countWrite(len(b))()
 	}

@@ -2,6 +2,7 @@ package conn
 
 import (
 	"io"
+	"net"
 	"net/http"
 
 	"github.com/disqo/disqo/server/broker"
@@ -20,11 +21,15 @@ const (
 func (c *HTTP) Memory() *broker.Account { return c.memory }
 
 func (c *HTTP) closeAccount() {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok && c.memory.Evicted() && c.memory.Part(broker.PartInput) > 0 {
+		_ = tcp.SetLinger(0) // otherwise a client that still sends might not notice the end
+	}
 	c.memory.Close(func() []any { return []any{"client", c.RemoteAddr().String(), "protocol", "http"} })
 }
 
-// CountBody makes the body of a request count as memory of the client, until done is called.
-func (c *HTTP) CountBody(r *http.Request) (done func()) {
+// CountBody makes the body of a request count as memory of the client, until done is called. If clients do not have the
+// memory, reading it fails with refusal.
+func (c *HTTP) CountBody(r *http.Request, refusal error) (done func()) {
 	if r.ContentLength >= 0 && r.ContentLength <= httpCounted {
 		return func() {}
 	}
@@ -33,7 +38,7 @@ func (c *HTTP) CountBody(r *http.Request) (done func()) {
 		expected = min(r.ContentLength, max(expected, httpBatch))
 	}
 	body := r.Body
-	r.Body = &countedBody{ReadCloser: body, memory: c.memory, expected: int(expected)}
+	r.Body = &countedBody{ReadCloser: body, memory: c.memory, expected: int(expected), refusal: refusal}
 	return func() {
 		r.Body = body // net/http looks at its type
 		c.memory.Set(broker.PartInput, 0)
@@ -46,19 +51,22 @@ type countedBody struct {
 	memory         *broker.Account
 	expected, read int
 	reserved       bool
+	refusal        error
 }
 
 // Read implements io.Reader.
 func (b *countedBody) Read(p []byte) (int, error) {
 	if b.read >= httpLarge && !b.reserved {
-		b.reserved = true
-		b.memory.Await(broker.PartInput, httpCopies*max(b.expected, b.read))
+		if b.reserved = b.memory.AwaitInput(httpCopies * max(b.expected, b.read)); !b.reserved {
+			return 0, b.refusal
+		}
 	}
 	if b.memory.Evicted() {
 		return 0, errEvicted
 	}
 	n, err := b.ReadCloser.Read(p)
 	b.read += n
+	b.memory.Moved(n)
 	switch {
 	case b.reserved && b.read > b.expected:
 		b.memory.Set(broker.PartInput, httpCopies*b.read)
@@ -66,6 +74,11 @@ func (b *countedBody) Read(p []byte) (int, error) {
 		b.memory.Set(broker.PartInput, b.read)
 	}
 	return n, err
+}
+
+// AwaitReply is broker.Account.AwaitReply for a response with one job.
+func (c *HTTP) AwaitReply() (counted func()) {
+	return c.memory.AwaitReply(httpCopies * c.b.Config.Get().MaxJobSize)
 }
 
 // CountReplies counts replies of the given size until the response is written. converted is how much of them the gateway
@@ -77,9 +90,11 @@ func (c *HTTP) CountReplies(size, converted int) {
 	c.memory.Set(broker.PartReplies, size+(httpCopies-1)*converted)
 }
 
-// countWrite counts a large response until the returned function is called. Its size replaces the estimate of CountReplies.
+// countWrite counts a large response until the returned function is called.
 func (c *HTTP) countWrite(size int) (done func()) {
-	c.memory.Set(broker.PartReplies, 0)
 	c.memory.Set(broker.PartOutput, 2*size) // the encoder has a buffer of its own
-	return func() { c.memory.Set(broker.PartOutput, 0) }
+	return func() {
+		c.memory.Moved(size)
+		c.memory.Set(broker.PartOutput, 0)
+	}
 }

@@ -45,7 +45,9 @@ func (c *Conn) reserveInput() {
 	case c.reserved > 0 || c.s.MustWait(): // a client that waits for a job must get it at once
 		c.Client.Memory.Set(broker.PartInput, demand)
 	default:
-		c.Client.Memory.Await(broker.PartInput, demand)
+		if !c.Client.Memory.AwaitInput(demand) {
+			c.Client.Memory.Set(broker.PartInput, demand) // this evicts the client, as a half-read command cannot be refused
+		}
 		if !c.commandStart.IsZero() {
 			c.commandStart = time.Now() // the client is not to blame for the wait
 		}
@@ -53,14 +55,18 @@ func (c *Conn) reserveInput() {
 	c.reserved = demand
 }
 
-// execute executes a command. If clients hold much, a command with a large reply first waits for memory.
+// execute executes a command. If clients hold much, a command that may need more first waits for memory.
 func (c *Conn) execute(args [][]byte) {
 	a := c.Client.Memory
-	if !a.Crowded() || !c.s.Amplifies(args) {
+	switch {
+	case !a.Crowded():
 		c.s.Execute(args)
 		return
+	case c.s.Amplifies(args):
+		defer a.AwaitReply(c.b.Config.Get().MaxJobSize)()
+	case a.Total() > 0:
+		a.AwaitEvictions()
 	}
-	a.AwaitReply(c.b.Config.Get().MaxJobSize)
 	if c.Client.Killed.Load() {
 		c.s.Closing = true
 		return

@@ -160,6 +160,7 @@ func (o *output) drain() {
 			b = b[n:]
 			o.sent += uint64(n)
 			o.pending -= n
+			o.memory.Moved(n)
 			o.least = min(o.least, o.pending)
 			if err != nil {
 				o.err = err
@@ -167,6 +168,7 @@ func (o *output) drain() {
 			o.changed.Broadcast()
 		}
 		o.hold(-size)
+		o.changed.Broadcast()
 	}
 	o.sending, o.queue = false, nil
 	o.hold(-o.held)
@@ -208,6 +210,16 @@ func (o *output) await(limit int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.pending > limit && o.err == nil {
+		o.changed.Wait()
+	}
+	return o.err
+}
+
+// awaitFreed is await, and also waits for large buffers that are partly sent, because they keep all their memory.
+func (o *output) awaitFreed(limit int) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for (o.pending > limit || o.held > limit+2*writeMax) && o.err == nil {
 		o.changed.Wait()
 	}
 	return o.err

@@ -221,7 +221,9 @@ func (c *Conn) receive() (got bool, err error) {
 
 // addInput adds n bytes of input that were read into space.
 func (c *Conn) addInput(n int) {
-	c.dec.Fill(n)
+	if c.dec.Fill(n); c.reserved > 0 {
+		c.Client.Memory.Moved(n)
+	}
 	now := time.Now()
 	c.busy, c.lastRead = now.Sub(c.lastRead) < busyWithin, now
 	c.lastReadNanos.Store(c.lastRead.UnixNano())

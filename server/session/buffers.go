@@ -44,30 +44,32 @@ func (s *Session) AddBody(body []byte) {
 // times as much memory.
 const HTTPJobBytes = 8 << 20
 
-// ReplyTakesMore is for commands that may return less than they were asked for, such as GETJOB. Called after each element,
-// it reports whether another may follow: the replies are shorter than limit, and clients have the memory for more.
-func (s *Session) ReplyTakesMore(limit int) bool {
+// ReplyTakesMore is for GETJOB and scans, which may return less than they were asked for. Called after each element
+// with its size, it reports whether another may follow: the replies are shorter than limit, and clients have the memory for more.
+func (s *Session) ReplyTakesMore(limit, last int) bool {
 	n := len(s.Reply.B)
-	return n < limit && (n < largeReply || s.extendReplies(limit, 0))
+	return n < limit && (n < largeReply || s.extendReplies(limit, last, 0))
 }
 
-// ExtendReply is for commands that should not return less because of other clients. Called after each element, it returns an
-// error if the reply is very large and clients do not have the memory for more. limit is the size of the replies at which the command ends anyway.
-func (s *Session) ExtendReply(limit int) error {
-	if n := len(s.Reply.B); n < largeReply || n >= limit || s.extendReplies(limit, math.MaxInt) {
-		return nil
-	}
-	return s.errReplyMemory()
+// popTakesMore is ReplyTakesMore for pops with a count. Programs expect all elements, so it says no only to a very large reply.
+func (s *Session) popTakesMore(limit, last int) bool {
+	n := len(s.Reply.B)
+	return n < limit && (n < largeReply || s.extendReplies(limit, last, math.MaxInt))
 }
 
-// extendReplies doubles the buffer of the replies if it is nearly full. For modest, see broker.Account.Admit.
-func (s *Session) extendReplies(limit, modest int) bool {
+// elementHead is enough for what a reply has around the body of a job.
+const elementHead = 2 << 10
+
+// extendReplies doubles the buffer of the replies if it has no space for another element like the last one. For modest,
+// see broker.Account.Admit.
+func (s *Session) extendReplies(limit, last, modest int) bool {
 	b := s.Reply.B
-	size := powerOfTwoAbove(len(b) + len(b)/2)
+	need := len(b) + last + elementHead
+	size := powerOfTwoAbove(need)
 	if size > limit/2 {
-		size = limit + limit/16 // the last element may end beyond the limit
+		size = max(need, limit+limit/16) // the last element may end beyond the limit
 	}
-	if hasSpace := cap(b)-len(b) >= len(b)/8; hasSpace || size <= cap(b) {
+	if need <= cap(b) {
 		s.Client.Memory.Set(broker.PartReplies, cap(b))
 		return !s.Client.Memory.Evicted()
 	}
@@ -84,7 +86,7 @@ func (s *Session) ReserveReply(n int) error {
 		return nil
 	}
 	if !s.resizeReplies(max(size, len(s.Reply.B)/4*5), math.MaxInt) { // EXEC may add many small replies to a large one
-		return s.errReplyMemory()
+		return s.errClientMemory("this reply", "ask for less at once, or try again later")
 	}
 	return nil
 }
@@ -97,10 +99,6 @@ func (s *Session) resizeReplies(size, modest int) bool {
 	s.freeReplies()
 	s.Reply.B = b
 	return true
-}
-
-func (s *Session) errReplyMemory() error {
-	return s.errClientMemory("this reply", "ask for less at once, or try again later")
 }
 
 // powerOfTwoAbove returns the lowest power of two that is greater than n.

@@ -118,14 +118,14 @@ func (p *Pop) none(r *resp.Reply) {
 
 // take writes up to count elements of a list, without a head.
 func (s *Session) take(queue []byte, side node.Side, count int) (got int, err error) {
-	limit := len(s.Reply.B) + s.ReplyLimit()
+	limit, first := len(s.Reply.B)+s.ReplyLimit(), len(s.sent)
 	return s.Node.Fetch([][]byte{queue}, node.Taking{Side: side}, count, &s.Logged, func(j *node.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
 		s.AddBody(j.Body)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
 		s.sent = append(s.sent, d)
 		s.pops++
-		return len(s.Reply.B) < limit && s.ExtendReply(limit) == nil
+		return len(s.sent)-first == count || s.popTakesMore(limit, len(j.Body))
 	})
 }
 

@@ -59,7 +59,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		if req.Held {
 			s.held = append(s.held, heldJob{d.id, j.Token})
 		}
-		return s.ReplyTakesMore(limit)
+		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
 	})
 	if got == 0 {
 		s.Reply.B = s.Reply.B[:from]
