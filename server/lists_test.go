@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,4 +117,79 @@ func TestRightsForLists(t *testing.T) {
 	require.Contains(t, c.Do("LPOP", "mail"), "-NOPERM")
 	require.Equal(t, "+OK\r\n", c.Do("SELECT", "1"))
 	require.Contains(t, c.Do("LPUSH", "mail", "x"), "-NOPERM")
+}
+
+// transact runs commands in a transaction, and returns the reply to EXEC.
+func transact(t *testing.T, c *servertest.Client, commands ...string) any {
+	t.Helper()
+	c.Do("MULTI")
+	for _, command := range commands {
+		require.Equal(t, "+QUEUED\r\n", c.Do(strings.Fields(command)...))
+	}
+	return servertest.Decode(t, c.Do("EXEC"))
+}
+
+// Other commands between two list commands have their replies in their places, and those about jobs keep their order.
+func TestOtherCommandsBetweenListCommands(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	replies := transact(t, c, "ECHO first", "RPUSH q a b", "ECHO second", "ADDJOB q c 0", "CONFIG SET appendonly yes", "QLEN q", "LPOP q",
+		"SELECT 1", "CLIENT INFO", "LLEN q", "SELECT 0", "PING", "LRANGE q 0 -1", "ECHO last").([]any)
+	require.Contains(t, replies[3], "D-")
+	require.Contains(t, replies[8], " db=1")
+	replies[3], replies[8] = "id", "info"
+	require.Equal(t, []any{"first", int64(2), "second", "id", "OK", int64(3), "a", "OK", "info", int64(0), "OK", "PONG", []any{"b", "c"}, "last"}, replies)
+	eventually(t, "the popped element is acknowledged", func() bool { return c.Info("jobs", "registered_jobs") == "2" })
+}
+
+// Redis would have answered the refused command, so the program's next one would delete what it has not got.
+func TestListCommandsAfterARefusal(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--client-output-buffer-limit", "normal 64kb 0 0").Dial(t)
+	c.Do("RPUSH", "q", strings.Repeat("x", 40_000), strings.Repeat("y", 40_000))
+	c.Do("PAUSE", "paused", "in")
+	for first, refusal := range map[string]string{"LRANGE q 0 -1": "client-output-buffer-limit", "RPUSH paused x": "PAUSED"} {
+		replies := transact(t, c, first, "DEL q", "PING").([]any)
+		require.Contains(t, replies[0], refusal)
+		require.Contains(t, replies[1], "not executed")
+		require.Equal(t, "PONG", replies[2])
+	}
+	require.Equal(t, int64(2), transact(t, c, "LPOP q 1 2", "LLEN q").([]any)[1], "after an error of Redis, EXEC goes on")
+}
+
+// A push that memory has no room for adds nothing, and neither does the EXEC that has it.
+func TestPushToAFullNode(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory", "1mb")
+	c, open := srv.Dial(t), srv.Dial(t)
+	const oom = "OOM command not allowed when used memory > 'maxmemory'.\r\n"
+	tooMany := append([]string{"RPUSH", "q"}, slices.Repeat([]string{"x"}, 20_000)...)
+	require.Equal(t, "-"+oom, c.Do(tooMany...))
+	require.Equal(t, ":0\r\n", c.Do("LLEN", "q"))
+
+	open.Do("MULTI")
+	open.Do("DEL", "q")
+	open.Do("RPUSH", "other", "x")
+	require.Equal(t, ":1\r\n", c.Do("RPUSH", "q", strings.Repeat("x", 800_000)))
+	require.Equal(t, "-"+oom, c.Do("RPUSH", "q", "x"))
+	require.Equal(t, "-EXECABORT Transaction discarded because of: "+oom, open.Do("EXEC"))
+	open.Do("MULTI")
+	require.Equal(t, "-"+oom, open.Do("RPUSH", "other", "x"))
+	require.Contains(t, open.Do("EXEC"), "-EXECABORT")
+	require.Equal(t, []any{int64(1), int64(1)}, transact(t, c, "LLEN q", "DEL q"), "consumers can make room")
+}
+
+// A worker that waits for an element of a list that cannot take it gets the error, and the next worker gets the element.
+func TestBlockedMoveIsRefused(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, mover, popper := srv.Dial(t), srv.Dial(t), srv.Dial(t)
+	for i, w := range []*servertest.Client{mover, popper} {
+		w.Send([]string{"BLMOVE q paused LEFT LEFT 0\r\n", "BLPOP q 0\r\n"}[i])
+		eventually(t, "it waits", func() bool { return c.Info("clients", "blocked_clients") == fmt.Sprint(i+1) })
+	}
+	c.Do("PAUSE", "paused", "in")
+	c.Do("RPUSH", "q", "x")
+	require.Contains(t, mover.Raw(), "-PAUSED")
+	require.Equal(t, []any{"q", "x"}, servertest.Decode(t, popper.Raw()))
 }

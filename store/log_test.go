@@ -218,8 +218,10 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 	case 17:
 		l.move(name)
 	case 18:
-		if at := l.rnd.IntN(3); at < l.s.Len(name) {
-			l.s.Remove(l.now, name, Side(1+l.rnd.IntN(2)), at, &l.fx)
+		side, at, pushed := Side(1+l.rnd.IntN(2)), l.rnd.IntN(3), false
+		l.s.List(name, side, at, 1, func(j *Job) bool { pushed = len(j.Body) == 1; return true })
+		if pushed {
+			l.s.Remove(l.now, name, side, at, &l.fx)
 		}
 	case 19:
 		switch l.rnd.IntN(20) {

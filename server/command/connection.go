@@ -205,10 +205,12 @@ func echo(s *session.Session, args [][]byte) { s.Reply.Bulk(args[1]) }
 
 // SELECT index
 func selectDB(s *session.Session, args [][]byte) {
-	n, ok := session.ParseInt(args[1])
+	n, ok := strictInt(args[1])
 	switch {
 	case !ok:
 		s.Fail(session.ErrNotInteger)
+	case n != int64(int32(n)):
+		s.Reply.Error("ERR value is out of range, value must between -2147483648 and 2147483647")
 	case n < 0 || n >= int64(s.Config.Get().Databases):
 		s.Reply.Error("ERR DB index is out of range")
 	default:

@@ -6,21 +6,12 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 )
 
 // The commands of Redis for lists. A list is a queue, and its elements are the queued jobs. Replies and errors are the
-// same as in Redis.
-
-const (
-	errNotPositive  session.Fault = "ERR value is out of range, must be positive"
-	errTimeout      session.Fault = "ERR timeout is not a float or out of range"
-	errTimeoutBelow session.Fault = "ERR timeout is negative"
-	errNumKeys      session.Fault = "ERR numkeys should be greater than 0"
-	errCount        session.Fault = "ERR count should be greater than 0"
-)
+// same as in Redis. pops.go has the commands that take elements.
 
 // push returns the function of LPUSH, RPUSH, LPUSHX or RPUSHX.
 //
@@ -40,125 +31,6 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 		}
 		s.Push(&node.Push{Queue: args[1], Bodies: args[2:], Side: side, Existing: existing, Retry: defaultRetry})
 	}
-}
-
-// pop returns the function of LPOP or RPOP.
-//
-// LPOP list [count]
-func pop(side node.Side) func(*session.Session, [][]byte) {
-	return func(s *session.Session, args [][]byte) {
-		p := session.Pop{Queues: args[1:2], Side: side, Count: 1}
-		var err error
-		if len(args) == 3 {
-			p.Shape = session.Elements
-			p.Count, err = parseCount(args[2])
-		}
-		switch {
-		case len(args) > 3:
-			s.Errorf("ERR wrong number of arguments for '%cpop' command", side.String()[0])
-		case err != nil:
-			s.Fail(err)
-		case p.Count > 0:
-			take(s, &p)
-		case s.Node.QueueLen(args[1]) > 0:
-			s.Reply.Array(0)
-		default:
-			s.Reply.NullArray()
-		}
-	}
-}
-
-// take replies with elements, if the names of the lists are valid.
-func take(s *session.Session, p *session.Pop) {
-	if validNames(s, p.Queues) {
-		s.Pop(p)
-	}
-}
-
-// validNames replies with an error if the name of a list is too long.
-func validNames(s *session.Session, lists [][]byte) bool {
-	cfg := s.Config.Get()
-	for _, name := range lists {
-		if err := checkQueueName(name, cfg); err != nil {
-			s.RefuseList(err)
-			return false
-		}
-	}
-	return true
-}
-
-// blockingPop returns the function of BLPOP or BRPOP.
-//
-// BLPOP list [list ...] seconds
-func blockingPop(side node.Side) func(*session.Session, [][]byte) {
-	return func(s *session.Session, args [][]byte) {
-		last := len(args) - 1
-		timeout, err := parseSeconds(args[last])
-		if err != nil {
-			s.Fail(err)
-			return
-		}
-		take(s, &session.Pop{Queues: args[1:last], Side: side, Count: 1, Shape: session.NamedElement, Blocks: true, Timeout: timeout})
-	}
-}
-
-// LMPOP numkeys list [list ...] LEFT|RIGHT [COUNT n]
-func lmPop(s *session.Session, args [][]byte) { popMany(s, args, 1, session.Pop{}) }
-
-// BLMPOP seconds numkeys list [list ...] LEFT|RIGHT [COUNT n]
-func blmPop(s *session.Session, args [][]byte) {
-	timeout, err := parseSeconds(args[1])
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	popMany(s, args, 2, session.Pop{Blocks: true, Timeout: timeout})
-}
-
-// popMany parses the arguments from numkeys on, which is args[at], and replies with elements.
-func popMany(s *session.Session, args [][]byte, at int, p session.Pop) {
-	queues, err := numberedQueues(args, at)
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	p.Queues, p.Count, p.Shape = queues, 1, session.NamedElements
-	rest := args[at+1+len(queues):]
-	if p.Side = parseSide(rest[0]); p.Side == 0 {
-		s.Fail(session.ErrSyntax)
-		return
-	}
-	for rest, counted := rest[1:], false; len(rest) > 0; rest, counted = rest[2:], true {
-		if len(rest) < 2 || counted || !session.Is(rest[0], "COUNT") {
-			s.Fail(session.ErrSyntax)
-			return
-		}
-		n, ok := strictInt(rest[1])
-		if !ok || n <= 0 {
-			s.Fail(errCount)
-			return
-		}
-		p.Count = int(min(n, math.MaxInt32))
-	}
-	take(s, &p)
-}
-
-// numberedQueues returns the queues after their number, which is args[at]. At least one more argument follows them.
-func numberedQueues(args [][]byte, at int) ([][]byte, error) {
-	n, ok := strictInt(args[at])
-	switch {
-	case !ok || n <= 0:
-		return nil, errNumKeys
-	case n >= int64(len(args)-at-1):
-		return nil, session.ErrSyntax
-	}
-	return args[at+1 : at+1+int(n)], nil
-}
-
-func queuesOfLMPop(args [][]byte, _ *config.Config) ([][]byte, error) { return numberedQueues(args, 1) }
-
-func queuesOfBLMPop(args [][]byte, _ *config.Config) ([][]byte, error) {
-	return numberedQueues(args, 2)
 }
 
 // LLEN list
@@ -407,38 +279,6 @@ func lTrim(s *session.Session, args [][]byte) {
 	})
 }
 
-// parseCount parses the number of elements that LPOP takes.
-func parseCount(b []byte) (int, error) {
-	n, ok := strictInt(b)
-	if !ok || n < 0 {
-		return 0, errNotPositive
-	}
-	return int(min(n, math.MaxInt32)), nil
-}
-
-// parseSide parses LEFT or RIGHT. It returns 0 for other words.
-func parseSide(b []byte) node.Side {
-	switch {
-	case session.Is(b, "LEFT"):
-		return node.Left
-	case session.Is(b, "RIGHT"):
-		return node.Right
-	}
-	return 0
-}
-
-// parseSeconds parses a timeout in seconds, and returns it in milliseconds.
-func parseSeconds(b []byte) (int64, error) {
-	x, err := strconv.ParseFloat(string(b), 64)
-	switch {
-	case err != nil || math.IsNaN(x) || x > session.MaxTimeout/1000:
-		return 0, errTimeout
-	case x < 0:
-		return 0, errTimeoutBelow
-	}
-	return int64(math.Ceil(x * 1000)), nil
-}
-
 // strictInt parses an integer as Redis does: without spaces, a sign + or leading zeros.
 func strictInt(b []byte) (int64, bool) {
 	n, err := strconv.ParseInt(string(b), 10, 64)
@@ -446,37 +286,4 @@ func strictInt(b []byte) (int64, bool) {
 		return 0, false
 	}
 	return n, true
-}
-
-// LMOVE from to LEFT|RIGHT LEFT|RIGHT
-func lMove(s *session.Session, args [][]byte) {
-	move(s, args, parseSide(args[3]), parseSide(args[4]), nil)
-}
-
-// BLMOVE from to LEFT|RIGHT LEFT|RIGHT seconds
-func blMove(s *session.Session, args [][]byte) {
-	move(s, args, parseSide(args[3]), parseSide(args[4]), args[5])
-}
-
-// RPOPLPUSH from to
-func rPopLPush(s *session.Session, args [][]byte) { move(s, args, node.Right, node.Left, nil) }
-
-// BRPOPLPUSH from to seconds
-func brPopLPush(s *session.Session, args [][]byte) { move(s, args, node.Right, node.Left, args[3]) }
-
-// move moves an element from the list args[1] to the list args[2], and replies with it. With seconds, it waits for one.
-func move(s *session.Session, args [][]byte, from, to node.Side, seconds []byte) {
-	var timeout int64
-	var err error
-	switch {
-	case from == 0 || to == 0:
-		err = session.ErrSyntax
-	case seconds != nil:
-		timeout, err = parseSeconds(seconds)
-	}
-	if err != nil {
-		s.Fail(err)
-	} else if validNames(s, args[1:3]) {
-		s.Move(&node.Move{From: args[1], Side: from, To: args[2], ToSide: to}, seconds != nil, timeout)
-	}
 }

@@ -6,6 +6,7 @@
 // Read the files in this order:
 //
 //	apply.go            how a job changes: reserve, lock, change, log, send, wake
+//	hold.go             how several changes become one
 //	journal.go          positions in the log, and the space that a change reserves there
 //	node.go             what a node consists of, its start and its end
 //	options.go          its options, with defaults and limits
@@ -13,6 +14,7 @@
 //	add.go              add a job
 //	jobs.go             change a job: acknowledge, give back, bury ...
 //	queues.go           change a queue: fetch jobs, pause ...
+//	lists.go            use a queue as a list of Redis
 //	purge.go            delete the jobs of a queue
 //	wait.go             wait for a job
 //	schedules.go        add jobs at certain times
@@ -44,6 +46,10 @@
 //
 // Each shard has a mutex. Only a move to another queue holds two, always in the same order. Under it, there must be no
 // I/O, no wait and no log line. The log and the links take locks of their own under it, but only for a short time.
+//
+// Each shard also has a gate, which a Hold keeps across several changes. Gates are taken in the order of the shards, before
+// their mutexes, and without a reservation in the log. Node.logMu and peers.resetMu are taken before a gate, so the owner of
+// a Hold must not take them.
 //
 // These locks are taken before a shard's mutex: Node.logMu, peers.resetMu and figures.mu. These are never held together
 // with it: peers.mu and compactor.mu.

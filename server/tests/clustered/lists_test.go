@@ -3,10 +3,13 @@ package clustered
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // A program for lists works on a cluster: each push has its copies when it is answered, and consumers get elements of
@@ -84,4 +87,30 @@ func TestMoveIsAtomicInACluster(t *testing.T) {
 			return len(found) == n && twice == 0
 		})
 	}
+}
+
+// A push is in its list at once, and its reply waits for a copy. Other clients do not wait meanwhile.
+func TestPushWaitsWithoutALock(t *testing.T) {
+	t.Parallel()
+	list := startProcesses(t, 2)
+	c, other := list[0].Dial(t), list[0].Dial(t)
+	require.NoError(t, list[1].Cmd.Process.Signal(syscall.SIGSTOP))
+	c.Send("MULTI\r\nRPUSH q a b c\r\nPING\r\nLTRIM q 1 -1\r\nLMOVE q r LEFT LEFT\r\nEXEC\r\n")
+	servertest.Until(t, "the EXEC has run", time.Minute, func() bool { return other.Do("LLEN", "r") == ":1\r\n" })
+	require.Equal(t, "$1\r\nc\r\n", other.Do("LINDEX", "q", "0"))
+	require.NoError(t, list[1].Cmd.Process.Signal(syscall.SIGCONT))
+	for range 5 {
+		c.Raw()
+	}
+	require.Equal(t, []any{int64(3), "PONG", "OK", "b"}, servertest.Decode(t, c.Raw()))
+}
+
+// A full node does not scatter a push over the others.
+func TestPushToAFullNode(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	s.c[0].Do("RPUSH", "q", strings.Repeat("x", 900_000))
+	configSet(t, s.c[0], "maxmemory", "1mb")
+	require.Contains(t, s.c[0].Do("RPUSH", "q", "a", "b"), "-OOM")
+	require.Equal(t, ":1\r\n", s.c[0].Do("LLEN", "q"))
 }

@@ -104,9 +104,19 @@ var intended = []struct {
 		func(command []string) bool { return command[0] == "LPOS" && slices.Contains(command, smallest) },
 		func(string) string { return "" },
 	},
+	{
+		"Redis calls a timeout negative if it is too large",
+		func(command []string) bool { return command[0][0] == 'B' && slices.ContainsFunc(command, isHuge) },
+		strings.NewReplacer("timeout is negative", "timeout is not a float or out of range").Replace,
+	},
 }
 
 const smallest = "-9223372036854775808"
+
+func isHuge(word string) bool {
+	x, _ := strconv.ParseFloat(word, 64)
+	return x > 1e16
+}
 
 // normal returns a reply without the intended differences.
 func normal(command []string, reply string) string {
@@ -255,4 +265,78 @@ func (p *program) transaction() {
 		p.add("MULTI")
 	}
 	p.multi = !p.multi
+}
+
+// odd has arguments that are wrong in one place and right in another.
+var odd = slices.Concat(lists, numbers, sides, []string{
+	"", "x", "01", "+1", "-0", " 1", "1 ", "1.5", "1e2", "0x10", "1_0", "inf", "-inf", "nan", "-0.0001", "1e400", "1e18", "2147483648",
+	"9223372036854775807", "9223372036854775808", "18446744073709551615", "18446744073709551616", "COUNT", "RANK", "MAXLEN", "MATCH", "TYPE",
+})
+
+// usual has a valid form of each list command.
+var usual = []string{
+	"LPUSH a x", "RPUSH b x y", "LPUSHX c x", "RPUSHX a x", "LPOP a", "RPOP b 1", "BLPOP a b 1", "BRPOP c 1", "LMPOP 2 a b LEFT COUNT 1",
+	"BLMPOP 1 1 a RIGHT", "LMOVE a b LEFT RIGHT", "BLMOVE b a LEFT LEFT 1", "RPOPLPUSH a c", "BRPOPLPUSH c a 1", "LLEN a", "LRANGE a 0 -1",
+	"LINDEX b 0", "LPOS a x RANK 1 COUNT 0", "LREM a 1 x", "LTRIM b 0 5", "DEL c", "UNLINK c", "EXISTS a", "TYPE a", "KEYS a", "DBSIZE",
+	"SCAN 0 MATCH none COUNT 1000", "SELECT 0",
+}
+
+// Commands with changed, missing and extra arguments get the same replies from both servers. They run in a transaction,
+// where nothing blocks.
+func TestSameErrors(t *testing.T) {
+	t.Parallel()
+	a, b := servertest.Dial(t, startRedis(t)), servertest.Start(t).Dial(t)
+	p := &program{rng: rand.New(rand.NewPCG(*seed, 1))}
+	for range *commands / 4 {
+		words := strings.Fields(p.of(usual))
+		for range p.rng.IntN(3) {
+			at := 1 + p.rng.IntN(len(words))
+			words = slices.Replace(words, at, min(len(words), at+p.rng.IntN(2)), []string{p.of(odd)}[p.rng.IntN(4)/3:]...)
+		}
+		var replies [2]string
+		for i, c := range []*servertest.Client{a, b} {
+			c.Send("MULTI\r\n" + string(servertest.Command(words...)) + "EXEC\r\n")
+			replies[i] = c.Raw() + c.Raw() + c.Raw()
+			if words[0] == "SCAN" && !strings.Contains(replies[i], "-ERR") {
+				replies[i] = "a cursor, which has its own meaning in each server"
+			}
+		}
+		require.Equal(t, normal(words, replies[0]), normal(words, replies[1]), "%q", words)
+	}
+}
+
+// Clients that wait are served in the same order and with the same elements, before the next command of the producer.
+func TestSameWaiters(t *testing.T) {
+	t.Parallel()
+	addrs := []string{startRedis(t), servertest.Start(t).Addr}
+	for _, c := range []struct{ waiters, commands string }{
+		{"BLPOP q 0", "MULTI; LPUSH q a; DEL q; LPUSH q b; EXEC"},
+		{"BLPOP q 0; BRPOP q 0", "MULTI; LPUSH q a; LPUSH q b; LPUSH q c; LLEN q; EXEC"},
+		{"BLPOP q r 0", "MULTI; RPUSH r a; RPUSH q b; EXEC"},
+		{"BLMPOP 0 2 q r LEFT COUNT 3; BLMPOP 0 1 q RIGHT COUNT 100", "RPUSH q a b c d e; LLEN q"},
+		{"BLMOVE q r LEFT LEFT 0; BLPOP q 0", "RPUSH q a b c; LRANGE r 0 -1; LRANGE q 0 -1"},
+		{"BRPOPLPUSH q r 0; BRPOPLPUSH r s 0; BLPOP s 0", "RPUSH q a; EXISTS q r s"},
+		{"BRPOPLPUSH q r 0; BRPOPLPUSH r q 0", "RPUSH q a; LLEN q"},
+		{"BRPOPLPUSH q q 0; BRPOPLPUSH q q 0", "RPUSH q a b; LRANGE q 0 -1"},
+		{"BRPOPLPUSH q r 0", "MULTI; RPUSH q a; LLEN r; RPUSH q b; EXEC; LRANGE r 0 -1"},
+		{"BLPOP r 0", "RPUSH q a b; MULTI; LMOVE q r LEFT LEFT; LMOVE q r LEFT LEFT; EXEC"},
+	} {
+		var replies [2][]string
+		for i, addr := range addrs {
+			producer := servertest.Dial(t, addr)
+			producer.Do("DEL", "q", "r", "s")
+			var waiting []*servertest.Client
+			for command := range strings.SplitSeq(c.waiters, "; ") {
+				waiting = append(waiting, servertest.Dial(t, addr))
+				waiting[len(waiting)-1].Send(command + "\r\n")
+				servertest.Until(t, "it waits", time.Minute, func() bool { return producer.Info("clients", "blocked_clients") == strconv.Itoa(len(waiting)) })
+			}
+			commands := strings.Split(c.commands+"; LRANGE q 0 -1; LRANGE r 0 -1", "; ")
+			replies[i] = servertest.Each(producer, commands, strings.Fields)
+			for _, w := range waiting {
+				replies[i] = append(replies[i], w.Raw())
+			}
+		}
+		require.Equal(t, replies[0], replies[1], "%+v", c)
+	}
 }

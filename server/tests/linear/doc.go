@@ -1,0 +1,7 @@
+// Package linear checks that the list commands and MULTI are linearizable: whatever several clients see, one Redis could
+// have answered by executing their commands one at a time.
+//
+//	go test ./server/tests/linear -linear.runs 1000
+//
+// With -linear.addr it checks a server that is already running, such as a redis-server or another version of Disqo.
+package linear

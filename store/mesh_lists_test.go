@@ -1,0 +1,58 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// push pushes an element that three nodes should hold. Its producer waits for two of them.
+func (n *meshNode) push(queue string) {
+	sp := n.mesh.spec(queue, "element", 3, 2, 300)
+	sp.Side, sp.Adder = Left, adder{sp.ID}
+	n.apply(func(s *Shard) {
+		length, waiting, err := s.Push(n.mesh.now, []Spec{*sp}, false, &n.fx)
+		require.NoError(n.t, err)
+		require.Equal(n.t, []int{1, 1}, []int{length, waiting})
+	})
+}
+
+// An element is in its list at once. Its producer waits until it has a copy, in whichever list it is by then.
+func TestPushWaitsForCopies(t *testing.T) {
+	t.Parallel()
+	for _, list := range []string{"q", "moved"} {
+		m := newMesh(t, 3)
+		a := m.nodes[0]
+		m.partition([]int{0}, []int{1, 2})
+		if a.push("q"); list != "q" {
+			require.True(t, a.move("q", list))
+		}
+		m.pass(500)
+		require.Equal(t, 1, a.s.Len([]byte(list)))
+		require.Len(t, a.s.adders, 1)
+		m.heal()
+		m.pass(10_000)
+		require.Empty(t, a.s.adders)
+		require.Equal(t, map[string]int{list: 3}, m.where())
+	}
+}
+
+// The producer does not wait for the copies of an element that is gone, or that no other node takes.
+func TestPushWithoutCopies(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a := m.nodes[0]
+	a.push("q")
+	a.apply(func(s *Shard) { s.Remove(m.now, []byte("q"), Left, 0, &a.fx) })
+	require.Empty(t, a.s.adders)
+	m.pass(10_000)
+	require.Zero(t, m.jobCount())
+
+	for _, n := range m.nodes[1:] {
+		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), PauseIn, false, &n.fx)) })
+	}
+	a.push("q")
+	m.pass(100)
+	require.Empty(t, a.s.adders)
+	require.Equal(t, 1, a.s.Len([]byte("q")), "other commands may have seen the element, so it stays")
+}
