@@ -251,7 +251,8 @@ func appendJobPart(dst []byte, now int64, j *Job) []byte {
 	return append(dst, j.Body...)
 }
 
-// DecodeMessage reads a message of a known kind. Errors wrap ErrCorrupt and say what no node sends.
+// DecodeMessage reads a message of a known kind. Errors wrap ErrCorrupt and say what no node sends; the message is
+// nil then.
 func DecodeMessage(k Kind, src []byte, index NodeIndex) (*Message, error) {
 	if len(src) < messageFix {
 		return nil, corrupt("%s of %d bytes", k, len(src))
@@ -329,13 +330,15 @@ func DecodeMessage(k Kind, src []byte, index NodeIndex) (*Message, error) {
 			return nil, corrupt("%s with the token %d", k, m.Token)
 		}
 		if src = src[8:]; len(src) > 0 {
-			err = m.cutKey(src, index)
+			if err = m.cutKey(src, index); err != nil {
+				return nil, err
+			}
 		}
 	}
-	if err == nil && k == MsgClaim && (m.Key == "" || m.ID.Hash() != Hash16(m.Queue)) {
-		err = corrupt("%s without a key, or for a job of another queue", k)
+	if k == MsgClaim && (m.Key == "" || m.ID.Hash() != Hash16(m.Queue)) {
+		return nil, corrupt("%s without a key, or for a job of another queue", k)
 	}
-	return m, err
+	return m, nil
 }
 
 // cutKey reads the key at the end of a message.

@@ -143,6 +143,7 @@ func checkReceive(t *testing.T, kind, from, which uint8, wait uint16, data []byt
 	m, err := DecodeMessage(k, data, index)
 	if err != nil {
 		require.ErrorIs(t, err, ErrCorrupt)
+		require.Nil(t, m)
 		return
 	}
 	again, err := DecodeMessage(k, appendMessage(nil, 0, m, index), index)

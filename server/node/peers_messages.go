@@ -78,6 +78,7 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	}
 	if err != nil {
 		n.reportInvalid(from, err)
+		return
 	}
 	if m == nil {
 		return
