@@ -133,10 +133,57 @@ func TestPubSubFigures(t *testing.T) {
 	require.Contains(t, c.Do("SAY", "a", strings.Repeat("x", 4<<20)), ":2\r\n")
 }
 
-func TestTooLargeMessage(t *testing.T) {
+// The limit of a message does not depend on max-job-size, and does not raise that for jobs.
+func TestSizeOfMessages(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--max-job-size", "16mb").Dial(t)
-	require.Equal(t, "-ERR a message has at most 8388608 bytes, with the name of its channel\r\n", c.Do("PUBLISH", "a", strings.Repeat("x", 8<<20)))
+	largest := strings.Repeat("x", 8<<20)
+	for _, jobSize := range []string{"1kb", "4mb", "16mb"} {
+		c := servertest.Start(t, "--max-job-size", jobSize, "--rename-command", "publish", "say").Dial(t)
+		require.Equal(t, ":0\r\n", c.Do("Say", "a", largest))
+		require.Equal(t, "-ERR a message has at most 8388608 bytes, and this one has 8388609\r\n", c.Do("SAY", "a", largest+"x"))
+		if jobSize != "16mb" {
+			require.Contains(t, c.Do("RPUSH", "a", largest), "exceeds max-job-size")
+		}
+	}
+}
+
+// The largest messages reach the subscribers of all nodes, also if they come faster than the link takes them.
+func TestLargestMessagesReachAllNodes(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2)
+	c, largest := nodes[0].Dial(t), strings.Repeat("x", 8<<20)
+	var subscribers []*servertest.Client
+	for _, n := range nodes {
+		subscribers = append(subscribers, n.Dial(t))
+		require.Equal(t, confirmed(2, "subscribe", "files", 1), subscribers[len(subscribers)-1].Do("SUBSCRIBE", "files"))
+	}
+	require.Equal(t, ok, c.Do("MULTI"))
+	for range 3 {
+		require.Equal(t, queued, c.Do("PUBLISH", "files", largest))
+	}
+	require.Equal(t, "*3\r\n:1\r\n:1\r\n:1\r\n", c.Do("EXEC"))
+	want := pushed(2, "message", "files", largest)
+	for _, s := range subscribers {
+		for range 3 {
+			require.True(t, s.Raw() == want)
+		}
+	}
+}
+
+// No user can publish on the broker's channels. Other names with the same prefix are free.
+func TestChannelsOfTheBroker(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, waiter := srv.Dial(t), srv.Dial(t)
+	id := c.Job("q", "x")
+	waiter.Send("WAITJOB " + id + " 0\r\n")
+	eventually(t, "it waits", func() bool { return strings.Contains(c.Do("PUBSUB", "CHANNELS"), id) })
+	for _, channel := range []string{"disqo:job:" + id, "disqo:job:", "disqo:dead:q"} {
+		require.Contains(t, c.Do("PUBLISH", channel, "done"), "-ERR only the broker publishes")
+	}
+	require.Equal(t, ":0\r\n", c.Do("PUBLISH", "disqo:celery.pidbox", "x"))
+	require.Equal(t, ":1\r\n", c.Do("BURY", id))
+	require.Equal(t, bulk("dead"), waiter.Raw())
 }
 
 func TestChannelRights(t *testing.T) {

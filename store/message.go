@@ -35,13 +35,15 @@ const (
 	MsgWatch                      // tell me how this job ends
 	MsgEnded                      // it ended as Count says; see Outcome
 	MsgSchedule                   // a schedule has changed, or has run
+	MsgLookup                     // which queue has this job? Package node handles it, see server/node/lookup.go
+	MsgFound                      // this one, with FlagKnown; else I do not know the job
 	endOfKinds
 )
 
 var kindNames = [...]string{
 	"REPLJOB", "GOTJOB", "ENQUEUE", "WILLQUEUE", "QUEUED", "LEASED", "WORKING", "SETACK", "GOTACK", "DELJOB",
 	"DROPPED", "NEEDJOBS", "YOURJOB", "REFUSED", "PAUSE", "HOLDERS", "UPDATE", "GOTUPDATE", "PURGE", "ABSENT", "SURPLUS", "FIGURES",
-	"MOVED", "PUBLISH", "CLAIM", "CLAIMED", "WATCH", "ENDED", "SCHEDULE",
+	"MOVED", "PUBLISH", "CLAIM", "CLAIMED", "WATCH", "ENDED", "SCHEDULE", "LOOKUP", "FOUND",
 }
 
 // LastKind is the highest kind that this program knows. Peers are told, so they send nothing that it does not know.
@@ -59,7 +61,7 @@ func (k Kind) String() string {
 
 // Flags of a message.
 const (
-	FlagKnown      = 1 << iota // in GOTACK, REFUSED and GOTUPDATE: the sender knows the job
+	FlagKnown      = 1 << iota // in GOTACK, REFUSED, GOTUPDATE and FOUND: the sender knows the job
 	FlagForced                 // in QUEUED: a client asked for it, so a lease ends
 	FlagWaiting                // in NEEDJOBS: if you have no job, give me one as soon as you can
 	FlagBackingOff             // in LEASED and WORKING: no consumer has the job, it waits after a failure
@@ -96,13 +98,13 @@ type Message struct {
 	Origin     ID     // in MOVED: the former id; in CLAIM, and in CLAIMED with FlagTaken: the job that has the key
 	Who        uint16 // the node that the message is about
 	Number     uint32 // of the statement, or of the latest one that the sender knows; see copies
-	Turn       uint8  // in YOURJOB and its answers: copies.turn of the sender
+	Turn       uint8  // in YOURJOB and its answers: copies.turn of the sender; in LOOKUP and FOUND: the round
 	Left       int64  // milliseconds from now
 	Nacks      uint16
 	Extra      uint16
 	Holders    Set
 	Job        *Job   // in REPLJOB, YOURJOB, and without its body in MOVED; Expires and NextQueue are relative to now
-	Queue      []byte // in NEEDJOBS, PAUSE, PURGE and CLAIM
+	Queue      []byte // in NEEDJOBS, PAUSE, PURGE, CLAIM and FOUND
 	Count      uint32
 	Attributes *Attributes // of the job; nil if the sender knows of none
 	Token      int64       // the latest one of the job; in SETACK without holders: that of the acknowledged delivery; 0: none
@@ -167,7 +169,7 @@ func partsOf(k Kind) byte {
 		return partHolders | partJob | partOrigin
 	case MsgClaim:
 		return partQueue | partOrigin
-	case MsgEnded:
+	case MsgEnded, MsgFound:
 		return partQueue
 	case MsgClaimed:
 		return partOrigin

@@ -254,6 +254,11 @@ func (u *User) Queue(name string) bool {
 	return false
 }
 
+// Queues reports whether the user may use a job that is in one of these queues. Without names, its queue is unknown.
+func (u *User) Queues(names []string) bool {
+	return u.allQueues || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !u.Queue(name) })
+}
+
 // Covers reports whether the user may do everything that the other user may do.
 func (u *User) Covers(other *User) bool {
 	if !u.May(other.rights) || other.allQueues && !u.allQueues {

@@ -96,7 +96,7 @@ func (b *Broker) bus(cfg *config.Config) *node.Bus {
 		Name:      cfg.ClusterName,
 		Dial:      func(ctx context.Context, id string) (net.Conn, error) { return b.Cluster.Dial(ctx, id) },
 		Heard:     func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
-		Published: func(channel, message []byte) { b.PubSub.Publish(channel, message) },
+		Published: func(channel, message []byte) { b.publishHere(channel, message) },
 		Address:   b.busAddress,
 		Timeout:   b.nodeTimeout,
 		Log:       b.Log,

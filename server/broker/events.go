@@ -1,27 +1,41 @@
 package broker
 
-import "github.com/disqo/disqo/server/node"
+import (
+	"bytes"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/pubsub"
+)
 
 // The broker publishes how jobs end, so that clients can subscribe to that:
 //
 //	disqo:dead:QUEUE   ID REASON, for each job of the queue that dies at any node
 //	disqo:job:ID       done, dead REASON or gone, when the job ends
+//
+// Clients cannot publish on these channels. A subscriber gets a message only if its user may access the job's queue.
 
-const (
-	deadChannel = "disqo:dead:"
-	jobChannel  = "disqo:job:"
-)
+// OwnsChannel reports whether only the broker may publish on a channel. Other names that begin with "disqo:" are free,
+// because an application may have that as its prefix.
+func OwnsChannel(channel []byte) bool {
+	return bytes.HasPrefix(channel, []byte(node.JobChannel)) || bytes.HasPrefix(channel, []byte(node.DeadChannel))
+}
 
 // JobChannel returns the channel of a job.
-func JobChannel(id *node.ID) string { return jobChannel + id.String() }
+func JobChannel(id *node.ID) string { return node.JobChannel + id.String() }
 
 // JobOfChannel returns the job whose channel that is.
 func JobOfChannel(channel []byte) (id node.ID, ok bool) {
-	if len(channel) != len(jobChannel)+node.IDLen || string(channel[:len(jobChannel)]) != jobChannel {
+	text, ok := bytes.CutPrefix(channel, []byte(node.JobChannel))
+	if !ok {
 		return id, false
 	}
-	id, ok, err := node.ParseID(channel[len(jobChannel):])
+	id, ok, err := node.ParseID(text)
 	return id, ok && err == nil
+}
+
+// QueueOfChannel returns the queue whose dead jobs a channel reports.
+func QueueOfChannel(channel []byte) (queue []byte, ok bool) {
+	return bytes.CutPrefix(channel, []byte(node.DeadChannel))
 }
 
 // OutcomeText returns the message for the end of a job.
@@ -41,10 +55,10 @@ func OutcomeText(o node.Outcome, reason string) string {
 // jobEnded implements node.Options.OnEnd.
 func (b *Broker) jobEnded(e *node.Ended) {
 	if e.Watched {
-		b.PubSub.Publish([]byte(JobChannel(&e.ID)), []byte(OutcomeText(e.Outcome, e.Reason)))
+		b.publishEnd(e)
 	}
 	if e.Here {
-		channel, message := []byte(deadChannel+e.Queue), []byte(e.ID.String())
+		channel, message := []byte(node.DeadChannel+e.Queue), []byte(e.ID.String())
 		if e.Reason != "" {
 			message = append(append(message, ' '), e.Reason...)
 		}
@@ -52,11 +66,45 @@ func (b *Broker) jobEnded(e *node.Ended) {
 	}
 }
 
+// publishEnd publishes on the channel of a job.
+func (b *Broker) publishEnd(e *node.Ended) {
+	channel, message := []byte(JobChannel(&e.ID)), []byte(OutcomeText(e.Outcome, e.Reason))
+	if e.Queue != "" {
+		b.PubSub.PublishTo(channel, message, withQueue(e.Queue))
+		return
+	}
+	// Another node has reported the end, or no node knows the job. A client that has named the id may hear that it is gone:
+	// it would hear the same about an id that it has made up. For anything else, the queue must be known first.
+	gone := e.Outcome == node.Gone
+	atOnce := func(kind pubsub.Kind, r pubsub.Rights) bool { return r.Every() || gone && kind == pubsub.Channel }
+	b.PubSub.PublishTo(channel, message, atOnce)
+	if b.Node.LooksUp(&e.ID) {
+		_ = b.Node.WhenFound(&e.ID, func(queues []string) error { // after an error, those clients wait until their timeout
+			b.PubSub.PublishTo(channel, message, func(kind pubsub.Kind, r pubsub.Rights) bool { return !atOnce(kind, r) && r.Queues(queues) })
+			return nil
+		})
+	}
+}
+
+// withQueue selects the subscribers who may access a queue.
+func withQueue(queue string) pubsub.Audience {
+	queues := []string{queue}
+	return func(_ pubsub.Kind, r pubsub.Rights) bool { return r.Queues(queues) }
+}
+
 // Publish sends a message to the subscribers of a channel at all nodes. It returns how many of this node get it.
 func (b *Broker) Publish(channel, message []byte) (receivers int) {
-	receivers = b.PubSub.Publish(channel, message)
+	receivers = b.publishHere(channel, message)
 	b.Node.Publish(channel, message)
 	return receivers
+}
+
+// publishHere sends a message to the subscribers of this node, and returns how many get it.
+func (b *Broker) publishHere(channel, message []byte) (receivers int) {
+	if queue, ok := QueueOfChannel(channel); ok {
+		return b.PubSub.PublishTo(channel, message, withQueue(string(queue)))
+	}
+	return b.PubSub.Publish(channel, message)
 }
 
 // jobWatched implements node.Options.Watched.

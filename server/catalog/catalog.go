@@ -36,6 +36,7 @@ const (
 	NamesChannels                   // its arguments are channels
 	NamesPatterns                   // its arguments are patterns for channels
 	Subscribed                      // allowed to RESP2 clients that have subscribed to channels
+	AllQueues                       // shows or changes any queue, or who may; refused to users who are limited to some
 )
 
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "random", "loading", "skip_monitor", "fast", "pubsub"}
@@ -58,8 +59,18 @@ type Command struct {
 	Keys  Keys
 	ACL   ACL // the right that it needs; the zero value: all rights, so a forgotten one opens nothing
 	Sub   []Sub
+	Safe  []string // subcommands for which AllQueues does not hold
 	Usage []string // one line for the command, or for each subcommand, if it has options; see UsageOf
 }
+
+// NeedsAllQueues reports whether only users who may access all queues may run the command. sub is its subcommand in lower
+// case, or "".
+func (c *Command) NeedsAllQueues(sub string) bool {
+	return c.Flags&AllQueues != 0 && sub != "help" && !slices.Contains(c.Safe, sub)
+}
+
+// HasSubcommands reports whether the first argument is a subcommand.
+func (c *Command) HasSubcommands() bool { return len(c.Sub) > 0 || len(c.Usage) > 1 }
 
 // Keys says which arguments are lists, for the commands of Redis that name some: those from First to Last. A negative
 // Last counts from the end. The zero value is for commands without lists, and for those that say their number; package

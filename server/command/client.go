@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -103,10 +104,20 @@ func clientList(s *session.Session, args [][]byte) {
 	}
 	var b strings.Builder
 	now := time.Now()
-	for _, c := range s.Clients.All() {
+	for _, c := range visibleClients(s) {
 		b.WriteString(c.Line(now))
 	}
 	s.Reply.BulkString(b.String())
+}
+
+// visibleClients returns the clients that CLIENT LIST and CLIENT KILL reach. For a user who is limited to some queues,
+// these are its own: others may work on other queues.
+func visibleClients(s *session.Session) []*broker.Client {
+	list, u := s.Clients.All(), s.User()
+	if u.Every() {
+		return list
+	}
+	return slices.DeleteFunc(list, func(c *broker.Client) bool { return c.UserName() != u.Name })
 }
 
 // clientKill is CLIENT KILL addr, and CLIENT KILL [ID n] [ADDR a] [TYPE normal] [SKIPME yes|no]. The second form
@@ -159,7 +170,7 @@ func clientKill(s *session.Session, args [][]byte) {
 
 // kill closes the clients that match. If this client matches, it still gets its reply first.
 func kill(s *session.Session, match func(*broker.Client) bool) (killed int) {
-	for _, c := range s.Clients.All() {
+	for _, c := range visibleClients(s) {
 		if !match(c) {
 			continue
 		}
@@ -175,6 +186,10 @@ func kill(s *session.Session, match func(*broker.Client) bool) (killed int) {
 
 // clientPause delays all commands of all clients for some milliseconds.
 func clientPause(s *session.Session, ms []byte) {
+	if !s.User().Every() {
+		s.Reply.Error(s.RefuseLimited("client|pause"))
+		return
+	}
 	n, err := session.ParseTimeout(ms)
 	if err != nil {
 		s.Fail(err)

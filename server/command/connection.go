@@ -205,16 +205,13 @@ func echo(s *session.Session, args [][]byte) { s.Reply.Bulk(args[1]) }
 
 // SELECT index
 func selectDB(s *session.Session, args [][]byte) {
-	n, ok := session.ParseInt(args[1])
-	switch {
-	case !ok:
-		s.Fail(session.ErrNotInteger)
-	case n < 0 || n >= int64(s.Config.Get().Databases):
-		s.Reply.Error("ERR DB index is out of range")
-	default:
-		s.SelectDatabase(int(n))
-		s.Reply.Status("OK")
+	n, err := s.ParseDatabase(args[1])
+	if err != nil {
+		s.Fail(err)
+		return
 	}
+	s.SelectDatabase(n)
+	s.Reply.Status("OK")
 }
 
 const errNoRedisCluster = "ERR This instance has cluster support disabled"

@@ -9,7 +9,7 @@ import (
 func ackJob(s *session.Session, args [][]byte) { s.Ack(args) }
 
 // FASTACK id [id ...]
-func fastAck(s *session.Session, args [][]byte) { s.Each(args, s.Node.FastAck) }
+func fastAck(s *session.Session, args [][]byte) { s.FastAck(args) }
 
 // DELJOB id [id ...]
 func delJob(s *session.Session, args [][]byte) { s.Each(args, s.Node.Delete) }
@@ -23,7 +23,7 @@ func dequeue(s *session.Session, args [][]byte) { s.Each(args, s.Node.Dequeue) }
 // WORKING id[:token]
 func working(s *session.Session, args [][]byte) {
 	id, token, ok, err := session.ParseDelivery(args[1])
-	if err == nil && !ok {
+	if err == nil && !(ok && s.HoldsOwnJob(&id)) {
 		err = node.ErrNoJob
 	}
 	var retry uint32
@@ -65,7 +65,7 @@ func show(s *session.Session, args [][]byte) {
 	if len(args) > 2 {
 		write = func(j *node.Job) { showFull(s, j) }
 	}
-	if ok && s.Node.Get(&id, write) {
+	if ok = ok && s.HoldsOwnJob(&id); ok && s.Node.Get(&id, write) {
 		return
 	}
 	if expires, kept := s.Node.OrphanAck(&id); ok && kept {

@@ -49,11 +49,11 @@ func typeOf(s *session.Session, args [][]byte) {
 	}
 }
 
-// DBSIZE
+// DBSIZE. It counts the lists that the user may access.
 func dbSize(s *session.Session, _ [][]byte) {
-	n := int64(0)
+	n, u := int64(0), s.User()
 	s.Node.ScanLists(0, -1, func(full string) bool {
-		if _, own := s.InDatabase(full); own {
+		if _, own := s.InDatabase(full); own && u.Queue(full) {
 			n++
 		}
 		return true

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/server/resp"
@@ -10,11 +11,17 @@ import (
 // PUBLISH channel message. The reply counts the subscribers of this node only, as in Redis Cluster.
 func publish(s *session.Session, args [][]byte) {
 	channel, message := args[1], args[2]
-	if len(channel)+len(message) > node.PublishMax {
-		s.Errorf("ERR a message has at most %d bytes, with the name of its channel", node.PublishMax)
-		return
+	switch size := len(channel) + len(message); {
+	case broker.OwnsChannel(channel):
+		s.Errorf("ERR only the broker publishes on channels that begin with %s or %s; use another name", node.JobChannel, node.DeadChannel)
+	case len(message) > node.PublishMax:
+		s.Fail(&resp.TooLargeError{Size: int64(len(message)), Limit: node.PublishMax, Message: true})
+	case size > node.PublishTotalMax:
+		s.Fail(&resp.TooLargeError{Size: int64(size), Limit: node.PublishTotalMax, Whole: true})
+	default:
+		s.Node.AwaitPublish(size)
+		s.Reply.Int(int64(s.Publish(channel, message)))
 	}
-	s.Reply.Int(int64(s.Publish(channel, message)))
 }
 
 // SUBSCRIBE channel [channel ...]
@@ -39,17 +46,9 @@ func pUnsubscribe(s *session.Session, args [][]byte) {
 func pubSub(s *session.Session, args [][]byte) {
 	switch sub, rest := session.Lower(args[1]), args[2:]; {
 	case sub == "channels" && len(rest) <= 1:
-		list := s.PubSub.Channels(rest...)
-		s.Reply.Array(len(list))
-		for _, name := range list {
-			s.Reply.Bulk(name)
-		}
+		listChannels(s, rest)
 	case sub == "numsub":
-		s.Reply.Array(2 * len(rest))
-		for _, name := range rest {
-			s.Reply.Bulk(name)
-			s.Reply.Int(int64(s.PubSub.Subscribers(string(name))))
-		}
+		countSubscribers(s, rest)
 	case sub == "numpat" && len(rest) == 0:
 		s.Reply.Int(int64(s.PubSub.Figures().Patterns))
 	case sub == "channels":
@@ -58,5 +57,43 @@ func pubSub(s *session.Session, args [][]byte) {
 		s.Reply.Error("ERR wrong number of arguments for 'pubsub|numpat' command")
 	default:
 		noSubcommand(s, session.Fault("ERR unknown subcommand '"+resp.Echo(args[1])+"'. Try PUBSUB HELP."), "PUBSUB", args)
+	}
+}
+
+// listChannels is PUBSUB CHANNELS. It leaves out the channels that are hidden from the user.
+func listChannels(s *session.Session, patterns [][]byte) {
+	channels := s.PubSub.Channels(patterns...)
+	visible, err := s.VisibleChannels(channels)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	shown := channels[:0]
+	for i, name := range channels {
+		if visible[i] {
+			shown = append(shown, name)
+		}
+	}
+	s.Reply.Array(len(shown))
+	for _, name := range shown {
+		s.Reply.Bulk(name)
+	}
+}
+
+// countSubscribers is PUBSUB NUMSUB. A channel that is hidden from the user has no subscribers.
+func countSubscribers(s *session.Session, channels [][]byte) {
+	visible, err := s.VisibleChannels(channels)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Array(2 * len(channels))
+	for i, name := range channels {
+		n := 0
+		if visible[i] {
+			n = s.PubSub.Subscribers(string(name))
+		}
+		s.Reply.Bulk(name)
+		s.Reply.Int(int64(n))
 	}
 }

@@ -25,7 +25,7 @@ var statuses = map[string]int{
 	"NOJOB": http.StatusNotFound, "NOAUTH": http.StatusUnauthorized, "WRONGPASS": http.StatusUnauthorized, "DENIED": http.StatusForbidden, "NOPERM": http.StatusForbidden,
 	"PAUSED": http.StatusConflict, "MAXLEN": http.StatusConflict, "TOOLATE": http.StatusConflict, "OOM": http.StatusServiceUnavailable,
 	"MISCONF": http.StatusServiceUnavailable, "NOREPL": http.StatusServiceUnavailable, "LOADING": http.StatusServiceUnavailable,
-	"LEAVING": http.StatusServiceUnavailable,
+	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable,
 }
 
 func (f Fault) problem() *problem {

@@ -54,6 +54,7 @@ type Node struct {
 	drain    drain
 	handOver handOver
 	figures  figures
+	lookups  lookups
 }
 
 // New makes a node without jobs. Call OpenLog next if the node has a log, then Start.

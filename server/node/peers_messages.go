@@ -72,7 +72,7 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	case store.MsgFigures:
 		err = n.receiveFigures(from, payload)
 	case store.MsgPublish:
-		err = n.receivePublished(payload)
+		err = n.receivePublished(from, peer.number, payload)
 	default:
 		m, err = store.DecodeMessage(kind, payload, p.index)
 	}
@@ -116,6 +116,14 @@ func (n *Node) applyMessage(from uint16, m *store.Message) error {
 		need.bytes += 2 * len(m.Queue) // the pause of this node, and what is valid for all
 	case store.MsgMoved:
 		return n.receiveMoved(from, m)
+	case store.MsgLookup: // this needs no space in the log, so that a node with a full disk answers, too
+		return n.apply(n.byHash(m.Hash()), reservation{}, &LogPos{},
+			func(s *store.Shard, now int64, fx *store.Effects) { s.AnswerQueue(now, from, m, fx) })
+	case store.MsgFound:
+		n.receiveFound(from, m)
+		return nil
+	case store.MsgEnded:
+		n.receiveOutcome(from, m)
 	}
 	if m.Attributes != nil && m.Job == nil {
 		need.bytes += len(m.Attributes.Reason)

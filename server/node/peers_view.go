@@ -12,12 +12,21 @@ import (
 // slowPing is how long a peer may take to answer a ping before the node prefers other peers, in milliseconds.
 const slowPing = 1000
 
+// lastKindOf02 is the highest kind of message that version 0.2 knows. A peer that knows fewer has version 0.1, and is in
+// View.Older. Later kinds are sent only to the peers that know each of them.
+const lastKindOf02 = store.MsgSchedule
+
 // updateView finds out which peers can be reached. The shards use the result from their next change on.
 func (n *Node) updateView() {
-	p := &n.peers
-	if p.links == nil {
-		return
+	if n.peers.links != nil {
+		n.readLinks()
+		n.renewLookups()
 	}
+}
+
+// readLinks makes a new view from the state of the links.
+func (n *Node) readLinks() {
+	p := &n.peers
 	now, timeout := n.clock.Now(), p.bus.Timeout().Milliseconds()
 	old, v := p.view.Load(), &store.View{Complete: n.complete.Load(), Leaving: n.Leaving(), Ending: n.ending.Load()}
 	p.mu.Lock()
@@ -33,6 +42,7 @@ func (n *Node) updateView() {
 	}
 	p.viewTime = now
 	var known, reachable, linked, leavers, older, full, lost []uint16
+	var asked lookupPeers
 	for id, m := range p.members {
 		st := p.links.State(id)
 		m.suspect = now-max(st.Pong, m.timeoutFrom) > timeout
@@ -53,9 +63,10 @@ func (n *Node) updateView() {
 			m.startID = st.Boot
 		}
 		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
-		if answers && st.Kinds < uint8(store.LastKind) {
+		if answers && st.Kinds < uint8(lastKindOf02) {
 			older = append(older, m.number)
 		}
+		asked.add(m.number, answers, store.Kind(st.Kinds))
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
 				leavers = append(leavers, m.number)
@@ -82,6 +93,7 @@ func (n *Node) updateView() {
 		p.resumeNeeded.Store(true)
 	}
 	p.view.Store(v)
+	n.lookups.setPeers(asked)
 }
 
 // noteFailure notes whether a peer is lost.

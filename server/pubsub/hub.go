@@ -5,6 +5,7 @@ package pubsub
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -32,8 +33,23 @@ const (
 // ErrTooMany means that a client has too many subscriptions.
 var ErrTooMany = errors.New("the channels and patterns of one client take too much memory; use patterns, or more connections")
 
+// Rights say which queues a client may hear about.
+type Rights interface {
+	// Every reports whether it may access all queues.
+	Every() bool
+	// Queues reports whether it may access a job that is in one of these queues.
+	Queues(names []string) bool
+}
+
+// Audience reports whether a client gets a message for a subscription of this kind.
+type Audience func(Kind, Rights) bool
+
 // Subscriber is a client with its subscriptions. The Hub protects its fields.
 type Subscriber struct {
+	// Rights returns the present rights of the client, for PublishTo. It is called from any goroutine, and must not block.
+	// Set it before the first subscription.
+	Rights func() Rights
+
 	push   func(frame []byte)
 	proto  int
 	names  [kinds]map[string]struct{}
@@ -139,19 +155,34 @@ func (h *Hub) SetProtocol(s *Subscriber, proto int) {
 // Publish gives a message to all subscribers. It returns how often it did so: a client gets the message once for its
 // channel, and once for each pattern that matches.
 func (h *Hub) Publish(channel, message []byte) (receivers int) {
+	return h.PublishTo(channel, message, nil)
+}
+
+// PublishTo is Publish for some of the subscribers. With a nil Audience, all get the message.
+func (h *Hub) PublishTo(channel, message []byte, to Audience) (receivers int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.clients == 0 {
 		return 0
 	}
 	name := string(channel)
-	receivers = send(h.subscribers[Channel][name], "message", name, message)
+	receivers = send(to.among(Channel, h.subscribers[Channel][name]), "message", name, message)
 	for pattern, clients := range h.subscribers[Pattern] {
 		if glob.Match(pattern, name) {
-			receivers += send(clients, "pmessage", pattern, channel, message)
+			receivers += send(to.among(Pattern, clients), "pmessage", pattern, channel, message)
 		}
 	}
 	return receivers
+}
+
+// among returns the clients that belong to the audience.
+func (a Audience) among(kind Kind, clients map[*Subscriber]struct{}) map[*Subscriber]struct{} {
+	if a == nil {
+		return clients
+	}
+	some := maps.Clone(clients)
+	maps.DeleteFunc(some, func(s *Subscriber, _ struct{}) bool { return !a(kind, s.Rights()) })
+	return some
 }
 
 // Tell gives a message of a channel to one subscriber.

@@ -15,12 +15,17 @@ type TooLargeError struct {
 	Size  int64 // bytes of the first argument that is too long, or of the whole command
 	Limit int64 // Limits.MaxBulk, or Limits.MaxCommand
 	Whole bool  // the whole command is too long, not one of its arguments
+
+	Message bool // the argument is the message of Limits.MessageCommand, and Limit is Limits.MaxMessage
 }
 
-// Error returns the size and the limit. For an argument, it also names the directive that sets the limit.
+// Error returns the size and the limit. For a job, it also names the directive that sets the limit.
 func (e *TooLargeError) Error() string {
 	if e.Whole {
 		return fmt.Sprintf("command of %d bytes exceeds the limit of %d", e.Size, e.Limit)
+	}
+	if e.Message {
+		return fmt.Sprintf("a message has at most %d bytes, and this one has %d", e.Limit, e.Size)
 	}
 	return fmt.Sprintf("job of %d bytes exceeds max-job-size %d", e.Size, e.Limit)
 }

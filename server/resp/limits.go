@@ -11,7 +11,7 @@ const (
 	ProtoMaxHeader = 64 << 10
 )
 
-// Limits are what one client may send. Every field must be positive. Sizes are in bytes. [Decoder.Next] reads them each
+// Limits are what one client may send. Every size must be positive. Sizes are in bytes. [Decoder.Next] reads them each
 // time, so they can change between two commands, for example after AUTH or CONFIG SET.
 type Limits struct {
 	// MaxArgs is the highest number of arguments of one command, including its name. More arguments close the
@@ -26,6 +26,11 @@ type Limits struct {
 	// connection stays open. It limits the size of the buffer, so it should be large enough for MaxBulk and for MaxArgs
 	// job IDs.
 	MaxCommand int64
+
+	// MessageCommand is the name of PUBLISH, or "". Its message is no job, so it may have MaxMessage bytes even if
+	// MaxBulk is less. Then MaxCommand grows by as much.
+	MessageCommand string
+	MaxMessage     int64
 
 	// Unauthenticated is true if a password is required and the client has not sent it yet. Then the next two limits
 	// apply, so that unknown clients cannot use much memory.
@@ -81,6 +86,17 @@ func (l *Limits) checkSize(n, total int64) *TooLargeError {
 		return &TooLargeError{Size: n, Limit: l.MaxBulk}
 	case total > l.MaxCommand:
 		return &TooLargeError{Size: total, Limit: l.MaxCommand, Whole: true}
+	}
+	return nil
+}
+
+// checkMessage is checkSize for MessageCommand, after checkSize has failed.
+func (l *Limits) checkMessage(n, total int64) *TooLargeError {
+	switch limit := l.MaxCommand + l.MaxMessage; {
+	case n > l.MaxMessage:
+		return &TooLargeError{Size: n, Limit: l.MaxMessage, Message: true}
+	case total > limit:
+		return &TooLargeError{Size: total, Limit: limit, Whole: true}
 	}
 	return nil
 }

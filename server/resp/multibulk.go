@@ -116,12 +116,25 @@ func (d *Decoder) scanBulk(lim *Limits) (bool, error) {
 	}
 	s.bulkSize, s.inBulk = int(n), true
 	if s.tooLarge == nil {
-		s.tooLarge = lim.checkSize(n, int64(s.pos)+n+2)
+		total := int64(s.pos) + n + 2
+		if s.tooLarge = lim.checkSize(n, total); s.tooLarge != nil && d.hasMessage(lim) {
+			s.tooLarge = lim.checkMessage(n, total)
+		}
 	}
 	if s.tooLarge != nil {
 		d.discard(s.pos)
 	}
 	return true, nil
+}
+
+// hasMessage reports whether the argument that begins now is the message of Limits.MessageCommand: the last of three.
+func (d *Decoder) hasMessage(lim *Limits) bool {
+	if s := &d.state; s.argCount != 3 || s.argsLeft != 1 || lim.MessageCommand == "" {
+		return false
+	}
+	b := d.buf[d.r : d.r+d.state.pos]
+	n, at := shortHeader(b, len("*3\r\n"), '$')
+	return n == len(lim.MessageCommand) && bytes.EqualFold(b[at:at+n], []byte(lim.MessageCommand))
 }
 
 // scanPayload skips the bytes of the argument and checks the CRLF after them.

@@ -104,6 +104,8 @@ type Commands struct {
 	all    []*Command          // in the order of the catalog
 	byName map[string]*Command // by the name that clients use
 	public []string            // names that errors may suggest; names from rename-command may be secret
+
+	publishName string // what clients call PUBLISH; "" if it is disabled
 }
 
 // longestName is the maximum length of a command name, in bytes.
@@ -147,6 +149,11 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 		}
 	}
 	slices.Sort(c.public)
+	for name, cmd := range c.byName {
+		if cmd.Name == "publish" {
+			c.publishName = name
+		}
+	}
 	return c, nil
 }
 

@@ -25,6 +25,28 @@ func (s *Session) SelectDatabase(n int) {
 	s.Client.Database.Store(int32(n))
 }
 
+// ParseDatabase returns the database that the argument of SELECT names.
+func (s *Session) ParseDatabase(arg []byte) (int, error) {
+	n, ok := ParseInt(arg)
+	switch {
+	case !ok:
+		return 0, ErrNotInteger
+	case n < 0 || n >= int64(s.Config.Get().Databases):
+		return 0, Fault("ERR DB index is out of range")
+	}
+	return int(n), nil
+}
+
+// followSelect notes which database the next commands of a transaction will use, after a command was queued.
+func (s *Session) followSelect(cmd *Command, args [][]byte) {
+	if cmd.Name != "select" {
+		return
+	}
+	if n, err := s.ParseDatabase(args[1]); err == nil {
+		s.tx.database = databasePrefix(n)
+	}
+}
+
 // ShownName returns the name of a queue as this client knows it.
 func (s *Session) ShownName(full string) string { return strings.TrimPrefix(full, s.database) }
 
@@ -60,15 +82,20 @@ func (s *Session) FullName(name []byte) []byte {
 	return append([]byte(s.database), name...)
 }
 
-// withFullNames returns the arguments of a command with the full names of queues.
+// withFullNames returns the arguments of a command with the full names of queues. In MULTI, these are the names in the
+// database that the command will use in EXEC.
 func (s *Session) withFullNames(cmd *Command, args [][]byte, cfg *config.Config) [][]byte {
-	if s.database == "" {
+	database := s.database
+	if s.tx != nil {
+		database = s.tx.database
+	}
+	if database == "" {
 		return args
 	}
 	own := append([][]byte(nil), args...)
 	queues, _ := cmd.queuesIn(own, cfg) // the command itself reports the error
 	for i, name := range queues {
-		queues[i] = s.FullName(name)
+		queues[i] = append([]byte(database), name...)
 	}
 	return own
 }

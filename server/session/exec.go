@@ -25,6 +25,7 @@ func (s *Session) Execute(args [][]byte) {
 		s.Reply.Error(fault)
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(args)
+		s.followSelect(cmd, args)
 	case s.WaitsForCopies() && cmd.Flags&catalog.Overtakes == 0:
 		s.park(args)
 		return
@@ -149,7 +150,8 @@ func (s *Session) Fail(err error) { s.Reply.Error(ErrorText(err)) }
 func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(format, a...)) }
 
 // Each calls do for each job ID of a command. It checks all IDs first. The reply is the number of jobs that do has
-// changed. If the log fails, the command ends with an error. The client can repeat it for the other jobs.
+// changed. If the log fails, the command ends with an error. The client can repeat it for the other jobs. do must
+// work at this node only: for a user who is limited to some queues, jobs that this node does not know are left out.
 func (s *Session) Each(args [][]byte, do func(id *node.ID, pos *node.LogPos) (bool, error)) {
 	s.each(args, false, func(id *node.ID, _ int64, pos *node.LogPos) (bool, error) { return do(id, pos) })
 }
@@ -162,6 +164,9 @@ func (s *Session) EachDelivery(args [][]byte, do func(id *node.ID, token int64, 
 func (s *Session) each(args [][]byte, tokens bool, do func(id *node.ID, token int64, pos *node.LogPos) (bool, error)) {
 	s.all(args, tokens, func(ids []node.Delivered, pos *node.LogPos) (done int, err error) {
 		for i := range ids {
+			if !s.HoldsOwnJob(&ids[i].ID) {
+				continue
+			}
 			ok, err := do(&ids[i].ID, ids[i].Token, pos)
 			if err != nil {
 				return done, err
@@ -174,8 +179,35 @@ func (s *Session) each(args [][]byte, tokens bool, do func(id *node.ID, token in
 	})
 }
 
+// ackFunc acknowledges jobs, also those that only other nodes hold. It returns how many of them this node knew.
+type ackFunc func(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error)
+
 // Ack is EachDelivery for ACKJOB.
-func (s *Session) Ack(args [][]byte) { s.all(args, true, s.Node.AckAll) }
+func (s *Session) Ack(args [][]byte) { s.ack(args, true, (*node.Node).AckAll) }
+
+// FastAck is Each for FASTACK.
+func (s *Session) FastAck(args [][]byte) { s.ack(args, false, fastAckAll) }
+
+func fastAckAll(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
+	for i := 0; i < len(jobs) && err == nil; i++ {
+		var ok bool
+		if ok, err = n.FastAck(&jobs[i].ID, pos); ok {
+			done++
+		}
+	}
+	return done, err
+}
+
+func (s *Session) ack(args [][]byte, tokens bool, do ackFunc) {
+	s.all(args, tokens, func(jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
+		if !s.User().Every() {
+			if jobs, err = s.ownJobsAnywhere(jobs, do); err != nil {
+				return 0, err
+			}
+		}
+		return do(s.Node, jobs, pos)
+	})
+}
 
 func (s *Session) all(args [][]byte, tokens bool, do func([]node.Delivered, *node.LogPos) (int, error)) {
 	s.ids = s.ids[:0]

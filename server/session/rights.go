@@ -40,7 +40,7 @@ func (s *Session) User() *acl.User {
 // permits returns the text of an error if the user may not run the command with these arguments.
 func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault string) {
 	sub := ""
-	if len(args) > 1 && len(cmd.Sub) > 0 {
+	if len(args) > 1 && cmd.HasSubcommands() {
 		sub = Lower(args[1][:min(len(args[1]), longestName)])
 	}
 	right, name := acl.RightFor(cmd.Name, sub)
@@ -55,15 +55,28 @@ func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault strin
 	if u.Every() {
 		return ""
 	}
+	if cmd.NeedsAllQueues(sub) {
+		return s.RefuseLimited(fullName(cmd, args))
+	}
 	object, job, found := s.forbidden(u, cmd, args)
 	if !found {
 		return ""
 	}
 	what := "the queue"
 	if job {
-		what = "the queue of job" // do not tell the user its name
+		what = queueOfJob
 	}
 	return s.RefuseQueue(u, what, object)
+}
+
+// queueOfJob stands for a job's queue in errors, which must not tell its name.
+const queueOfJob = "the queue of job"
+
+// RefuseLimited logs that a command needs the right to all queues, and returns the text of the error.
+func (s *Session) RefuseLimited(command string) (fault string) {
+	u := s.User()
+	s.LogRefused(acl.ReasonCommand, u.Name, command)
+	return NoCommandPermission(u, command) + ": it concerns all queues, so the user needs the rule ~*"
 }
 
 // RefuseQueue logs that a user may not access a queue, and returns the text of the error. object names the queue, or what
@@ -79,7 +92,7 @@ func NoCommandPermission(u *acl.User, command string) string {
 }
 
 // forbidden returns the first queue in the arguments that the user may not access. For commands with job IDs, it
-// returns the first job that is in such a queue, if this node knows the job.
+// returns the first job that is in such a queue, if this node knows the job; job_rights.go has the rest.
 func (s *Session) forbidden(u *acl.User, cmd *Command, args [][]byte) (object []byte, job, found bool) {
 	queues, err := cmd.queuesIn(args, s.Config.Get())
 	if err != nil {
@@ -96,15 +109,25 @@ func (s *Session) forbidden(u *acl.User, cmd *Command, args [][]byte) (object []
 			if err != nil {
 				break // this is an option
 			}
-			if valid {
-				s.Node.Get(&id, func(j *node.Job) { job = !u.Queue(j.Queue) })
-			}
-			if job {
+			if valid && s.holdsForeignJob(u, &id) {
 				return arg, true, true
 			}
 		}
 	}
+	if cmd.Flags&catalog.NamesChannels != 0 {
+		for _, channel := range args[1:] {
+			if queue, ok := broker.QueueOfChannel(channel); ok && !u.Queue(string(queue)) {
+				return queue, false, true
+			}
+		}
+	}
 	return nil, false, false
+}
+
+// holdsForeignJob reports whether this node knows that a job is in a queue that the user may not access.
+func (s *Session) holdsForeignJob(u *acl.User, id *node.ID) bool {
+	queue, ok := s.Node.QueueOf(id)
+	return ok && !u.Queue(queue)
 }
 
 // forbiddenChannel returns the first channel or pattern in the arguments that the user may not access.
@@ -128,6 +151,11 @@ func forbiddenChannel(u *acl.User, cmd *Command, args [][]byte) (name []byte, fo
 
 // LogRefused adds an entry to ACL LOG.
 func (s *Session) LogRefused(reason, user, object string) {
+	s.ACLLog.Add(s.refusal(reason, user, object), time.Now(), s.Config.Get().ACLLogMaxLen)
+}
+
+// refusal returns an entry for ACL LOG.
+func (s *Session) refusal(reason, user, object string) acl.Event {
 	context := "toplevel"
 	switch {
 	case s.Client.HTTP:
@@ -135,17 +163,17 @@ func (s *Session) LogRefused(reason, user, object string) {
 	case s.tx != nil || s.InExec:
 		context = "multi"
 	}
-	now := time.Now()
-	s.ACLLog.Add(acl.Event{Reason: reason, Context: context, Object: object, User: user, Client: s.Client.Line(now)},
-		now, s.Config.Get().ACLLogMaxLen)
+	return acl.Event{Reason: reason, Context: context, Object: object, User: user, Client: s.Client.Line(time.Now())}
 }
 
 // RightsLost reports whether the user has lost rights since the current command was admitted. Before a client waits for
 // a job, uses MONITOR or subscribes to channels, it first marks itself, and then calls RightsLost.
 // Broker.CloseUnauthorized comes after a change of rights and looks for this mark. So at least one of them notices the
 // change.
-func (s *Session) RightsLost() bool {
-	oldUser := s.User()
+func (s *Session) RightsLost() bool { return s.lostRightsOf(s.User()) }
+
+// lostRightsOf reports whether the client has fewer rights now than it had as oldUser.
+func (s *Session) lostRightsOf(oldUser *acl.User) bool {
 	newUser := s.user(s.Config.Get())
 	return newUser != oldUser && (newUser == nil || !newUser.Covers(oldUser))
 }

@@ -27,7 +27,7 @@ func TestRightsLostBeforeTheWait(t *testing.T) {
 	}
 	for _, line := range []string{"GETJOB FROM mail", "MONITOR", "SUBSCRIBE news sports"} {
 		for _, less := range [][]string{{"on", ">pw", "~mail"}, {"off"}} {
-			change("on", ">pw", "~mail", "&news", "&sports", "+@all")
+			change("on", ">pw", "~*", "&news", "&sports", "+@all")
 			s := first.another()
 			s.SetLogin(broker.Login{Name: "alice", Password: acl.HashOf([]byte("pw"))})
 			cmd, fault := s.Admit(words(line))

@@ -192,7 +192,8 @@ func (s *Session) Limits() *resp.Limits {
 		s.limitsOf = cfg
 		s.limits = resp.Limits{
 			MaxArgs: cfg.MaxArguments, MaxBulk: cfg.MaxJobSize, MaxInline: int(cfg.MaxInlineSize),
-			MaxCommand: cfg.MaxJobSize + commandExtra + int64(cfg.MaxArguments)*idArgument,
+			MaxCommand:     cfg.MaxJobSize + commandExtra + int64(cfg.MaxArguments)*idArgument,
+			MessageCommand: s.Commands.publishName, MaxMessage: node.PublishMax,
 			UnauthArgs: cfg.UnauthMaxArguments, UnauthBulk: cfg.UnauthMaxBulk,
 		}
 	}

@@ -1,6 +1,9 @@
 package session
 
 import (
+	"cmp"
+
+	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/pubsub"
@@ -9,9 +12,14 @@ import (
 // Subscribe subscribes to channels or patterns. There is one reply for each name, which begins with the name of the
 // command.
 func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
+	if err := s.mayWatchChannels(kind, names); err != nil {
+		s.Fail(err)
+		return
+	}
 	sub := s.Client.Subscriber.Load()
 	if sub == nil {
 		sub = pubsub.NewSubscriber(s.Reply.Proto, s.push)
+		sub.Rights = s.presentRights
 		s.Client.Subscriber.Store(sub)
 	}
 	from := len(s.Reply.B)
@@ -28,9 +36,25 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 	s.mayGetPushes(from)
 }
 
+// presentRights returns the rights that the client has now. It is safe for concurrent use.
+func (s *Session) presentRights() pubsub.Rights {
+	return cmp.Or(s.Client.Login.Load().Owner(s.Config.Get()), acl.Nobody)
+}
+
+// mayWatchChannels is mayWatch for the jobs whose channels are among the names.
+func (s *Session) mayWatchChannels(kind pubsub.Kind, names [][]byte) error {
+	var ids []node.ID
+	for _, name := range names {
+		if id, ok := broker.JobOfChannel(name); ok && kind == pubsub.Channel {
+			ids = append(ids, id)
+		}
+	}
+	return s.mayWatch(ids...)
+}
+
 // watchChannel lets the end of a job be published. If it has ended, the subscriber hears that at once.
 func (s *Session) watchChannel(id *node.ID, sub *pubsub.Subscriber) {
-	outcome, ok := s.Node.Watch(id)
+	outcome, ok := s.watch(id)
 	if !ok || outcome == node.Lives {
 		return
 	}

@@ -8,6 +8,8 @@ type transaction struct {
 	buf     []byte // the commands, each encoded as an array of bulk strings
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
+
+	database string // Session.database after the commands so far; see followSelect
 }
 
 // abort makes EXEC fail.
@@ -47,7 +49,7 @@ func Multi(s *Session, _ [][]byte) {
 		s.Reply.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	s.tx = &transaction{}
+	s.tx = &transaction{database: s.database}
 	s.Reply.Status("OK")
 }
 

@@ -4,15 +4,17 @@ import (
 	"bytes"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/server/resp"
 )
 
-// jobWait is a WAITJOB that waits. It is a subscriber of the job's channel.
+// jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {
 	sub     *pubsub.Subscriber
+	user    *acl.User              // as it was when the wait began
 	until   int64                  // when it times out, in milliseconds; 0: never
 	outcome atomic.Pointer[string] // nil until the job ends
 }
@@ -20,20 +22,25 @@ type jobWait struct {
 // WaitJob replies how a job ended. If it has not ended, it waits for that at most timeout milliseconds, 0: without a
 // limit. After that, the reply is null.
 func (s *Session) WaitJob(id *node.ID, timeout int64) {
-	w := &jobWait{}
+	w := &jobWait{user: s.User()}
 	if timeout > 0 {
 		w.until = s.Node.Now() + timeout
+	}
+	if err := s.mayWatch(*id); err != nil {
+		s.Fail(err)
+		return
 	}
 	w.sub = pubsub.NewSubscriber(2, func(frame []byte) {
 		message := messageOf(frame)
 		w.outcome.CompareAndSwap(nil, &message)
 		s.wake()
 	})
+	w.sub.Rights = func() pubsub.Rights { return w.user }
 	if err := s.PubSub.Subscribe(w.sub, pubsub.Channel, broker.JobChannel(id)); err != nil {
 		s.Fail(err)
 		return
 	}
-	outcome, ok := s.Node.Watch(id)
+	outcome, ok := s.watch(id)
 	switch {
 	case !ok:
 		s.Reply.Error("ERR clients wait for too many jobs; try again later, or at another node")
@@ -70,6 +77,8 @@ func outcomeWord(message string) string {
 func (s *Session) settleJobWait() bool {
 	w := s.jobWait
 	switch outcome := w.outcome.Load(); {
+	case outcome != nil && s.lostRightsOf(w.user):
+		s.Fail(ErrRightsLost)
 	case outcome != nil:
 		s.Logged.Add(s.Node.Logged())
 		s.Reply.BulkString(outcomeWord(*outcome))

@@ -1,0 +1,141 @@
+package session
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/node"
+)
+
+// A user who is limited to some queues may use a job's id only if the job is known to be in one of them. admit refuses
+// the jobs of other queues that this node holds. That is not enough: a job may arrive after that, and some commands reach
+// jobs at other nodes. So commands use the functions of this file. Users with all queues never wait for other nodes here.
+
+// HoldsOwnJob reports whether a command that works at this node only may use a job: the user may access all queues, or
+// this node knows that the job is in one of the user's.
+func (s *Session) HoldsOwnJob(id *node.ID) bool {
+	u := s.User()
+	if u.Every() {
+		return true
+	}
+	queue, ok := s.Node.QueueOf(id)
+	return ok && u.Queue(queue)
+}
+
+// ownJobsAnywhere returns the jobs that some node knows to be in the user's queues. If a node that may hold a job does
+// not answer, do runs for that job when it has, like an acknowledgement of a job that this node does not know.
+func (s *Session) ownJobsAnywhere(jobs []node.Delivered, do ackFunc) ([]node.Delivered, error) {
+	if !slices.ContainsFunc(jobs, func(j node.Delivered) bool { return !s.HoldsOwnJob(&j.ID) }) {
+		return jobs, nil
+	}
+	ids := make([]node.ID, len(jobs))
+	for i := range jobs {
+		ids[i] = jobs[i].ID
+	}
+	found, err := s.checkJobs(ids, false)
+	if err != nil {
+		return nil, err
+	}
+	own := jobs[:0]
+	for i, j := range jobs {
+		switch {
+		case found[i].Open:
+			if err := s.deferJob(j, do); err != nil {
+				return nil, lookupFault(err)
+			}
+		case len(found[i].Queues) > 0:
+			own = append(own, j)
+		}
+	}
+	return own, nil
+}
+
+// deferJob runs do for a job when it turns out to be in one of the user's queues. If it is in another one, ACL LOG says so.
+func (s *Session) deferJob(j node.Delivered, do ackFunc) error {
+	b, u := s.Broker, s.User()
+	refusal := s.refusal(acl.ReasonQueue, u.Name, j.ID.String())
+	return b.Node.WhenFound(&j.ID, func(queues []string) (err error) {
+		switch {
+		case u.Queues(queues):
+			_, err = do(b.Node, []node.Delivered{j}, &node.LogPos{})
+		case len(queues) > 0:
+			b.ACLLog.Add(refusal, time.Now(), b.Config.Get().ACLLogMaxLen)
+		}
+		return err
+	})
+}
+
+// checkJobs asks the cluster for the queues of jobs. It returns an error if one is in a queue that the user may not
+// access. See node.FindQueues for keep.
+func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
+	found, err := s.Node.FindQueues(ids, keep)
+	if err != nil {
+		return nil, lookupFault(err)
+	}
+	for i, f := range found {
+		if u := s.User(); len(f.Queues) > 0 && !u.Queues(f.Queues) {
+			return nil, Fault(s.RefuseQueue(u, queueOfJob, []byte(ids[i].String())))
+		}
+	}
+	return found, nil
+}
+
+// mayWatch returns an error if the user may not wait for the end of one of these jobs. If that is not known yet, the
+// client may wait, and the broker checks its rights before it tells the end.
+func (s *Session) mayWatch(ids ...node.ID) (err error) {
+	if !s.User().Every() {
+		_, err = s.checkJobs(ids, true)
+	}
+	return err
+}
+
+// watch is node.Watch after mayWatch. It does not tell how a job of another queue has ended that has just arrived.
+func (s *Session) watch(id *node.ID) (outcome node.Outcome, ok bool) {
+	if outcome, ok = s.Node.Watch(id); outcome != node.Lives && !s.HoldsOwnJob(id) {
+		outcome = node.Gone
+	}
+	return outcome, ok
+}
+
+// VisibleChannels reports for each channel whether the user may know who has subscribed to it. The broker's channels for
+// other queues and their jobs are hidden.
+func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
+	u, visible := s.User(), slices.Repeat([]bool{true}, len(channels))
+	if u.Every() {
+		return visible, nil
+	}
+	var ids []node.ID
+	var places []int
+	for i, name := range channels {
+		if queue, ok := broker.QueueOfChannel(name); ok {
+			visible[i] = u.Queue(string(queue))
+		} else if id, ok := broker.JobOfChannel(name); ok {
+			ids, places = append(ids, id), append(places, i)
+		} else {
+			visible[i] = !broker.OwnsChannel(name) // it may be an id with a typing error
+		}
+	}
+	found, err := s.Node.FindQueues(ids, false)
+	if err != nil {
+		return nil, lookupFault(err)
+	}
+	for k, f := range found {
+		visible[places[k]] = !f.Open && u.Queues(f.Queues)
+	}
+	return visible, nil
+}
+
+// lookupFault returns the reply for an error of a lookup.
+func lookupFault(err error) error {
+	const begin = "TRYAGAIN this node cannot check whether the job is in one of the user's queues: "
+	switch {
+	case errors.Is(err, node.ErrTooManyLookups):
+		return Fault(begin + "too many such checks wait for other nodes; try again later, or at a node that holds the job")
+	case errors.Is(err, node.ErrCannotLookUp):
+		return Fault(begin + "a node of an older version may hold it; send the command to a node that holds the job")
+	}
+	return err
+}
