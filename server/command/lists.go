@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"strconv"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
@@ -82,9 +81,9 @@ func refuseLargeReply(s *session.Session, advice string) {
 
 // parseRange parses the positions start and stop in args[2] and args[3]. If one is invalid, it replies with an error.
 func parseRange(s *session.Session, args [][]byte) (first, last int64, ok bool) {
-	first, ok = strictInt(args[2])
+	first, ok = session.StrictInt(args[2])
 	if ok {
-		last, ok = strictInt(args[3])
+		last, ok = session.StrictInt(args[3])
 	}
 	if !ok {
 		s.Fail(session.ErrNotInteger)
@@ -110,7 +109,7 @@ func within(first, last int64, length int) (from, n int) {
 
 // LINDEX list position
 func lIndex(s *session.Session, args [][]byte) {
-	at, ok := strictInt(args[2])
+	at, ok := session.StrictInt(args[2])
 	if !ok {
 		if s.Node.QueueLen(args[1]) > 0 { // Redis checks the position last
 			s.Fail(session.ErrNotInteger)
@@ -144,7 +143,7 @@ func lPos(s *session.Session, args [][]byte) {
 			s.Fail(session.ErrSyntax)
 			return
 		}
-		n, ok := strictInt(args[i+1])
+		n, ok := session.StrictInt(args[i+1])
 		var fault session.Fault
 		switch {
 		case session.Is(args[i], "RANK"):
@@ -235,7 +234,7 @@ func positions(n *node.Node, list, element []byte, rank, count, longest int64) (
 
 // LREM list count element
 func lRem(s *session.Session, args [][]byte) {
-	n, ok := strictInt(args[2])
+	n, ok := session.StrictInt(args[2])
 	if !ok {
 		s.Fail(session.ErrNotInteger)
 		return
@@ -277,13 +276,4 @@ func lTrim(s *session.Session, args [][]byte) {
 		}
 		s.Reply.Status("OK")
 	})
-}
-
-// strictInt parses an integer as Redis does: without spaces, a sign + or leading zeros.
-func strictInt(b []byte) (int64, bool) {
-	n, err := strconv.ParseInt(string(b), 10, 64)
-	if err != nil || len(b) > 1 && (b[0] == '0' || b[0] == '+' || b[0] == '-' && b[1] == '0') {
-		return 0, false
-	}
-	return n, true
 }

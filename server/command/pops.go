@@ -116,7 +116,7 @@ func parsePopMany(args [][]byte, at int) (p session.Pop, err error) {
 		if len(rest) < 2 || counted || !session.Is(rest[0], "COUNT") {
 			return p, session.ErrSyntax
 		}
-		n, ok := strictInt(rest[1])
+		n, ok := session.StrictInt(rest[1])
 		if !ok || n <= 0 {
 			return p, errCount
 		}
@@ -127,7 +127,7 @@ func parsePopMany(args [][]byte, at int) (p session.Pop, err error) {
 
 // numberedQueues returns the queues after their number, which is args[at]. At least one more argument follows them.
 func numberedQueues(args [][]byte, at int) ([][]byte, error) {
-	n, ok := strictInt(args[at])
+	n, ok := session.StrictInt(args[at])
 	switch {
 	case !ok || n <= 0:
 		return nil, errNumKeys
@@ -178,7 +178,7 @@ func move(s *session.Session, args [][]byte, from, to node.Side, seconds []byte)
 
 // parseCount parses the number of elements that LPOP takes.
 func parseCount(b []byte) (int, error) {
-	n, ok := strictInt(b)
+	n, ok := session.StrictInt(b)
 	if !ok || n < 0 {
 		return 0, errNotPositive
 	}

@@ -142,6 +142,15 @@ func ParseInt(b []byte) (int64, bool) {
 	return n, err == nil
 }
 
+// StrictInt parses an integer as Redis does: without spaces, a sign + or leading zeros.
+func StrictInt(b []byte) (int64, bool) {
+	n, err := strconv.ParseInt(string(b), 10, 64)
+	if err != nil || len(b) > 1 && (b[0] == '0' || b[0] == '+' || b[0] == '-' && b[1] == '0') {
+		return 0, false
+	}
+	return n, true
+}
+
 // ParseTimeout parses a timeout in milliseconds. 0 means no timeout.
 func ParseTimeout(b []byte) (int64, error) {
 	n, ok := ParseInt(b)

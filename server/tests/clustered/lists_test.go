@@ -114,3 +114,17 @@ func TestPushToAFullNode(t *testing.T) {
 	require.Contains(t, s.c[0].Do("RPUSH", "q", "a", "b"), "-OOM")
 	require.Equal(t, ":1\r\n", s.c[0].Do("LLEN", "q"))
 }
+
+// A limited user acknowledges a job between two list commands, at a node that must ask the others for its queue.
+func TestLookupBetweenListCommands(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	own, foreign := s.c[0].Job("mail", "x", "REPLICATE", "1"), s.c[0].Job("billing", "x", "REPLICATE", "1")
+	c := s.c[1]
+	c.Do("ACL", "SETUSER", "mailer", "on", "nopass", "~mail*", "+@all")
+	c.Do("AUTH", "mailer", "")
+	replies := servertest.Each(c, []string{"MULTI", "RPUSH mail:log a", "ACKJOB " + foreign, "ACKJOB " + own, "LLEN mail:log", "EXEC"}, strings.Fields)
+	require.Equal(t, []any{int64(1), int64(0), int64(0), int64(1)}, servertest.Decode(t, replies[5]))
+	s.eventually("the own job is done", func() bool { return showJob(t, s.c[0], own) == nil })
+	require.NotNil(t, showJob(t, s.c[0], foreign))
+}
