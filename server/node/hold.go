@@ -30,6 +30,7 @@ type Hold struct {
 	frame    []byte        // buffer for messages
 	serving  bool          // End serves the waiting consumers
 	outcomes []outcome     // of the changes so far
+	after    []func()      // End calls these when the shards are free
 	logged   LogPos
 }
 
@@ -97,6 +98,10 @@ func (h *Hold) End(logged *LogPos) {
 		h.outcomes[i].logged = h.logged
 		h.outer.carryOut(&h.outcomes[i])
 	}
+	for _, do := range h.after {
+		do()
+	}
+	h.after = nil
 	clear(h.outcomes)
 	if h.outcomes, h.logged = h.outcomes[:0], (LogPos{}); cap(h.outcomes) > keptOutcomes {
 		h.outcomes = nil
