@@ -1,0 +1,217 @@
+package server_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server"
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+const megabyte = 1 << 20
+
+// infoNumber returns a number of INFO.
+func infoNumber(t testing.TB, c *servertest.Client, section, key string) int {
+	t.Helper()
+	n, err := strconv.Atoi(c.Info(section, key))
+	require.NoError(t, err)
+	return n
+}
+
+// numbered returns a command with n more arguments, which are prefix and a number.
+func numbered(prefix string, n int, command ...string) []string {
+	for i := range n {
+		command = append(command, prefix+strconv.Itoa(i))
+	}
+	return command
+}
+
+// addSizedJobs adds n jobs of the given size.
+func addSizedJobs(c *servertest.Client, queue string, n, size int) {
+	body := strings.Repeat("x", size)
+	servertest.Each(c, make([]int, n), func(int) []string { return []string{"ADDJOB", queue, body, "0"} })
+}
+
+// sendOnly sends a command whose reply is not read.
+func sendOnly(c *servertest.Client, args ...string) { c.Send(string(servertest.Command(args...))) }
+
+// Whatever a client holds is shown, and is freed by an operator or by the limit. No job is lost.
+func TestClientMemoryIsCounted(t *testing.T) {
+	t.Parallel()
+	large := strings.Repeat("x", megabyte)
+	for name, holding := range map[string]struct {
+		part string
+		jobs int
+		hold func(c, other *servertest.Client)
+	}{
+		"half a command": {"input", 0, func(c, _ *servertest.Client) { c.Send(bulks("ECHO", large)[:megabyte]) }},
+		"MULTI":          {"multi", 0, func(c, _ *servertest.Client) { c.Do("MULTI"); c.Do("ECHO", large) }},
+		"name":           {"names", 0, func(c, _ *servertest.Client) { c.Do("CLIENT", "SETNAME", large) }},
+		"channels":       {"subscriptions", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("c", 3000, "SUBSCRIBE")...) }},
+		"patterns":       {"subscriptions", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("c*", 3000, "PSUBSCRIBE")...) }},
+		"GETJOB":         {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("q", 9000, "GETJOB", "FROM")...) }},
+		"BLPOP":          {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, append(numbered("q", 9000, "BLPOP"), "0")...) }},
+		"held jobs": {"deliveries", 17_000, func(c, other *servertest.Client) {
+			addSizedJobs(other, "q", 17_000, 1)
+			c.Do("GETJOB", "COUNT", "17000", "HELD", "FROM", "q")
+		}},
+		"unread jobs": {"output", 12, func(c, other *servertest.Client) {
+			addSizedJobs(other, "q", 12, megabyte)
+			sendOnly(c, "GETJOB", "COUNT", "12", "FROM", "q")
+		}},
+		"unread messages": {"output", 0, func(c, other *servertest.Client) {
+			c.Do("SUBSCRIBE", "news")
+			for range 12 {
+				other.Do("PUBLISH", "news", large)
+			}
+		}},
+		"unread lines of MONITOR": {"output", 0, func(c, other *servertest.Client) {
+			c.Do("MONITOR")
+			for range 12 {
+				other.Do(numbered(large[:1000], 1000, "EXISTS")...)
+			}
+		}},
+	} {
+		for _, by := range []string{"operator", "limit"} {
+			t.Run(name+"/"+by, func(t *testing.T) {
+				t.Parallel()
+				var log servertest.Log
+				srv := servertest.StartWith(t, func(o *server.Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+				c, operator := srv.Dial(t), srv.Dial(t)
+				require.NoError(t, c.Conn.(*net.TCPConn).SetReadBuffer(64<<10))
+				holding.hold(c, operator)
+				eventually(t, "the memory is shown", func() bool {
+					return infoNumber(t, operator, "memory", "mem_clients_"+holding.part) > megabyte/2
+				})
+				require.Regexp(t, `(?m)^id=1 .* tot-mem=\d{6,}$`, bulkOf(operator.Do("CLIENT", "LIST")))
+				eventually(t, "the operator holds nothing", func() bool { return strings.Contains(operator.Do("CLIENT", "INFO"), "tot-mem=20480\n") })
+
+				if by == "operator" {
+					require.Equal(t, ":1\r\n", operator.Do("CLIENT", "KILL", "ID", "1"))
+				} else {
+					require.Equal(t, ok, operator.Do("CONFIG", "SET", "maxmemory-clients", "400kb"))
+					eventually(t, "the log names the client and the limit", func() bool {
+						return log.Has("client="+c.Conn.LocalAddr().String()+" id=1") && log.Has("maxmemory-clients=409600")
+					})
+					require.Equal(t, "1", operator.Info("stats", "evicted_clients"))
+				}
+				eventually(t, "the memory is free", func() bool {
+					return operator.Info("clients", "connected_clients") == "1" && operator.Info("memory", "mem_clients_normal") == "0"
+				})
+				require.Equal(t, fmt.Sprintf(":%d\r\n", holding.jobs), operator.Do("QLEN", "q"))
+			})
+		}
+	}
+}
+
+// Clients that send and fetch large jobs at the same time need more than the limit. They wait for each other.
+func TestLargeTransfersAreNotEvicted(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory-clients", "32mb", "--max-job-size", "1mb")
+	body := strings.Repeat("x", megabyte)
+	commands := []byte(bulks("ADDJOB", "q", body, "0") + bulks("GETJOB", "FROM", "q"))
+	var clients sync.WaitGroup
+	errs := make([]error, 60)
+	for i := range errs {
+		c := srv.Dial(t)
+		clients.Go(func() {
+			if _, errs[i] = c.Conn.Write(commands); errs[i] == nil {
+				_, errs[i] = io.CopyN(io.Discard, c.Conn, megabyte+100)
+			}
+		})
+	}
+	clients.Wait()
+	require.Equal(t, make([]error, len(errs)), errs)
+	require.Equal(t, "0", srv.Dial(t).Info("stats", "evicted_clients"))
+}
+
+// The spare buffers of busy clients would exceed the limit. They are freed, and nobody is closed.
+func TestOrdinaryClientsAreNotEvicted(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory-clients", "4mb")
+	word := strings.Repeat("x", 1000)
+	for range 200 {
+		servertest.Each(srv.Dial(t), make([]int, 40), func(int) []string { return []string{"ECHO", word} })
+	}
+	require.Equal(t, "0", srv.Dial(t).Info("stats", "evicted_clients"))
+}
+
+// If clients hold much, a consumer gets fewer jobs at once and large requests are refused, while ordinary work goes on.
+func TestTightClientMemory(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory-clients", "16mb", "--max-job-size", "2mb")
+	c := srv.Dial(t)
+	addSizedJobs(c, "q", 40, 100_000)
+	for range 6 {
+		require.Equal(t, ok, srv.Dial(t).Do("CLIENT", "SETNAME", strings.Repeat("x", 2*megabyte-50_000)))
+		eventually(t, "the input is freed", func() bool { return infoNumber(t, c, "memory", "mem_clients_input") < megabyte })
+	}
+	const refusal = "-OOM the clients of this node hold too much memory for %s (maxmemory-clients is 16777216)..."
+	servertest.Replied(t, fmt.Sprintf(refusal, "this reply"), c.Do("LRANGE", "q", "0", "-1"))
+	servertest.Replied(t, fmt.Sprintf(refusal, "this wait"), c.Do(numbered("w", 9000, "GETJOB", "FROM")...))
+	got := len(fetchIDs(t, c, "q", 40))
+	require.True(t, got > 0 && got < 40, got)
+	c.Job("q", "more")
+	require.Equal(t, fmt.Sprintf(":%d\r\n", 41-got), c.Do("QLEN", "q"))
+	require.Equal(t, "0", c.Info("stats", "evicted_clients"))
+}
+
+// Each queue that a consumer waits for counts for maxmemory, so waits could fill the node.
+func TestWaitsCannotTakeTheMemoryOfJobs(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory", "8mb")
+	waiter, c := srv.Dial(t), srv.Dial(t)
+	sendOnly(waiter, numbered("a", 2500, "GETJOB", "FROM")...)
+	blockedClients(t, c, 1)
+	servertest.Replied(t, "-OOM this wait would create 2500 queues, but queues that only have waiting consumers may take 1048576 bytes, an eighth of maxmemory...",
+		c.Do(numbered("b", 2500, "GETJOB", "FROM")...))
+	require.Equal(t, nullArray, c.Do(numbered("a", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...), "these queues exist")
+	require.Equal(t, nullArray, c.Do(numbered("c", 16, "GETJOB", "TIMEOUT", "1", "FROM")...), "a few are never refused")
+
+	id := c.Job("a7", "body")
+	require.Contains(t, waiter.Raw(), id)
+	eventually(t, "the unused queues are removed", func() bool { return c.Info("queues", "registered_queues") == "1" })
+	eventually(t, "their share is free", func() bool { return c.Do(numbered("b", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...) == nullArray })
+
+	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1gb", "max-queues", "6000"))
+	require.Contains(t, c.Do(numbered("d", 3001, "GETJOB", "FROM")...), "3000 places, half of max-queues")
+}
+
+func TestHTTPClientMemoryIsCounted(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--http-port", "any")
+	c, addr := srv.Dial(t), fmt.Sprintf("127.0.0.1:%d", srv.Broker.HTTPPort)
+	addSizedJobs(c, "q", 12, megabyte)
+	producer, consumer := servertest.Dial(t, addr), servertest.Dial(t, addr)
+	require.NoError(t, consumer.Conn.(*net.TCPConn).SetReadBuffer(64<<10))
+	producer.Send("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n" + strings.Repeat("x", 900_000))
+	consumer.Send("POST /v1/queues/q/jobs:get?count=12 HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	eventually(t, "both are counted", func() bool {
+		return infoNumber(t, c, "memory", "mem_clients_input") >= 4_000_000 && infoNumber(t, c, "memory", "mem_clients_output") > 8*megabyte
+	})
+	require.Greater(t, infoNumber(t, c, "memory", "mem_clients_http"), 11*megabyte)
+
+	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory-clients", "2mb"))
+	eventually(t, "both are closed, and the jobs are back", func() bool {
+		return c.Info("memory", "mem_clients_http") == "0" && c.Do("QLEN", "q") == ":12\r\n"
+	})
+	scraper := servertest.Dial(t, addr)
+	scraper.Send("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	response, err := http.ReadResponse(bufio.NewReader(scraper.Conn), nil)
+	require.NoError(t, err)
+	metrics, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	for _, want := range []string{"disqo_clients_evicted_total 2\n", `disqo_client_memory_bytes{part="multi"} 0`, "disqo_client_memory_max_bytes 2.097152e+06"} {
+		require.Contains(t, string(metrics), want)
+	}
+}
