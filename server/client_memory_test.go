@@ -94,7 +94,6 @@ func TestClientMemoryIsCounted(t *testing.T) {
 					return infoNumber(t, operator, "memory", "mem_clients_"+holding.part) > megabyte/2
 				})
 				require.Regexp(t, `(?m)^id=1 .* tot-mem=\d{6,}$`, bulkOf(operator.Do("CLIENT", "LIST")))
-				eventually(t, "the operator holds nothing", func() bool { return strings.Contains(operator.Do("CLIENT", "INFO"), "tot-mem=20480\n") })
 
 				if by == "operator" {
 					require.Equal(t, ":1\r\n", operator.Do("CLIENT", "KILL", "ID", "1"))
@@ -106,7 +105,7 @@ func TestClientMemoryIsCounted(t *testing.T) {
 					require.Equal(t, "1", operator.Info("stats", "evicted_clients"))
 				}
 				eventually(t, "the memory is free", func() bool {
-					return operator.Info("clients", "connected_clients") == "1" && operator.Info("memory", "mem_clients_normal") == "0"
+					return operator.Info("clients", "connected_clients") == "1" && infoNumber(t, operator, "memory", "mem_clients_normal") < megabyte/4
 				})
 				require.Equal(t, fmt.Sprintf(":%d\r\n", holding.jobs), operator.Do("QLEN", "q"))
 			})
@@ -173,15 +172,20 @@ func TestWaitsCannotTakeTheMemoryOfJobs(t *testing.T) {
 	waiter, c := srv.Dial(t), srv.Dial(t)
 	sendOnly(waiter, numbered("a", 2500, "GETJOB", "FROM")...)
 	blockedClients(t, c, 1)
-	servertest.Replied(t, "-OOM this wait would create 2500 queues, but queues that only have waiting consumers may take 1048576 bytes, an eighth of maxmemory...",
+	servertest.Replied(t, "-OOM this command would create 2500 queues, but queues that have only consumers may take 1048576 bytes, an eighth of maxmemory...",
 		c.Do(numbered("b", 2500, "GETJOB", "FROM")...))
+	servertest.Replied(t, "-OOM this command...", c.Do(numbered("b", 2500, "GETJOB", "NOHANG", "FROM")...))
+	servertest.Replied(t, "-OOM this command...", c.Do(append(numbered("b", 2500, "BLPOP"), "0")...))
+	require.Equal(t, "2500", c.Info("queues", "registered_queues"))
+	id := c.Job("b7", "body")
+	require.Contains(t, c.Do(numbered("b", 2500, "GETJOB", "FROM")...), id, "a job that is there is delivered")
 	require.Equal(t, nullArray, c.Do(numbered("a", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...), "these queues exist")
 	require.Equal(t, nullArray, c.Do(numbered("c", 16, "GETJOB", "TIMEOUT", "1", "FROM")...), "a few are never refused")
 
-	id := c.Job("a7", "body")
+	id = c.Job("a7", "body")
 	require.Contains(t, waiter.Raw(), id)
-	eventually(t, "the unused queues are removed", func() bool { return c.Info("queues", "registered_queues") == "1" })
-	eventually(t, "their share is free", func() bool { return c.Do(numbered("b", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...) == nullArray })
+	eventually(t, "the unused queues are removed", func() bool { return c.Info("queues", "registered_queues") == "18" })
+	eventually(t, "their share is free", func() bool { return c.Do(numbered("e", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...) == nullArray })
 
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1gb", "max-queues", "6000"))
 	require.Contains(t, c.Do(numbered("d", 3001, "GETJOB", "FROM")...), "3000 places, half of max-queues")

@@ -113,9 +113,9 @@ func (c *caller) countMemory() {
 		return
 	}
 	c.s.CountMemory()
-	converted := 0
-	if c.s.Unconfirmed() > 0 {
-		converted = len(c.s.Reply.B)
+	converted := len(c.s.Reply.B)
+	if c.s.Unconfirmed() == 0 { // lists of jobs show only the start of each body
+		converted = min(converted, int(c.s.Config.Get().MaxJobSize))
 	}
 	c.conn.CountReplies(cap(c.s.Reply.B), converted)
 }

@@ -7,10 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
 )
 
-// waitedQueues limits the queues that exist only because a consumer has waited for them. They count for maxmemory and
+// waitedQueues limits the queues that exist only because a consumer has asked for their jobs. They count for maxmemory and
 // max-queues like all queues, and one GETJOB can name tens of thousands. Without a limit of their own, they would make the
 // node refuse jobs.
 type waitedQueues struct {
@@ -23,50 +24,44 @@ type waitedQueues struct {
 const (
 	waitedMemoryShare = 8  // they may take this fraction of maxmemory
 	waitedCountShare  = 2  // and this fraction of max-queues
-	fewQueues         = 16 // a wait that creates no more queues is never refused, so ordinary consumers are safe from others
+	fewQueues         = 16 // a command that creates no more queues is never refused, so ordinary consumers are safe from others
 	pruneEvery        = time.Second
 )
 
-// WaitLimitError says that a wait would create too many queues. Its text is an error reply.
-type WaitLimitError struct {
-	created int
-	limit   string
-}
-
-func (e *WaitLimitError) Error() string {
-	return fmt.Sprintf("OOM this wait would create %d queues, but queues that only have waiting consumers may take %s; wait for fewer queues",
-		e.created, e.limit)
-}
-
-// AdmitWait must be called before a client waits for queues. The error is a *WaitLimitError.
-func (b *Broker) AdmitWait(queues [][]byte) error {
-	var missing map[string]bool
-	bytes := int64(0)
+// AdmitQueues must be called before a consumer asks for jobs of queues, because that creates them. n is the node, or that of
+// the caller's hold. If the queues may not be created, it returns those that exist, and the text of an error reply.
+func (b *Broker) AdmitQueues(n *node.Node, queues [][]byte) (admitted [][]byte, refusal string) {
+	if len(queues) <= fewQueues {
+		return queues, ""
+	}
+	missing, bytes := map[string]bool{}, int64(0)
 	for _, name := range queues {
-		if b.Node.HasQueue(name) {
-			continue
+		switch {
+		case missing[string(name)]:
+		case n.HasQueue(name):
+			admitted = append(admitted, name)
+		default:
+			missing[string(name)] = true
+			bytes += node.QueueBytes(len(name))
 		}
-		if _, again := missing[string(name)]; again {
-			continue
-		}
-		if missing == nil {
-			missing = map[string]bool{}
-		}
-		missing[string(name)] = false
-		bytes += node.QueueBytes(len(name))
 	}
-	if missing == nil {
-		return nil
+	if limit := b.waited.add(missing, bytes, b.Config.Get()); limit != "" {
+		return admitted, fmt.Sprintf("OOM this command would create %d queues, but queues that have only consumers may take %s; name fewer queues",
+			len(missing), limit)
 	}
-	w, cfg := &b.waited, b.Config.Get()
+	return queues, ""
+}
+
+// add counts queues that are about to be created, or says which limit they would exceed.
+func (w *waitedQueues) add(missing map[string]bool, bytes int64, cfg *config.Config) (limit string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch maxBytes, maxCount := cfg.MaxMemoryOrStandard()/waitedMemoryShare, cfg.MaxQueues/waitedCountShare; {
 	case len(missing) <= fewQueues:
 	case w.bytes+bytes > maxBytes:
-		return &WaitLimitError{len(missing), fmt.Sprintf("%d bytes, an eighth of maxmemory", maxBytes)}
+		return fmt.Sprintf("%d bytes, an eighth of maxmemory", maxBytes)
 	case len(w.names)+len(missing) > maxCount:
-		return &WaitLimitError{len(missing), fmt.Sprintf("%d places, half of max-queues", maxCount)}
+		return fmt.Sprintf("%d places, half of max-queues", maxCount)
 	}
 	if w.names == nil {
 		w.names = map[string]bool{}
@@ -77,7 +72,7 @@ func (b *Broker) AdmitWait(queues [][]byte) error {
 		}
 		w.names[name] = false
 	}
-	return nil
+	return ""
 }
 
 // pruneWaitedQueues removes the queues that no consumer waits for any more, and forgets those that have got a job. Unless

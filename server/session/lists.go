@@ -52,13 +52,25 @@ func (p *Pop) head(r *resp.Reply, queue string, n int) {
 
 // Pop replies with elements of a list, or waits for one.
 func (s *Session) Pop(p *Pop) {
+	var refusal string
+	if len(p.Queues) > 1 && (p.Blocks || s.Node.Size() > 1) { // otherwise it creates one queue at most
+		p.Queues, refusal = s.AdmitQueues(s.Node, p.Queues)
+	}
+	if len(p.Queues) == 0 {
+		s.RefuseList(Fault(refusal))
+		return
+	}
 	oneStep := p.Count <= node.FetchBatch
 	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no hold
 	if !replied && (!oneStep || len(p.Queues) > 1) {
 		replied = true // with an error, if the hold does not begin
 		s.Atomically(p.Queues, true, func() { replied = s.popFirst(p, p.Queues) })
 	}
-	if !replied {
+	switch {
+	case replied:
+	case refusal != "":
+		s.RefuseList(Fault(refusal))
+	default:
 		s.awaitElement(p)
 	}
 }

@@ -82,10 +82,6 @@ func (s *Session) admitWait(queues [][]byte) error {
 	if !s.Client.Memory.Admit(broker.PartWaits, len(queues)*ticketBytes, modestLists) {
 		return s.errClientMemory("this wait", "wait for fewer queues, or try again later")
 	}
-	if err := s.AdmitWait(queues); err != nil {
-		s.releaseWait()
-		return Fault(err.Error())
-	}
 	return nil
 }
 

@@ -26,11 +26,15 @@ func (s *Session) Get(req *GetJob) {
 	if req.Held {
 		s.dropHeld()
 	}
+	var refusal string
+	req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
 	got, err := s.fetch(req)
 	switch {
 	case err != nil:
 		s.Fail(err)
 	case got > 0:
+	case refusal != "":
+		s.Reply.Error(refusal)
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
 	case s.Node.Leaving() || s.stopped:
