@@ -9,5 +9,7 @@
 //	settings.go             what happens when a directive changes
 //	cluster.go              the other nodes
 //	memory.go               limits of the garbage collector
+//	client_memory.go, account.go, transfers.go    what clients hold, and maxmemory-clients
+//	waited_queues.go        the limit for queues that have only consumers
 //	stats.go, slowlog.go, latency.go, monitors.go    statistics and monitoring
 package broker
