@@ -145,6 +145,18 @@ func TestOrdinaryClientsAreNotEvicted(t *testing.T) {
 	require.Equal(t, "0", srv.Dial(t).Info("stats", "evicted_clients"))
 }
 
+func TestWaitingConsumerFreesItsBuffers(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	consumer, c := srv.Dial(t), srv.Dial(t)
+	consumer.Send(bulks("ECHO", strings.Repeat("x", 30_000)) + bulks("GETJOB", "FROM", "q"))
+	consumer.Raw()
+	blockedClients(t, c, 1)
+	eventually(t, "its buffers are freed", func() bool { return c.Info("memory", "mem_clients_normal") == "0" })
+	id := c.Job("q", "body")
+	require.Contains(t, consumer.Raw(), id)
+}
+
 // If clients hold much, a consumer gets fewer jobs at once and large requests are refused, while ordinary work goes on.
 func TestTightClientMemory(t *testing.T) {
 	t.Parallel()

@@ -79,7 +79,7 @@ func (c *Conn) await() error {
 			if err := c.checkReceipt(time.Now()); err != nil {
 				return err
 			}
-			if !c.s.Halted() && !c.s.WaitsForCopies() {
+			if !c.s.WaitsForCopies() {
 				c.s.Sent(0, quietBytes)
 				c.dec.Release()
 				c.countMemory()
@@ -114,6 +114,9 @@ func (c *Conn) deadline() (at time.Time, why error) {
 	if !c.behindSince.IsZero() {
 		sooner(c.behindSince.Add(time.Duration(c.s.OutputLimit().SoftSeconds)*time.Second), nil)
 	}
+	if c.large() {
+		after(c.lastRead, quietAfter, nil)
+	}
 	if c.s.Halted() {
 		if t := c.s.Deadline(); !t.IsZero() {
 			sooner(t, nil)
@@ -132,9 +135,6 @@ func (c *Conn) deadline() (at time.Time, why error) {
 	}
 	if !c.s.Authenticated(cfg) {
 		after(c.lastRead, cfg.AuthTimeout, errUnauthenticated)
-	}
-	if c.large() {
-		after(c.lastRead, quietAfter, nil)
 	}
 	if c.mayBeClosed {
 		sooner(c.lastRead.Add(eofCheckAfter), nil)
