@@ -37,6 +37,62 @@ func TestSchedule(t *testing.T) {
 	require.Equal(t, "*-1\r\n", c.Do("GETJOB", "TIMEOUT", "2100", "FROM", "q"))
 }
 
+// Many schedules that are due together all run, and the broker still stops.
+func TestSchedulesDueTogether(t *testing.T) {
+	t.Parallel()
+	p := servertest.Exec(t)
+	c, names := p.Dial(t), make([]string, 300)
+	for i := range names {
+		names[i] = strconv.Itoa(i)
+	}
+	servertest.Each(c, names, func(name string) []string { return []string{"SCHEDULE", name, "* * * * * *", "q", "b", "0", "UNIQUE", name} })
+	servertest.Until(t, "each has added its job", 20*time.Second, func() bool { return c.Do("QLEN", "q") == ":300\r\n" })
+	require.Equal(t, 0, p.Terminate(t))
+}
+
+// In a database, a client sees and changes only the schedules of that database. Database 0 reaches all.
+func TestSchedulesOfDatabases(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	var c [3]*servertest.Client
+	for i := range c {
+		c[i] = s.Dial(t)
+		require.Equal(t, "+OK\r\n", c[i].Do("SELECT", strconv.Itoa(i)))
+	}
+	for range 2 {
+		require.Equal(t, "+OK\r\n", c[1].Do("SCHEDULE", "s", "@daily", "mail", "b", "0"))
+	}
+	require.Contains(t, c[0].Do("SCHEDULES"), "\ndb1:mail\r")
+	require.Contains(t, c[1].Do("SCHEDULES"), "\nmail\r")
+	require.Equal(t, "*0\r\n", c[2].Do("SCHEDULES"))
+	require.Equal(t, ":0\r\n", c[2].Do("UNSCHEDULE", "s"))
+	for _, other := range []*servertest.Client{c[0], c[2]} {
+		require.Regexp(t, "^-ERR a schedule of another database", other.Do("SCHEDULE", "s", "@daily", "mail", "b", "0"))
+	}
+	require.Equal(t, ":1\r\n", c[0].Do("UNSCHEDULE", "s"))
+}
+
+func TestCatchUpAsAValue(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	for words, want := range map[string]string{
+		"catchup catchup 0 UNIQUE catchup":  "catch-up :0 job *5 $7 catchup $7 catchup $1 0 $6 UNIQUE $7 catchup",
+		"q b 0 UNIQUE unique catchup TTL 9": "catch-up :1 job *7 $1 q $1 b $1 0 $6 UNIQUE $6 unique $3 TTL $1 9",
+	} {
+		require.Equal(t, "+OK\r\n", c.Do(strings.Fields("SCHEDULE s @daily "+words)...))
+		require.Contains(t, strings.NewReplacer("\r\n$3\r\njob", " job", "\r\n", " ").Replace(c.Do("SCHEDULES")), want)
+	}
+}
+
+func TestWarningOfASchedule(t *testing.T) {
+	t.Parallel()
+	p := servertest.Exec(t)
+	c := p.Dial(t)
+	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "s", "*/90 * * * *", "q", "b", "0"))
+	require.Regexp(t, `(?s)^\*1\r\n\*16\r\n.*\r\nwarning\r\n.*@every 90m`, c.Do("SCHEDULES"))
+	servertest.Until(t, "it is logged", 10*time.Second, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
+}
+
 // A user with some queues sees and changes only the schedules that add jobs to these.
 func TestSchedulesOfOthers(t *testing.T) {
 	t.Parallel()

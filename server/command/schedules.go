@@ -1,54 +1,91 @@
 package command
 
 import (
+	"errors"
 	"math"
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
 // SCHEDULE name when queue body ms-timeout [options of ADDJOB] [CATCHUP]
 func schedule(s *session.Session, args [][]byte) {
-	out := node.Schedule{Name: string(args[1]), When: string(args[2])}
-	for i, word := range args[3:] {
-		if i >= 3 && session.Is(word, "CATCHUP") {
-			out.CatchUp = true
-		} else {
-			out.Add = append(out.Add, word)
-		}
-	}
+	sc := node.Schedule{Name: string(args[1]), When: string(args[2])}
+	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	if err := checkSchedule(&out, cfg, s.Node.DefaultCopies()); err != nil {
+	if err := checkSchedule(&sc, cfg, s.Node.DefaultCopies()); err != nil {
 		s.Fail(err)
 		return
 	}
-	if !mayChange(s, out.Name) {
-		return
-	}
-	if err := s.Node.SetSchedule(&out, &s.Logged); err != nil {
+	err := s.Node.SetSchedule(&sc, func(queue string) error {
+		if err := mayChange(s, sc.Name, queue); err != nil {
+			return err
+		}
+		if queue != "" && session.DatabaseOf(queue, cfg.Databases) != session.DatabaseOf(string(sc.Add[0]), cfg.Databases) {
+			return errOtherDatabase
+		}
+		return nil
+	}, &s.Logged)
+	var wrong *node.WhenError
+	switch {
+	case errors.As(err, &wrong):
+		s.Fail(whenFault(sc.When, wrong))
+	case err != nil:
 		s.Fail(err)
-		return
+	default:
+		s.Reply.Status("OK")
 	}
-	s.Reply.Status("OK")
+}
+
+// whenFault returns the error for an expression that is not accepted.
+func whenFault(when string, wrong *node.WhenError) session.Fault {
+	text := "ERR '" + resp.Echo([]byte(when)) + "' " + wrong.Error()
+	if wrong.Reason != nil {
+		text += "; try '0 3 * * *' for 3:00 each day, '@hourly', or '@every 90s'"
+	}
+	return session.Fault(text)
+}
+
+// cutCatchUp returns the arguments of ADDJOB without the option CATCHUP, and whether that was there.
+func cutCatchUp(args [][]byte) (add [][]byte, found bool) {
+	add = append(add, args[:3]...)
+	isKey := false // UNIQUE is the only option whose value is a text
+	for _, word := range args[3:] {
+		if !isKey && session.Is(word, "CATCHUP") {
+			found = true
+			continue
+		}
+		add, isKey = append(add, word), !isKey && session.Is(word, "UNIQUE")
+	}
+	return add, found
 }
 
 // queuesOfSchedule returns the queue that gets the jobs.
 func queuesOfSchedule(args [][]byte, _ *config.Config) ([][]byte, error) { return args[3:4], nil }
 
-// mayChange replies with an error if a schedule adds jobs to a queue that the user may not access.
-func mayChange(s *session.Session, name string) bool {
-	u := s.User()
-	if known := s.Node.ScheduleNamed(name); known == nil || u.Queue(known.Queue()) {
-		return true
-	}
-	s.Fail(session.Fault(s.RefuseQueue(u, "the queue of schedule", []byte(name))))
-	return false
+// maySeeSchedule reports whether a user may see and change a schedule that adds jobs to a queue. queue is "" if the node
+// cannot read the schedule.
+func maySeeSchedule(u *acl.User, queue string) bool {
+	return u.Every() || queue != "" && u.Queue(queue)
 }
+
+// mayChange returns an error if a schedule adds jobs to a queue that the user may not access. It does not name the queue.
+func mayChange(s *session.Session, name, queue string) error {
+	if u := s.User(); !maySeeSchedule(u, queue) {
+		return session.Fault(s.RefuseQueue(u, "the queue of schedule", []byte(name)))
+	}
+	return nil
+}
+
+const errOtherDatabase session.Fault = "ERR a schedule of another database has this name, and all databases share the names: " +
+	"choose another one, or UNSCHEDULE that schedule first"
 
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
@@ -57,15 +94,8 @@ func checkSchedule(sc *node.Schedule, cfg *config.Config, copies int) error {
 	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
 		return session.Fault("ERR the name of a schedule has 1 to 400 bytes")
 	}
-	when, err := node.ParseSchedule(sc.When)
+	_, err := parseScheduled(sc.Add, cfg, copies)
 	if err != nil {
-		return session.Fault("ERR '" + sc.When + "' is no time for a schedule: " + err.Error() +
-			"; try '0 3 * * *' for 3:00 each day, '@hourly', or '@every 90s'")
-	}
-	if when.Next(time.Now()).IsZero() {
-		return session.Fault("ERR '" + sc.When + "' never comes")
-	}
-	if _, err = parseScheduled(sc.Add, cfg, copies); err != nil {
 		if text, _, found := strings.Cut(session.ErrorText(err), "try ADDJOB"); found {
 			usage, _ := catalog.UsageOf("SCHEDULE")
 			err = session.Fault(text + "try " + usage)
@@ -76,21 +106,38 @@ func checkSchedule(sc *node.Schedule, cfg *config.Config, copies int) error {
 
 // ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.
 func ScheduledJob(b *broker.Broker, add [][]byte) (*node.Spec, error) {
-	return parseScheduled(add, b.Config.Get(), b.Node.DefaultCopies())
+	if len(add) < 3 {
+		return nil, errors.New("its job has no body or no timeout")
+	}
+	cfg := b.Config.Get()
+	spec, err := parseScheduled(add, cfg, b.Node.DefaultCopies())
+	if err != nil { // a single node takes RETRY 0 without REPLICATE 1, and may have joined a cluster since
+		if alone, again := parseScheduled(add, cfg, 1); again == nil {
+			alone.Repl = 1
+			return alone, nil
+		}
+	}
+	return spec, err
 }
 
 func parseScheduled(add [][]byte, cfg *config.Config, copies int) (*node.Spec, error) {
 	req, err := parseAddJob(append([][]byte{[]byte("ADDJOB")}, add...), cfg, copies)
+	if req.async {
+		req.spec.Sync = 1
+	}
 	return &req.spec, err
 }
 
 // UNSCHEDULE name
 func unschedule(s *session.Session, args [][]byte) {
-	if !mayChange(s, string(args[1])) {
-		return
-	}
-	ok, err := s.Node.DropSchedule(string(args[1]), &s.Logged)
-	if err != nil {
+	name := string(args[1])
+	ok, err := s.Node.DropSchedule(name, func(queue string) error {
+		if !s.Sees(queue) {
+			return errOtherDatabase
+		}
+		return mayChange(s, name, queue)
+	}, &s.Logged)
+	if err != nil && !errors.Is(err, errOtherDatabase) { // for this client, there is no such schedule
 		s.Fail(err)
 		return
 	}
@@ -117,34 +164,52 @@ func schedules(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	list := s.Node.Schedules(after, count, s.User().Queue)
+	u := s.User()
+	list, n, err := s.Node.Schedules(after, count, func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) })
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Array(n)
+	for sc := range list {
+		writeSchedule(s, sc)
+	}
+}
+
+// writeSchedule writes a schedule as names and values. A warning comes last, so that the others keep their positions.
+func writeSchedule(s *session.Session, sc *node.Schedule) {
 	r := &s.Reply
-	r.Array(len(list))
-	for _, sc := range list {
-		r.Array(14)
-		r.BulkString("name")
-		r.BulkString(sc.Name)
-		r.BulkString("when")
-		r.BulkString(sc.When)
-		for _, f := range [...]struct {
-			name string
-			at   time.Time
-		}{{"next", sc.Next}, {"last", sc.Last}} {
-			r.BulkString(f.name)
-			if f.at.IsZero() {
-				r.Int(0)
-			} else {
-				r.Int(f.at.Unix())
-			}
+	r.Array(14 + 2*bit(sc.Warning != ""))
+	r.BulkString("name")
+	r.BulkString(sc.Name)
+	r.BulkString("when")
+	r.BulkString(sc.When)
+	for _, f := range [...]struct {
+		name string
+		at   time.Time
+	}{{"next", sc.Next}, {"last", sc.Last}} {
+		r.BulkString(f.name)
+		if f.at.IsZero() {
+			r.Int(0)
+		} else {
+			r.Int(f.at.Unix())
 		}
-		r.BulkString("runs")
-		r.Int(int64(sc.Runs))
-		r.BulkString("catch-up")
-		r.Int(int64(bit(sc.CatchUp)))
-		r.BulkString("job")
-		r.Array(len(sc.Add))
-		for _, word := range sc.Add {
+	}
+	r.BulkString("runs")
+	r.Int(int64(sc.Runs))
+	r.BulkString("catch-up")
+	r.Int(int64(bit(sc.CatchUp)))
+	r.BulkString("job")
+	r.Array(len(sc.Add))
+	for i, word := range sc.Add {
+		if i == 0 {
+			r.BulkString(s.ShownName(string(word)))
+		} else {
 			r.Bulk(word)
 		}
+	}
+	if sc.Warning != "" {
+		r.BulkString("warning")
+		r.BulkString(sc.Warning)
 	}
 }

@@ -29,7 +29,10 @@ func scheduleObject(item any) map[string]any {
 	delete(out, "job")
 	delete(out, "queueKey")
 	pairs := item.([]any)
-	job := pairs[len(pairs)-1].([]any) // queue, body, timeout, options
+	job := pairs[13].([]any) // queue, body, timeout, options
+	for len(job) < 3 {       // the node cannot read the schedule
+		job = append(job, []byte{})
+	}
 	putName(out, "name", "nameKey", pairs[1].([]byte))
 	putName(out, "queue", "queueKey", job[0].([]byte))
 	putBodyStart(out, job[1].([]byte))

@@ -15,7 +15,10 @@
 //	queues.go           change a queue: fetch jobs, pause ...
 //	purge.go            delete the jobs of a queue
 //	wait.go             wait for a job
-//	schedules.go        add jobs at certain times
+//	schedules.go        declare, delete and list schedules, which add jobs at certain times
+//	schedules_text.go   how a schedule is stored
+//	schedules_plan.go   when each one runs next
+//	schedules_run.go    add the job of a run, and count it
 //	timers.go           run what is due
 //	upkeep.go           the work that has no exact time
 //	clock.go            the node's time, which nobody can set
@@ -45,6 +48,6 @@
 // Each shard has a mutex. Only a move to another queue holds two, always in the same order. Under it, there must be no
 // I/O, no wait and no log line. The log and the links take locks of their own under it, but only for a short time.
 //
-// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu and figures.mu. These are never held together
-// with it: peers.mu and compactor.mu.
+// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu, figures.mu and schedules.mu. These are never
+// held together with it: peers.mu and compactor.mu.
 package node

@@ -84,10 +84,7 @@ func New(o Options) (*Node, error) {
 		n.shards[i].nextTimer.Store(never)
 	}
 	n.timers.init()
-	n.schedules.init()
-	if o.Bus != nil {
-		n.schedules.since = n.clock.Now() + scheduleWait.Milliseconds()
-	}
+	n.initSchedules()
 	n.figures.reset()
 	return n, nil
 }

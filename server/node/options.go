@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
@@ -33,7 +34,7 @@ type Options struct {
 	// Watched reports whether a client waits for the end of a job.
 	Watched func(*store.ID) bool
 	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB. OnScheduleError is called if
-	// that, or adding the job, fails. The defaults let a node run no schedules.
+	// that, or adding the job, fails, but not for the further tries. The defaults let a node run no schedules.
 	ScheduledJob    func(add [][]byte) (*store.Spec, error)
 	OnScheduleError func(name string, err error)
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
@@ -73,7 +74,7 @@ func (o *Options) fill() error {
 		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*store.ID) bool { return false }
 	}
 	if o.ScheduledJob == nil {
-		o.ScheduledJob = func([][]byte) (*store.Spec, error) { return nil, ErrSchedules }
+		o.ScheduledJob = func([][]byte) (*store.Spec, error) { return nil, errors.ErrUnsupported }
 	}
 	if o.OnScheduleError == nil {
 		o.OnScheduleError = func(string, error) {}

@@ -83,7 +83,7 @@ func TestScheduleTimes(t *testing.T) {
 			if strings.Contains(strings.ToLower(test.when), "@every") {
 				s.When = test.when
 			}
-			require.NoError(t, n.SetSchedule(s, &LogPos{}))
+			require.NoError(t, n.SetSchedule(s, nil, &LogPos{}))
 			c.pass(n, test.long)
 			require.Equal(t, test.want, *runs)
 		})
@@ -97,7 +97,7 @@ func TestScheduleWithAWrongClock(t *testing.T) {
 	c := &scheduleClock{now: millis(t, "2026-05-01 01:30", "UTC")}
 	often, runs := scheduler(t, c, "UTC")
 	add := [][]byte{[]byte("q"), []byte("b")}
-	require.NoError(t, often.SetSchedule(&Schedule{Name: "often", When: "*/20 * * * *", Add: add}, &LogPos{}))
+	require.NoError(t, often.SetSchedule(&Schedule{Name: "often", When: "*/20 * * * *", Add: add}, nil, &LogPos{}))
 	c.pass(often, 15*time.Minute)
 	c.ahead = time.Hour.Milliseconds()
 	c.pass(often, 30*time.Minute)
@@ -107,7 +107,7 @@ func TestScheduleWithAWrongClock(t *testing.T) {
 
 	c = &scheduleClock{now: millis(t, "2026-05-01 01:30", "UTC"), ahead: time.Hour.Milliseconds()}
 	daily, runs := scheduler(t, c, "UTC")
-	require.NoError(t, daily.SetSchedule(&Schedule{Name: "daily", When: "0 3 * * *", Add: add}, &LogPos{}))
+	require.NoError(t, daily.SetSchedule(&Schedule{Name: "daily", When: "0 3 * * *", Add: add}, nil, &LogPos{}))
 	c.pass(daily, 40*time.Minute)
 	c.ahead = 0
 	c.pass(daily, 30*time.Hour)
@@ -123,12 +123,14 @@ func TestMissedRuns(t *testing.T) {
 	} {
 		c := &scheduleClock{now: millis(t, "2026-05-01 00:30", "UTC")}
 		n, runs := scheduler(t, c, "UTC")
-		require.NoError(t, n.SetSchedule(&Schedule{Name: "s", When: "@hourly", CatchUp: catchUp, Add: [][]byte{[]byte("q"), []byte("b")}}, &LogPos{}))
+		require.NoError(t, n.SetSchedule(&Schedule{Name: "s", When: "@hourly", CatchUp: catchUp, Add: [][]byte{[]byte("q"), []byte("b")}}, nil, &LogPos{}))
 		c.pass(n, time.Hour)
 		c.now += 3 * time.Hour.Milliseconds() // the node is down
-		n.loadSchedules()
-		c.pass(n, time.Hour)
-		require.Equal(t, want, *runs)
+		restarted, later := scheduler(t, c, "UTC")
+		stored := n.storedSchedule("s")
+		setStored(t, restarted, "s", stored.Text, stored.Ran)
+		c.pass(restarted, time.Hour)
+		require.Equal(t, want, append(*runs, *later...))
 	}
 }
 
@@ -136,12 +138,12 @@ func TestMissedRuns(t *testing.T) {
 // happens, late.
 func TestRunsAfterOthersFailed(t *testing.T) {
 	t.Parallel()
-	c := &scheduleClock{now: millis(t, "2026-05-01 01:30", "UTC")}
-	n, runs := scheduler(t, c, "UTC")
-	n.leaving.Store(true) // so that all others come first
-	others := store.SetOf(1).With(2).With(3).With(4)
-	n.peers.view.Store(&store.View{Linked: others, Known: others})
-	require.NoError(t, n.SetSchedule(&Schedule{Name: "s", When: "@every 7s", Add: [][]byte{[]byte("q"), []byte("b")}}, &LogPos{}))
-	c.pass(n, 78*time.Second)
-	require.Len(t, *runs, 10)
+	c := schedulers(t, 5)
+	order := c.inOrder("s")
+	for _, m := range order[:4] {
+		m.scheduledJob = func([][]byte) (*store.Spec, error) { return nil, store.ErrFull }
+	}
+	declare(t, order[0].Node, "s", "@every 7s", "q", "b")
+	c.run(79 * time.Second)
+	requireRuns(t, 10, order[4])
 }

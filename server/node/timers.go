@@ -79,6 +79,7 @@ func (n *Node) RunDue() time.Duration {
 	t, now := &n.timers, n.clock.Now()
 	if t.nextRun != 0 && now-t.nextRun > minStall {
 		n.extendLeases(t.nextRun, now)
+		n.schedulesStalled(now - t.nextRun)
 	}
 	if now-t.lastUpkeep >= upkeepEvery.Milliseconds() {
 		n.recordClock(false)
@@ -134,8 +135,11 @@ func (n *Node) Due() int64 {
 
 // runDue runs the timers that have ended, and returns how long to sleep. wakeAt is never while it looks for the next
 // timer, so each change that comes in meanwhile wakes the goroutine again.
+//
+// It returns 0 with work left if schedules or the upkeep are due. So they, and a stop, get their turn however busy the
+// timers are.
 func (t *timers) runDue(n *Node, now int64) time.Duration {
-	for {
+	for began := now; ; {
 		t.wakeAt.Store(never)
 		first := n.firstTimer()
 		if n.hasUpkeep() {
@@ -148,7 +152,10 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 		if !n.fireTimers(now) {
 			return fullLogRetry
 		}
-		now = n.clock.Now()
+		if now = n.clock.Now(); n.schedules.due.Load() <= now || now-began >= upkeepEvery.Milliseconds() {
+			t.wakeAt.Store(now)
+			return 0
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ func (c *clients) addSchedule() {
 	p := c.s.procs[0]
 	p.on(p.boot, func() {
 		s := &node.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery), Add: [][]byte{[]byte(c.queueName(0))}}
-		_ = p.node.SetSchedule(s, &node.LogPos{}) // a full log returns an error
+		_ = p.node.SetSchedule(s, nil, &node.LogPos{}) // a full log returns an error
 	})
 }
 
@@ -74,12 +74,12 @@ func (c *clients) endSchedule() {
 		}
 	}
 	const want = scheduleCheck / second / scheduleEvery
-	known := p.node.ScheduleNamed(scheduleName) != nil // all nodes may have lost it
+	known := p.node.HasSchedule(scheduleName) // all nodes may have lost it
 	if known && c.s.profile.misdelivered == 0 && (n < want-1 || n > want+2) {
 		c.s.fail("schedule", nil, "the schedule has run %d times in %d s, not %d times", n, scheduleCheck/second, want)
 	}
 	for _, p := range c.s.procs {
-		p.on(p.boot, func() { _, _ = p.node.DropSchedule(scheduleName, &node.LogPos{}) })
+		p.on(p.boot, func() { _, _ = p.node.DropSchedule(scheduleName, nil, &node.LogPos{}) })
 	}
 	c.s.advance(c.s.now + second) // until that is in the logs
 }

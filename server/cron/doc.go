@@ -1,0 +1,14 @@
+// Package cron reads the expressions that say when a schedule runs, and finds the times that they mean.
+//
+// A line means what crontab(5) says. The calendar arithmetic is that of a library. This package decides what is
+// accepted, words the errors, and shares time zones.
+//
+// Read the files in this order:
+//
+//	times.go     what an expression means, and its next time
+//	parse.go     from what people type to that meaning
+//	fields.go    the five or six fields of a line
+//	interval.go  the duration after @every
+//	zones.go     time zones
+//	legacy.go    how version 0.2 reads an expression, and how to write one for it
+package cron
