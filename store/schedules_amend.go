@@ -3,7 +3,7 @@ package store
 // AmendSchedule replaces all that is known of a schedule that exists, for changes that keep its progress. Other nodes
 // take it over if At is later. With the same At and text, they do if it has more runs, or as many and a later one.
 func (s *Shard) AmendSchedule(now int64, to Schedule, fx *Effects) {
-	sc := s.schedules[to.Name]
+	sc := s.scheduleOf(to.Name)
 	if sc.Text != to.Text {
 		s.setText(sc, to.Text)
 	}

@@ -50,10 +50,10 @@ type scheduleState struct {
 // scheduled is a schedule with the plan of this node. It stays the same object as long as the times stay the same.
 type scheduled struct {
 	scheduleState
-	due      int64 // when this node acts
-	index    int32 // in the queue; -1: it is not there
-	tries    uint8 // how often the next run has failed here
-	inFlight bool
+	due   int64        // when this node acts
+	index int32        // in the queue; -1: it is not there
+	tries uint8        // how often the next run has failed here
+	run   *scheduleRun // in flight, or nil
 }
 
 // scheduleQueue implements heap.Interface. The schedule that is due first comes first.
@@ -84,7 +84,7 @@ func (q *scheduleQueue) put(sc *scheduled, due int64) {
 	if sc.index >= 0 {
 		heap.Remove(q, int(sc.index))
 	}
-	if sc.due = due; due != never && !sc.inFlight {
+	if sc.due = due; due != never && sc.run == nil {
 		heap.Push(q, sc)
 	}
 }
@@ -142,11 +142,15 @@ func (n *Node) scheduleChanged(name string) {
 	known := n.storedSchedule(name)
 	sc, restore, fresh := n.followStore(known)
 	var state scheduleState
+	var run *scheduleRun
 	if sc != nil {
-		state = sc.scheduleState
+		state, run = sc.scheduleState, sc.run
 	}
 	n.noteScheduleDue()
 	s.mu.Unlock()
+	if run != nil {
+		run.cancelIfOvertaken()
+	}
 	switch {
 	case restore:
 		n.restoreProgress(known, state.Schedule)

@@ -37,7 +37,9 @@ type scheduleRun struct {
 	adder    store.Adder    // that of the job's spec, or nil
 	gone     bool           // its job did not wait any more at the deadline
 
-	ended bool // under the mutex of the schedules, as is err
+	// These are under the mutex of the schedules.
+	first store.ID // the job of the first try, if that waits
+	ended bool
 	err   error
 }
 
@@ -85,7 +87,7 @@ func (n *Node) takeDueRun() *scheduleRun {
 		r.upTo = sc.times.Last(time.UnixMilli(sc.next), time.UnixMilli(wall-waited)).UnixMilli()
 	}
 	s.queue.put(sc, never)
-	sc.inFlight, s.running = true, append(s.running, r)
+	sc.run, s.running = r, append(s.running, r)
 	return r
 }
 
@@ -121,6 +123,31 @@ func (r *scheduleRun) start() {
 	}
 	if err != nil || !waits {
 		r.Added(err)
+	} else if r.given == (store.ID{}) {
+		n.schedules.mu.Lock()
+		r.first = r.id
+		n.schedules.mu.Unlock()
+		r.cancelIfOvertaken()
+	}
+}
+
+// cancelIfOvertaken ends a run that still waits for its key, if another node has made it. The key would not prevent a
+// second job if it is the schedule's own UNIQUE key, and the first job is done.
+func (r *scheduleRun) cancelIfOvertaken() {
+	n, cancelled := r.n, false
+	n.schedules.mu.Lock()
+	id, needless := r.first, r.first != store.ID{} && !r.ended && r.overtaken(r.sc.Ran)
+	n.schedules.mu.Unlock()
+	if !needless {
+		return
+	}
+	_ = n.apply(n.byHash(id.Hash()), reservation{}, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if _, added := s.Get(&id); !added {
+			_, _, cancelled = s.GiveUp(now, &id, fx)
+		}
+	})
+	if cancelled {
+		r.Added(&store.Taken{ID: id})
 	}
 }
 
@@ -254,7 +281,7 @@ func (r *scheduleRun) replan(over bool, err error) (first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer r.n.noteScheduleDue()
-	sc.inFlight, first = false, sc.tries == 0
+	sc.run, first = nil, sc.tries == 0
 	switch {
 	case !s.has(sc):
 	case sc.next != r.at: // it was planned again meanwhile

@@ -164,6 +164,34 @@ func TestRunWithoutAnswers(t *testing.T) {
 	}
 }
 
+// The second node hears late. It begins the run when the first node's job is done, and the job's own key is free again.
+func TestLateNodeDoesNotRepeatARun(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 2)
+	order := c.inOrder("s")
+	for _, m := range order {
+		m.scheduledJob = func(add [][]byte) (*store.Spec, error) {
+			return &store.Spec{Queue: add[0], Body: add[1], TTL: 1000, Retry: 100, Repl: 1, Unique: []byte("key")}, nil
+		}
+	}
+	declare(t, order[0].Node, "s", "@every 10s", "q", "b")
+	c.run(10*time.Second + 100*time.Millisecond)
+	var late []func()
+	receive := order[1].receive
+	order[1].receive = func(from store.NodeID, session uint64, typ byte, payload []byte) {
+		late = append(late, func() { receive(from, session, typ, payload) })
+	}
+	c.run(time.Second)
+	_, err := order[0].Ack(&order[0].fetch("q", 1)[0], 0, &LogPos{})
+	require.NoError(t, err)
+	c.run(1500 * time.Millisecond)
+	require.Len(t, order[1].schedules.running, 1)
+	order[1].receive, c.wire = receive, append(late, c.wire...)
+	c.run(5 * time.Second)
+	require.Zero(t, order[0].Jobs()+order[1].Jobs())
+	require.EqualValues(t, 1, listed(t, order[1].Node)[0].Runs)
+}
+
 func TestNextNodeRunsIfOneCannot(t *testing.T) {
 	t.Parallel()
 	c := schedulers(t, 3)
