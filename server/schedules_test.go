@@ -45,7 +45,9 @@ func TestSchedulesDueTogether(t *testing.T) {
 	for i := range names {
 		names[i] = strconv.Itoa(i)
 	}
-	servertest.Each(c, names, func(name string) []string { return []string{"SCHEDULE", name, "* * * * * *", "q", "b", "0", "UNIQUE", name} })
+	servertest.Each(c, names, func(name string) []string {
+		return []string{"SCHEDULE", name, "* * * * * *", "q", "b", "0", "UNIQUE", name}
+	})
 	servertest.Until(t, "each has added its job", 20*time.Second, func() bool { return c.Do("QLEN", "q") == ":300\r\n" })
 	require.Equal(t, 0, p.Terminate(t))
 }
