@@ -105,7 +105,7 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 	o := &keyOwner{keyName: name, id: *id, next: s.keys.byName[name]}
 	s.keys.byID[*id], s.keys.byName[name] = o, o
 	s.keys.recorded(o)
-	s.used += keyCost + int64(len(name.key))
+	s.account(&s.usage.Keys, keyCost+int64(len(name.key)))
 	return o
 }
 
@@ -175,7 +175,7 @@ func (s *jobTable) dropKey(o *keyOwner) {
 		delete(k.byName, o.keyName)
 	}
 	s.moveRecord(&o.recordedIn, 0, o.recordSize())
-	s.used -= keyCost + int64(len(o.key))
+	s.account(&s.usage.Keys, -keyCost-int64(len(o.key)))
 }
 
 // dropOldKeys forgets the keys whose time is over.

@@ -82,7 +82,7 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 		s.queues = append(s.queues, q)
 	}
 	s.names[q.name] = q
-	s.used += queueCost(len(q.name))
+	s.account(&s.usage.Queues, queueCost(len(q.name)))
 	return q, nil
 }
 
@@ -95,7 +95,7 @@ func (s *jobTable) releaseQueue(q *queue) {
 	delete(s.names, q.name)
 	s.queues[q.num], s.lastNamed = nil, nil
 	s.freeQueues = append(s.freeQueues, q.num)
-	s.used -= queueCost(len(q.name))
+	s.account(&s.usage.Queues, -queueCost(len(q.name)))
 	if s.limits.Queues != nil {
 		s.limits.Queues.Give()
 	}

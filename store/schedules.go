@@ -71,9 +71,9 @@ func (s *jobTable) ScheduleOf(name string) (sc Schedule) {
 // setText changes what a schedule does. Its record is not needed any more.
 func (s *jobTable) setText(sc *schedule, text string) {
 	s.moveRecord(&sc.recordedIn, 0, sc.recordSize())
-	s.used -= sc.cost()
+	s.account(&s.usage.Schedules, -sc.cost())
 	sc.Text = text
-	s.used += sc.cost()
+	s.account(&s.usage.Schedules, sc.cost())
 }
 
 // cost returns what Used counts for a schedule. A deleted one is forgotten soon.

@@ -24,6 +24,7 @@ type jobTable struct {
 	lastCtime       int64
 	newest          int64      // the latest creation time of jobs that came from other nodes
 	used            int64      // bytes, see Used
+	usage           Usage      // the parts of used, without Jobs
 	shown           Job        // the view that jobView returns,
 	shownAttributes Attributes // and its attributes
 	counts          Counts     // of all queues; Jobs without the active ones
@@ -62,10 +63,8 @@ func (s *jobTable) init(now int64) {
 	s.names, s.lastNamed = map[string]*queue{}, nil
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
 	s.evictable = s.newOrder()
-	s.used = 0
-	for _, sc := range s.schedules { // they stay
-		s.used += sc.cost()
-	}
+	s.usage.Queues, s.usage.Keys = 0, 0
+	s.used = s.usage.Total() // the other parts stay
 	s.liveBytes, s.loading, s.loadedLists = tally{}, false, nil
 	s.informed, s.wide, s.tokens = map[uint32]Set{}, nil, map[ID]jobToken{}
 	s.keys = newKeys()
@@ -88,9 +87,6 @@ func (j *slot) chunk() int {
 	}
 	return int(j.bodyLen)
 }
-
-// Used returns the bytes that the jobs and queues of the shard take, by the estimate that maxmemory is compared with.
-func (s *jobTable) Used() int64 { return s.used }
 
 // Queues returns the number of live queues.
 func (s *jobTable) Queues() int { return s.liveQueues }

@@ -1,0 +1,42 @@
+package store
+
+// Usage says what the memory of a shard is used for, in bytes.
+type Usage struct {
+	Jobs      int64 // with their bodies, attributes and tokens
+	Queues    int64
+	Keys      int64 // of unique jobs, also those that FOR keeps after the job
+	Schedules int64 // also deleted ones that other nodes may not have heard of
+	Settings  int64 // the last PAUSE bcast and QPURGE bcast of each queue
+	Other     int64 // waiting consumers and claims, watches, orphan acks, and what other nodes have asked for
+}
+
+// Total returns the sum of all parts.
+func (u *Usage) Total() int64 {
+	return u.Jobs + u.Queues + u.Keys + u.Schedules + u.Settings + u.Other
+}
+
+// Add adds the usage of another shard.
+func (u *Usage) Add(o Usage) {
+	u.Jobs += o.Jobs
+	u.Queues += o.Queues
+	u.Keys += o.Keys
+	u.Schedules += o.Schedules
+	u.Settings += o.Settings
+	u.Other += o.Other
+}
+
+// Used returns the bytes that the shard takes, by the estimate that maxmemory is compared with.
+func (s *jobTable) Used() int64 { return s.used }
+
+// Usage returns the parts of Used.
+func (s *jobTable) Usage() Usage {
+	u := s.usage
+	u.Jobs = s.used - u.Total()
+	return u
+}
+
+// account adds bytes to Used and to a part of s.usage. Jobs change only s.used: their part is the rest.
+func (s *jobTable) account(part *int64, bytes int64) {
+	*part += bytes
+	s.used += bytes
+}
