@@ -95,6 +95,9 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 	if how.Side != 0 && s.view.Linked.Empty() && s.lookup(name) == nil {
 		return 0, nil // programs look into many lists that do not exist
 	}
+	if !s.mayName(name) {
+		return 0, nil
+	}
 	q, err := s.intern(name)
 	if err != nil {
 		return 0, err
@@ -117,8 +120,12 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 }
 
 // Block puts w at the end of a queue's line. If a job came meanwhile, it delivers that at once.
-// The ticket is nil if the claim of w is taken, here or elsewhere: then w need not wait for further queues.
+// The ticket is nil if the claim of w is taken, here or elsewhere: then w need not wait for further queues. Block
+// refuses with ErrTooManyQueues or ErrNoMemory.
 func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects) (*Ticket, error) {
+	if !s.mayBlock(name) {
+		return nil, ErrNoMemory
+	}
 	q, err := s.intern(name)
 	if err != nil {
 		return nil, err
@@ -147,17 +154,20 @@ func (s *Shard) Unblock(t *Ticket) {
 // Ack acknowledges a job: it is done. It reports whether the job was known and not yet acknowledged. If other nodes
 // hold the job, the acknowledgement is kept, without the body, until they know. That of an unknown job is kept for a
 // while too, for nodes that know it.
-func (s *Shard) Ack(now int64, id *ID, fx *Effects) bool { return s.AckDelivery(now, id, 0, fx) }
+func (s *Shard) Ack(now int64, id *ID, fx *Effects) bool {
+	ok, _ := s.AckDelivery(now, id, 0, fx)
+	return ok
+}
 
-// AckDelivery is Ack for the delivery with a token. It does nothing if there was a later one.
-func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) bool {
+// AckDelivery is Ack for the delivery with a token, or any delivery if token is 0. It does nothing if there was a later
+// one. It refuses with ErrTooManyAcks.
+func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) (bool, error) {
 	h := s.index.find(id)
 	if h == 0 {
-		s.addOrphanAck(now, id, token, fx)
-		return false
+		return false, s.addOrphanAck(now, id, token, fx)
 	}
 	if token != 0 && s.Outdated(id, token) {
-		return false
+		return false, nil
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
@@ -165,11 +175,11 @@ func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) bool {
 		if s.collect(now, h, fx); s.index.find(id) == h {
 			s.slots.copies(h).tries = tries // repeated commands must not use up the tries
 		}
-		return false
+		return false, nil
 	}
 	s.countJobEvent(j, EventAcked)
 	s.acknowledge(now, h, j, fx)
-	return true
+	return true, nil
 }
 
 // FastAck deletes a job, and tells its holders once to do the same, or all nodes if it is not known here. A node that
@@ -179,12 +189,16 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	if h == 0 {
 		s.dropOrphanAck(id)
 		s.noteNamelessEnd(now)
-		s.sendID(now, s.view.Linked, MsgDelJob, id, fx)
+		s.sendDelJob(now, s.view.Known, id, 0, fx)
 		return false
 	}
 	s.end(now, h, Done, false, fx)
 	s.notifyAdder(h, nil, fx)
-	s.sendID(now, s.others(h), MsgDelJob, id, fx)
+	to := s.others(h)
+	if s.handedOver(h) { // the receiver may have passed it on, and forgotten it
+		to = to.Or(s.view.Known)
+	}
+	s.sendDelJob(now, to, id, 0, fx)
 	s.drop(now, h, fx)
 	return true
 }
@@ -365,27 +379,24 @@ func (s *Shard) Promote(now int64, id *ID, priority uint32, fx *Effects) bool {
 }
 
 // SetPause sets the pause of a queue. If that makes jobs deliverable, waiting consumers get them. With bcast, it is
-// valid for all nodes.
+// valid for all nodes. It refuses with ErrTooManyQueues, ErrTooManySettings or ErrNoMemory, and changes nothing then.
 func (s *Shard) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Effects) error {
+	if p != 0 && !s.mayName(name) {
+		return ErrNoMemory
+	}
 	if bcast {
-		s.pauseAll(now, name, p, fx)
-	}
-	q := s.lookup(name)
-	if p == 0 && (q == nil || q.pause == 0) {
-		return nil
-	}
-	if q == nil {
-		var err error
-		if q, err = s.intern(name); err != nil {
+		if err := s.MaySet(name); err != nil {
 			return err
 		}
 	}
-	s.makeLive(q, now)
-	if q.pause != p {
-		q.pause = p
-		s.logQueue(q, fx)
+	q, err := s.queueToPause(name, p)
+	if err != nil {
+		return err
 	}
-	s.serveWaiters(now, q, fx)
+	if bcast {
+		s.pauseAll(now, name, p, fx)
+	}
+	s.pauseQueue(now, q, p, fx)
 	return nil
 }
 

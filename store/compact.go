@@ -42,6 +42,9 @@ func (s *jobTable) Live(yield func(segment uint32, bytes int64)) {
 // visits up to n positions from pos on (0 at first), and stops before its records exceed most bytes. It returns the
 // position to continue from, -1 at the end. need is the size of a record that exceeds most by itself, otherwise 0.
 func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects) (next int64, need int) {
+	if pos == 0 {
+		s.rewritten.settings, s.rewritten.schedules = cursor{}, cursor{}
+	}
 	start := len(fx.Journal.Buf)
 	fits := func(size int64) bool {
 		if int64(len(fx.Journal.Buf)-start)+size <= int64(most) {

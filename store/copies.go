@@ -51,7 +51,8 @@ const (
 	flagLost                  // read from the log; this node searches for the node that has the job now
 	flagWasQueued             // and it was in the queue of this node
 	flagRepairing             // with flagSpreading: a copy was lost; see protocol_repair.go
-	flagDeleted               // of an acknowledged job: it was deleted, not done
+	flagDeleted               // of an acknowledged job: it was deleted or moved to another queue, not done
+	flagAstray                // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 )
 
 // copiesSize is the size of copies in bytes, and what Used counts for them.

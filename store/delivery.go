@@ -27,6 +27,9 @@ type Ticket struct {
 	prev, next *Ticket
 }
 
+// ticketCost is what Used counts for a ticket, with its place in the list of its consumer.
+const ticketCost = 64
+
 // waitList is the line of waiting consumers of a queue: first come, first served.
 type waitList struct {
 	first, last *Ticket
@@ -69,12 +72,14 @@ func (s *jobTable) wait(q *queue, w Waiter, how Taking) *Ticket {
 		s.waited = q
 	}
 	q.waiters.push(t)
+	s.account(&s.usage.Other, ticketCost)
 	return t
 }
 
 // leave takes a ticket out of the line of its queue.
 func (s *jobTable) leave(q *queue, t *Ticket) {
 	q.waiters.remove(t)
+	s.account(&s.usage.Other, -ticketCost)
 	if q.waiters.first != nil {
 		return
 	}

@@ -19,6 +19,7 @@ type keyName struct{ queue, key string }
 type keyOwner struct {
 	keyName
 	id         ID
+	added      int64     // when the job was added, in milliseconds; 0: not known
 	until      int64     // the key stays taken until then, also without the job; 0: it does not
 	over       bool      // this node has no live copy of the job any more: it is done, or was given away
 	given      bool      // until is when all nodes know who has got the job from this one
@@ -35,6 +36,7 @@ type keys struct {
 	byName   map[keyName]*keyOwner
 	records  keyOwner                 // a ring of all, from the one with the oldest record in the log to the newest
 	over     *btree.BTreeG[*keyOwner] // those that are over and stay taken, by the end of their time
+	kept     *btree.BTreeG[*keyOwner] // the same, by queue and id
 	unasked  *btree.BTreeG[*keyOwner] // those with unasked nodes, by id
 	askAt    int64                    // when to ask these, in milliseconds; maxTime: never
 	alone    bool                     // a job was added while this node knew no others
@@ -42,7 +44,7 @@ type keys struct {
 }
 
 const (
-	keyCost  = 360                              // bytes that Used counts for a key, besides its name
+	keyCost  = 330                              // bytes that Used counts for a key, besides its name and that of its queue
 	keyFixed = noteHead + len(ID{}) + 8 + 2 + 2 // bytes of its record, without names and nodes
 	MaxKey   = 512                              // bytes of a key
 	keyGiven = 1000                             // milliseconds until a question has been answered by all
@@ -58,11 +60,43 @@ func newKeys() *keys {
 			}
 			return byID(a, b)
 		}, btree.Options{NoLocks: true}),
+		kept: btree.NewBTreeGOptions(func(a, b *keyOwner) bool {
+			if a.queue != b.queue {
+				return a.queue < b.queue
+			}
+			return byID(a, b)
+		}, btree.Options{NoLocks: true}),
 		unasked: btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
 		askAt:   maxTime,
 	}
 	k.records.older, k.records.newer = &k.records, &k.records
 	return k
+}
+
+func (o *keyOwner) cost() int64 { return keyCost + stringCost(len(o.queue)) + stringCost(len(o.key)) }
+
+// keep notes that a key stays taken although its job is over.
+func (k *keys) keep(o *keyOwner) {
+	k.over.Set(o)
+	k.kept.Set(o)
+}
+
+// release undoes keep, if that was called.
+func (k *keys) release(o *keyOwner) {
+	if _, was := k.over.Delete(o); was {
+		k.kept.Delete(o)
+	}
+}
+
+// nextKept returns the first kept key of a queue whose job has an id after the given one, or nil.
+func (k *keys) nextKept(queue string, after ID) (next *keyOwner) {
+	k.kept.Ascend(&keyOwner{keyName: keyName{queue: queue}, id: after}, func(o *keyOwner) bool {
+		if o.queue == queue && o.id != after {
+			next = o
+		}
+		return o.queue == queue && next == nil
+	})
+	return next
 }
 
 // recorded notes that the record of a key is the newest one.
@@ -81,16 +115,17 @@ func (k *keys) unlist(o *keyOwner) {
 }
 
 // setKey notes that a job of this node has a key.
-func (s *jobTable) setKey(id *ID, name keyName, until int64, unasked Set, fx *Effects) {
+func (s *jobTable) setKey(id *ID, name keyName, added, until int64, unasked Set, fx *Effects) {
 	o := s.keys.byID[*id]
 	if o != nil && !o.over && o.until >= until && unasked.In(o.unasked) {
 		return
 	}
 	if o == nil {
 		o = s.newOwner(id, name)
+		o.added = added
 	}
 	if o.over {
-		s.keys.over.Delete(o)
+		s.keys.release(o)
 		o.over = false
 	}
 	if o.given {
@@ -105,7 +140,7 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 	o := &keyOwner{keyName: name, id: *id, next: s.keys.byName[name]}
 	s.keys.byID[*id], s.keys.byName[name] = o, o
 	s.keys.recorded(o)
-	s.account(&s.usage.Keys, keyCost+int64(len(name.key)))
+	s.account(&s.usage.Keys, o.cost())
 	return o
 }
 
@@ -135,7 +170,7 @@ func (s *jobTable) endKey(id *ID, gone bool) {
 		return
 	}
 	if !o.over && o.until != 0 {
-		s.keys.over.Set(o)
+		s.keys.keep(o)
 	}
 	o.over = true
 	s.setUnasked(o, Set{})
@@ -161,7 +196,7 @@ func (s *jobTable) freeKey(id *ID, fx *Effects) {
 func (s *jobTable) dropKey(o *keyOwner) {
 	k := s.keys
 	k.unlist(o)
-	k.over.Delete(o)
+	k.release(o)
 	k.unasked.Delete(o)
 	delete(k.byID, o.id)
 	if first := k.byName[o.keyName]; first != o {
@@ -175,13 +210,13 @@ func (s *jobTable) dropKey(o *keyOwner) {
 		delete(k.byName, o.keyName)
 	}
 	s.moveRecord(&o.recordedIn, 0, o.recordSize())
-	s.account(&s.usage.Keys, -keyCost-int64(len(o.key)))
+	s.account(&s.usage.Keys, -o.cost())
 }
 
 // dropOldKeys forgets the keys whose time is over.
 func (s *jobTable) dropOldKeys(now int64) {
 	for o, ok := s.keys.over.Min(); ok && o.until <= now; o, ok = s.keys.over.Min() {
-		s.keys.over.Delete(o)
+		s.keys.release(o)
 		if o.until = 0; s.index.find(&o.id) == 0 {
 			s.dropKey(o)
 		}
@@ -199,13 +234,14 @@ func keySize(queue []byte, key int) int {
 	return keyFixed + len(queue) + key + holdersSizeMax*len(NodeID{})
 }
 
-// logKey writes the record of a key: id 24 | until 8 | unasked: n 2, ids 20 each | queue length 2 | queue | key.
+// logKey writes the record of a key: id 24 | until 8 | unasked: n 2, ids 20 each | queue length 2 | queue | key. The
+// time of the note is when the job was added.
 func (s *jobTable) logKey(o *keyOwner, fx *Effects) {
 	if s.segment == 0 {
 		return
 	}
 	s.moveKeyRecord(o)
-	b := append(appendNote(fx.Journal.Buf, o.id.Hash(), noteKey), o.id[:]...)
+	b := append(appendTimedNote(fx.Journal.Buf, o.id.Hash(), noteKey, s.logTime(o.added)), o.id[:]...)
 	b = appendSet(binary.LittleEndian.AppendUint64(b, uint64(s.logTime(o.until))), o.unasked, s.limits.Nodes)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(o.queue)))
 	fx.Journal.Buf = append(append(b, o.queue...), o.key...)
@@ -264,7 +300,7 @@ func (s *jobTable) replayKey(r *record) {
 	if o == nil {
 		o = s.newOwner(&r.id, keyName{string(r.queue), r.key})
 	}
-	o.until = r.until
+	o.added, o.until = r.added, r.until
 	s.setUnasked(o, r.holders.Without(Self))
 	s.moveKeyRecord(o)
 }
@@ -275,6 +311,9 @@ func (s *jobTable) settleKeys(now int64) {
 	for _, o := range s.keys.byID {
 		if o.until != 0 {
 			o.until = min(max(1, o.until+s.shift), maxTime-1)
+		}
+		if o.added != 0 {
+			o.added = min(max(1, o.added+s.shift), maxTime-1)
 		}
 		if !s.lives(&o.id) {
 			s.endKey(&o.id, s.index.find(&o.id) == 0)

@@ -52,6 +52,7 @@ const (
 	keptLease     = 1 << 4 // a consumer of this node has the job
 	keptMoved     = 1 << 5 // flagMoved
 	keptSpreading = 1 << 6 // flagSpreading
+	keptDone      = 1 << 7 // the job is acknowledged, without flagDeleted. Version 0.2 did not record how a job ended
 )
 
 // recordFlags returns the flags for the record of a job.
@@ -69,6 +70,9 @@ func (s *jobTable) recordFlags(h uint32) byte {
 	}
 	if c.flags&flagSpreading != 0 {
 		b |= keptSpreading
+	}
+	if j.state == Acked && c.flags&flagDeleted == 0 {
+		b |= keptDone
 	}
 	return b
 }
@@ -298,12 +302,12 @@ func (s *jobTable) moveRecord(in *uint32, to uint32, size int64) {
 // logFlush writes a record that the shard, which has the hashes low to high, is empty.
 func (s *jobTable) logFlush(low, high uint16, fx *Effects) {
 	s.liveBytes, s.clock.recordedIn = tally{}, 0
-	for name, st := range s.settings { // they stay
+	for name, st := range s.settings.Scan { // they stay
 		if s.inLog(st.recordedIn) {
 			s.liveBytes.add(st.recordedIn, int64(settingFixed+len(name)))
 		}
 	}
-	for _, sc := range s.schedules {
+	for _, sc := range s.schedules.Scan {
 		if s.inLog(sc.recordedIn) {
 			s.liveBytes.add(sc.recordedIn, sc.recordSize())
 		}

@@ -1,11 +1,6 @@
 package store
 
-import (
-	"maps"
-	"slices"
-
-	"github.com/disqo/disqo/store/planted"
-)
+import "github.com/disqo/disqo/store/planted"
 
 // The node calls these methods when the members of the cluster change, and while it leaves or stops. All but
 // RequestForWaiters visit up to n jobs from position pos on (0 at first), and return the position to continue from, -1
@@ -22,15 +17,11 @@ func (s *Shard) RequestForWaiters(now int64, fx *Effects) {
 }
 
 // Relink is called when links to the nodes in changed began or ended. They may have forgotten what this one needs.
-func (s *Shard) Relink(now int64, changed Set, fx *Effects) {
-	s.tellSettings(now, changed, fx)
-	s.watchesAt = 0
-	if len(s.schedules) > 0 {
-		s.scheduleNews, s.scheduleNewsTo = slices.Sorted(maps.Keys(s.schedules)), s.scheduleNewsTo.Or(changed)
-	}
-	if len(s.tokens) > 0 {
-		s.leaseNews, s.leaseNewsTo = slices.SortedFunc(maps.Keys(s.tokens), compareIDs), s.leaseNewsTo.Or(changed)
-	}
+// Call CatchUp next.
+func (s *Shard) Relink(now int64, changed Set) {
+	s.catchUp.add(changed)
+	s.expiry.absentAt = now
+	s.watches.hurry()
 	if s.keys.alone && !s.view.Known.Empty() { // this node has joined a cluster, which may have jobs with the same keys
 		s.keys.alone = false
 		for _, o := range s.keys.byID {
@@ -56,9 +47,6 @@ func (s *Shard) Relink(now int64, changed Set, fx *Effects) {
 // ServeNodes is called when nodes may be able to take jobs again that they need: they get about n. more says that the
 // caller must call it again.
 func (s *Shard) ServeNodes(now int64, n int, fx *Effects) (more bool) {
-	if s.tellSchedules(now, fx) || s.tellLeases(now, fx) {
-		return true
-	}
 	n += len(fx.Outbox.Mail)
 	for _, q := range s.queues {
 		if len(fx.Outbox.Mail) >= n || len(fx.Outbox.Buf) >= maxOutbox {
@@ -77,7 +65,7 @@ func (s *Shard) NewLink(from uint16) { s.dropDemandOf(from) }
 // Sweep checks the next n queues in turn. It drops those that have no queued or dead job, no consumer and no pause, and
 // were idle for longer than limit milliseconds.
 func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
-	s.dropOldSettings(now)
+	s.dropEnded(now)
 	for range min(n, len(s.queues)) {
 		s.sweepAt++
 		if s.sweepAt >= len(s.queues) {

@@ -216,3 +216,36 @@ func TestForgetEndsManyAcknowledgements(t *testing.T) {
 	a.apply(func(s *Shard) { require.Negative(t, s.Forget(m.now, 1, 0, len(ids), &a.fx)) })
 	require.Zero(t, m.jobCount())
 }
+
+// An acknowledgement without a token stays valid for every delivery, whatever tokens come before or after it.
+func TestOrphanAckWithoutTokenStaysUnconditional(t *testing.T) {
+	t.Parallel()
+	for _, tokens := range [][]int64{{0, 1}, {1, 0}, {1, 0, 2}} {
+		m := newMesh(t, 2)
+		id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
+		require.Greater(t, m.nodes[0].take("q"), int64(2))
+		m.partition([]int{0}, []int{1})
+		for _, token := range tokens {
+			m.nodes[1].ackDelivery(id, token)
+		}
+		m.heal()
+		m.pass(10_000)
+		require.Zero(t, m.jobCount(), tokens)
+	}
+}
+
+// A node that cannot keep another orphan ack tells the client. It still keeps those of a node that stops.
+func TestOrphanAckBeyondTheQuota(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
+	m.fail(0)
+	full := m.nodes[2]
+	full.s.limits.OrphanAcks = noQuota{}
+	require.ErrorIs(t, errorOf(full.s.AckDelivery(m.now, &id, 0, &full.fx)), ErrTooManyAcks)
+	m.nodes[1].ack(id)
+	m.nodes[1].retire(true)
+	m.connect(0)
+	m.pass(5000)
+	require.Zero(t, m.jobCount())
+}

@@ -256,7 +256,7 @@ func TestRefusedWhileRestarting(t *testing.T) {
 		add()
 	}
 	refuse(1, 0)
-	m.nodes[0].apply(func(s *Shard) { s.Relink(m.now, SetOf(1), &m.nodes[0].fx) })
+	m.nodes[0].apply(func(s *Shard) { s.Relink(m.now, SetOf(1)) })
 	refuse(2, PauseIn)
 	add()
 }

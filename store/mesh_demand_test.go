@@ -237,7 +237,7 @@ func TestDemandOverANewLink(t *testing.T) {
 	m.nodes[0].start()
 	m.updateViews()
 	n.apply(func(s *Shard) {
-		s.Relink(m.now, SetOf(1), &n.fx)
+		s.Relink(m.now, SetOf(1))
 		s.RequestForWaiters(m.now, &n.fx)
 	})
 	m.pass(5)

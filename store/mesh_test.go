@@ -19,6 +19,7 @@ import (
 //	mesh_numbers_test.go   the newest statement about that wins
 //	mesh_updates_test.go   dead jobs, back-offs, priorities, QPURGE
 //	mesh_acks_test.go      all holders forget an acknowledged job
+//	mesh_handover_test.go  also one that goes from node to node
 //	mesh_moves_test.go     LMOVE
 //	mesh_demand_test.go    jobs for consumers of other nodes
 //	mesh_drain_test.go     a node leaves the cluster
@@ -178,7 +179,9 @@ func (m *mesh) connect(nodes ...int) {
 			}
 		}
 		n.apply(func(s *Shard) {
-			s.Relink(m.now, changed, &n.fx)
+			s.Relink(m.now, changed)
+			for s.CatchUp(m.now, &n.fx) {
+			}
 			s.ServeNodes(m.now, 1000, &n.fx)
 			s.CheckCopies(m.now, changed, returned)
 		})
@@ -264,9 +267,10 @@ func (n *meshNode) receive(l networkMessage) {
 		require.NoError(n.t, err)
 		num, _ := s.limits.Nodes.Number(n.mesh.nodes[l.from].id)
 		if msg.Kind == MsgPurge { // package node does that, in small steps
-			which := s.PurgeNews(msg.Queue, Classes(msg.Count), msg.Left)
-			s.Purge(n.mesh.now, msg.Queue, which, msg.Left*1e6, 0, 1e6, &n.fx)
-			s.NotePurge(msg.Queue, which, msg.Left, &n.fx)
+			s.PurgeLater(n.mesh.now, msg, 0)
+			for s.purges.Len() > 0 {
+				s.ContinuePurges(n.mesh.now, 7, &n.fx)
+			}
 			return
 		}
 		if msg.Kind == MsgMoved { // package node finds both shards

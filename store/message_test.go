@@ -77,7 +77,7 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 	add(300, 1, 1, false, 0)
 	add(0, 1, 1, false, 0)
 	add(300, 3, 1, false, 0)
-	r.s.setKey(&shared, keyName{"q", "key"}, 0, SetOf(2), &r.fx)
+	r.s.setKey(&shared, keyName{"q", "key"}, t0, 0, SetOf(2), &r.fx)
 	claim := r.spec("q", "x")
 	claim.Unique = []byte("other")
 	require.NoError(t, errorOf(r.s.Add(r.now, claim, &r.fx)))

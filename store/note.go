@@ -32,6 +32,17 @@ func appendNote(dst []byte, hash uint16, kind byte) []byte {
 	return dst
 }
 
+// noteTimeAt is where a note may have a time: in the place of the next queue time of a state. Version 0.2 writes 0 there,
+// and ignores it.
+const noteTimeAt = 2 + len(ID{}) + 1
+
+// appendTimedNote is appendNote for a note with a time, in milliseconds.
+func appendTimedNote(dst []byte, hash uint16, kind byte, at int64) []byte {
+	dst = appendNote(dst, hash, kind)
+	binary.LittleEndian.PutUint64(dst[len(dst)-noteHead+noteTimeAt:], uint64(at))
+	return dst
+}
+
 var noID [len(ID{}) - 2]byte
 
 // cutNote returns the kind of a note, and what follows it. The kind is 0 if the record is not a note.

@@ -24,6 +24,8 @@ package store
 //	protocol_moves.go     LMOVE: all holders give the job another queue and id
 //	protocol_orphans.go   ACKJOB for a job that this node does not know
 //	protocol_demand.go    jobs for consumers of other nodes
+//	protocol_purges.go    QPURGE bcast of another node
+//	protocol_catchup.go   what a node with a new link is told
 //	protocol_leave.go     a node leaves the cluster or stops
 type protocol struct {
 	jobTable
@@ -39,20 +41,17 @@ type protocol struct {
 	repair        repair
 	claims        claims
 	calm          calm
-	watches       map[ID]*watch
-	watchesAt     int64 // when to look at them next
-
-	scheduleNews   []string // schedules that are still to be told to scheduleNewsTo
-	scheduleNewsTo Set
-	leaseNews      []ID // jobs with a token whose leases are still to be told to leaseNewsTo
-	leaseNewsTo    Set
+	watches       watches
+	purges        named[Purging] // that other nodes have asked for, by queue and classes
+	catchUp       catchUp
+	expiry        expiry
 }
 
 func (s *protocol) init(now int64) {
 	s.jobTable.init(now)
 	s.adders, s.copiesMissing = map[uint32]Adder{}, false
 	s.orphanAcks, s.orphanNext = map[ID]*orphanAck{}, maxTime
-	s.claims, s.watches = newClaims(), map[ID]*watch{}
+	s.claims = newClaims()
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }
 
@@ -87,7 +86,7 @@ func (s *protocol) sendID(now int64, to Set, k Kind, id *ID, fx *Effects) {
 // log then.
 func safeKind(k Kind) bool {
 	switch k {
-	case MsgGotJob, MsgGotAck, MsgSetAck, MsgDelJob, MsgDropped, MsgMoved:
+	case MsgGotJob, MsgGotAck, MsgSetAck, MsgDropped, MsgMoved:
 		return true
 	}
 	return false
@@ -102,7 +101,7 @@ func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 	if j := s.slots.get(h); j.state == WaitRepl {
 		s.notifyAdder(h, ErrRemoved, fx)
 		s.freeKey(&j.id, fx)
-		s.send(now, s.others(h), true, &Message{Kind: MsgDelJob, Flags: FlagVoid, ID: j.id}, fx)
+		s.sendDelJob(now, s.others(h), &j.id, FlagVoid|FlagDeleted, fx)
 	}
 	s.noteForgotten(now, &s.slots.get(h).id)
 	s.remove(h, fx)

@@ -48,11 +48,25 @@ func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 	}
 }
 
+// deletedFlag returns FlagDeleted for a job that was deleted or moved. Every SETACK and DELJOB about such a job needs it,
+// or the receiver reports the job as done.
+func (s *jobTable) deletedFlag(h uint32) uint8 {
+	if c := s.slots.copies(h); c != nil && c.flags&flagDeleted != 0 {
+		return FlagDeleted
+	}
+	return 0
+}
+
+// sendDelJob tells nodes to forget a job.
+func (s *protocol) sendDelJob(now int64, to Set, id *ID, flags uint8, fx *Effects) {
+	s.send(now, to, true, &Message{Kind: MsgDelJob, Flags: flags, ID: *id}, fx)
+}
+
 // markAcked makes a job an acknowledged one. If no other node holds the job, it removes the job and returns false.
 func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Effects) bool {
-	outcome, added := Done, error(nil)
+	outcome, added, deleted := Done, error(nil), uint16(0)
 	if successor != (ID{}) {
-		outcome, added = Gone, ErrRemoved // it is not done, and may have too few copies
+		outcome, added, deleted = Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
 	}
 	s.end(now, h, outcome, false, fx)
 	if j.state == WaitRepl {
@@ -67,7 +81,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	}
 	c := s.slots.copies(h)
 	s.reschedule(h, func() {
-		c.flags &= flagPresent | flagWide | flagExternal | flagDeleted
+		c.flags = c.flags&(flagPresent|flagWide|flagExternal|flagDeleted) | deleted
 		c.tries, c.actAt, c.location = 0, now+2*collectFirst+s.jitter(), locationUnknown
 	})
 	s.setPending(h, s.others(h))
@@ -83,8 +97,12 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	}
 	pending := s.pending(h)
 	if pending.Empty() {
-		s.sendID(now, s.others(h), MsgDelJob, &j.id, fx)
+		id, deleted, astray := j.id, s.deletedFlag(h), c.flags&flagAstray != 0
+		s.sendDelJob(now, s.others(h), &id, deleted, fx)
 		s.drop(now, h, fx)
+		if astray {
+			s.keepOrphanAck(now, &id, ack{deleted: deleted}, fx)
+		}
 		return
 	}
 	s.sendAcked(now, h, pending, fx)
@@ -149,7 +167,7 @@ func (s *protocol) onSetAckOfUnknown(now int64, from uint16, m *Message, orphan 
 	if s.view.Leaving && orphan {
 		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
 		// this message.
-		s.send(now, s.view.Linked.Without(from), true, &Message{Kind: MsgSetAck, ID: m.ID, Token: m.Token}, fx)
+		s.send(now, s.view.Linked.Without(from), true, ackOf(m).message(&m.ID, 0), fx)
 	}
 	switch {
 	case s.view.Ending:
@@ -157,9 +175,24 @@ func (s *protocol) onSetAckOfUnknown(now int64, from uint16, m *Message, orphan 
 	case !orphan:
 		s.dropOrphanAck(&m.ID) // a holder knows, and tells the others
 	case m.Flags&FlagEnding != 0:
-		s.addOrphanAck(now, &m.ID, m.Token, fx)
+		s.keepOrphanAck(now, &m.ID, ackOf(m), fx)
 	}
 	s.sendID(now, SetOf(from), MsgGotAck, &m.ID, fx)
+}
+
+// handedOver reports whether this node has an at-most-once job only as a record that another node has it.
+func (s *jobTable) handedOver(h uint32) bool {
+	c := s.slots.copies(h)
+	return c != nil && c.flags&flagMoved != 0
+}
+
+// noteUnknown is called when a holder of an acknowledged job does not know it, or is a holder no longer. A node forgets
+// an at-most-once job that it has passed on. So if this node gave the job away, all nodes must hear of the
+// acknowledgement.
+func (s *jobTable) noteUnknown(h uint32) {
+	if j := s.slots.get(h); j.state == Acked && j.retry == 0 && j.flags&flagDelivered != 0 {
+		s.slots.copies(h).flags |= flagAstray
+	}
 }
 
 // copyInFlight reports whether a copy of a job may be on its way from here to another node than from. That node may
@@ -191,6 +224,8 @@ func (s *protocol) onGotAck(now int64, from uint16, m *Message, fx *Effects) {
 	}
 	if known {
 		s.addHolders(h, SetOf(from), fx)
+	} else {
+		s.noteUnknown(h)
 	}
 	if s.confirm(h, from); s.pending(h).Empty() {
 		s.collect(now, h, fx)
@@ -199,19 +234,35 @@ func (s *protocol) onGotAck(now int64, from uint16, m *Message, fx *Effects) {
 
 // onDelJob forgets a job. If this node itself is telling the holders, it goes on until all have answered: after their
 // answers no copy can arrive here any more. The sender of DELJOB knows that only for itself.
-func (s *protocol) onDelJob(now int64, from uint16, id *ID, fx *Effects) {
-	s.dropOrphanAck(id)
-	h := s.index.find(id)
-	if h == 0 || s.slots.get(h).state == Acked && s.slots.copies(h).tries > 0 {
+func (s *protocol) onDelJob(now int64, from uint16, m *Message, fx *Effects) {
+	s.dropOrphanAck(&m.ID)
+	h := s.index.find(&m.ID)
+	if h == 0 || s.is(&m.ID, Acked) && s.slots.copies(h).tries > 0 {
 		return
 	}
-	if s.copyInFlight(h, from) { // the sender's DELJOB may come before that copy, but not this one
-		s.sendID(now, s.others(h).Without(from), MsgDelJob, id, fx)
-	}
 	if s.slots.get(h).state != Acked {
-		s.end(now, h, Done, false, fx)
+		s.passOnDelJob(now, h, from, m.Flags, fx)
+		switch {
+		case m.Flags&(FlagDeleted|FlagVoid) == 0:
+			s.end(now, h, Done, false, fx)
+		case !s.handedOver(h): // otherwise only this copy is deleted
+			s.end(now, h, Gone, false, fx)
+		}
 	}
 	s.drop(now, h, fx)
+}
+
+// passOnDelJob repeats a DELJOB to nodes that have got the job from this one. The sender may not know them, or its
+// message may arrive before the job.
+func (s *protocol) passOnDelJob(now int64, h uint32, from uint16, flags uint8, fx *Effects) {
+	c := s.slots.copies(h)
+	gave := c != nil && c.turn > 0
+	switch {
+	case gave && s.handedOver(h): // the receiver may have passed it on, and forgotten it
+		s.sendDelJob(now, s.view.Known.Without(from), &s.slots.get(h).id, flags, fx)
+	case gave && c.node != from, s.copyInFlight(h, from):
+		s.sendDelJob(now, s.others(h).Without(from), &s.slots.get(h).id, flags, fx)
+	}
 }
 
 // answerAcked tells a node that a job is acknowledged that it sent a message about.
@@ -241,6 +292,7 @@ func (s *protocol) removeHolder(now int64, h uint32, node uint16, fx *Effects) {
 		return
 	}
 	s.setHolders(h, s.holders(h).Without(node))
+	s.noteUnknown(h)
 	if s.slots.get(h).state == Acked && s.pending(h).Empty() {
 		s.collect(now, h, fx)
 		return

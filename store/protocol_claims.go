@@ -41,6 +41,11 @@ type claim struct {
 	before  int      // how many of these came before the answers
 }
 
+// cost returns what Used counts for a claim.
+func (c *claim) cost() int64 {
+	return 540 + 2*stringCost(len(c.name.queue)) + stringCost(len(c.name.key)) + stringCost(len(c.spec.Body))
+}
+
 // claimStage is how far a claim is.
 type claimStage uint8
 
@@ -148,6 +153,7 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 	c := &claim{spec: *spec, name: name}
 	c.spec.Queue, c.spec.Body = slices.Clone(spec.Queue), slices.Clone(spec.Body)
 	s.claims.byID[spec.ID] = c
+	s.account(&s.usage.Other, c.cost())
 	s.claimKey(now, c, fx)
 	return true, nil
 }
@@ -168,7 +174,7 @@ func (s *protocol) addClaimed(now int64, spec *Spec, name keyName, asked Set, fx
 		until = now + int64(spec.For)*1000
 	}
 	s.keys.alone = s.keys.alone || s.view.Known.Empty()
-	s.noteKey(now, &spec.ID, name, until, s.view.Known.Minus(asked), fx) // the copies of the job need it
+	s.noteKey(now, &spec.ID, name, now, until, s.view.Known.Minus(asked), fx) // the copies of the job need it
 	if waits, err = s.addPlain(now, spec, fx); err != nil {
 		s.freeKey(&spec.ID, fx)
 	}
@@ -236,6 +242,9 @@ func (s *protocol) postponeClaim(now int64, c *claim) {
 
 // dropClaim forgets a claim. The next one for the key goes on.
 func (s *protocol) dropClaim(now int64, c *claim, fx *Effects) {
+	if s.claims.byID[c.spec.ID] == c { // not if its producer has given up
+		s.account(&s.usage.Other, -c.cost())
+	}
 	delete(s.claims.byID, c.spec.ID)
 	if s.claims.first[c.name] != c {
 		return
@@ -385,8 +394,8 @@ func (s *protocol) onClaimed(now int64, from uint16, m *Message, fx *Effects) {
 }
 
 // noteKey notes that a job of this node has a key. unasked has the nodes that may have another job with it.
-func (s *protocol) noteKey(now int64, id *ID, name keyName, until int64, unasked Set, fx *Effects) {
-	s.setKey(id, name, until, unasked, fx)
+func (s *protocol) noteKey(now int64, id *ID, name keyName, added, until int64, unasked Set, fx *Effects) {
+	s.setKey(id, name, added, until, unasked, fx)
 	if !unasked.Empty() {
 		s.keys.askAt = min(s.keys.askAt, now+askLater)
 	}
@@ -405,5 +414,5 @@ func (s *protocol) hearKey(now int64, from uint16, m *Message, fx *Effects) {
 	if !s.view.Linked.Has(from) { // it may be gone, and the key may have been given to another job
 		unasked = unasked.Or(s.view.Linked)
 	}
-	s.noteKey(now, &m.ID, name, until, unasked, fx)
+	s.noteKey(now, &m.ID, name, m.Job.Created/1e6, until, unasked, fx)
 }

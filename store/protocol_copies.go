@@ -297,7 +297,7 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 		Attributes: s.attributesWithoutReason(h),
 	}, fx)
 	if !s.holders(h).In(confirmed) && j.retry == 0 {
-		s.sendID(now, s.holders(h).Minus(SetOf(to)), MsgDelJob, &j.id, fx)
+		s.sendDelJob(now, s.holders(h).Minus(SetOf(to)), &j.id, FlagDeleted, fx)
 	}
 	s.sendID(now, s.holders(h), MsgDropped, &j.id, fx) // they take this node for a holder
 	s.reschedule(h, func() { j.state = Active })       // the producer has its answer
@@ -363,6 +363,6 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	}
 	if s.pending(h).And(s.view.Reachable).Minus(s.refusing(now)).Or(s.confirmed(h)).Len() < int(c.sync) {
 		s.notifyAdder(h, ErrRefused, fx)
-		s.acknowledge(now, h, j, fx)
+		s.discard(now, h, fx)
 	}
 }

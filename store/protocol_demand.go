@@ -33,6 +33,7 @@ const (
 // imports says how a queue gets jobs from other nodes.
 type imports struct {
 	told            Set   // nodes that know that this queue needs a job
+	requested       Set   // nodes that may think so: also if a new link or a job from them has crossed the request
 	polls           bool  // what they know: no consumer waits, but some poll
 	needed          int64 // when a consumer last needed one
 	untaken         bool  // a job came since then
@@ -80,7 +81,7 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 		return
 	}
 	to := s.view.Linked.Minus(im.told)
-	im.told, im.polls = im.told.Or(to), q.waiters.len == 0
+	im.told, im.requested, im.polls = im.told.Or(to), im.requested.Or(to), q.waiters.len == 0
 	im.givers = slices.DeleteFunc(im.givers, func(g nodeTime) bool { return now-g.at > giverLasts })
 	var givers Set
 	for _, g := range im.givers {
@@ -107,12 +108,19 @@ func (s *protocol) sendNeedJobs(now int64, q *queue, to Set, count int, fx *Effe
 // endRequest tells other nodes that a queue needs no jobs any more, if no consumer came for a while. Jobs that its
 // consumers did not fetch go to other nodes.
 func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
-	if im := q.imports; im != nil && q.waiters.len == 0 && now-im.needed > needLasts && !im.told.Empty() {
-		s.sendNeedJobs(now, q, im.told, 0, fx)
-		im.told = Set{}
+	if im := q.imports; im != nil && q.waiters.len == 0 && now-im.needed > needLasts {
+		s.cancelRequest(now, q, fx)
 	}
 	if len(s.demand) > 0 && q.live && q.waiters.len == 0 && q.jobs.Len() > 0 && !s.needs(now, q) {
 		s.serveDemand(now, q, fx)
+	}
+}
+
+// cancelRequest tells the nodes that were asked for jobs of a queue to forget that.
+func (s *protocol) cancelRequest(now int64, q *queue, fx *Effects) {
+	if im := q.imports; im != nil && !im.requested.Empty() {
+		s.sendNeedJobs(now, q, im.requested, 0, fx)
+		im.told, im.requested = Set{}, Set{}
 	}
 }
 
@@ -219,24 +227,40 @@ type need struct {
 	polls bool // none of its consumers waits, but some poll
 }
 
-// noteDemand remembers that a node needs a job of a queue.
+// demandCost returns what Used counts for the nodes that need jobs of a queue.
+func demandCost(d []need) int64 {
+	if len(d) == 0 {
+		return 0
+	}
+	return 120 + 8*int64(len(d))
+}
+
+// setDemand sets the nodes that need jobs of a queue.
+func (s *protocol) setDemand(key string, d []need) {
+	s.account(&s.usage.Other, demandCost(d)-demandCost(s.demand[key]))
+	if len(d) == 0 {
+		delete(s.demand, key)
+	} else {
+		s.demand[key] = d
+	}
+}
+
+// noteDemand remembers that a node needs a job of a queue. Without space for that, the node must ask again later.
 func (s *protocol) noteDemand(name string, n need) {
 	key := demandKey(name)
-	if d := s.demand[key]; d != nil || len(s.demand) < demandQueuesMax {
-		s.demand[key] = append(d, n)
+	d := s.demand[key]
+	space := len(s.demand) < demandQueuesMax && s.mayGrow(s.usage.Other)
+	if d == nil && !space {
+		s.noteMissed(n.node)
+		return
 	}
+	s.setDemand(key, append(d, n))
 }
 
 // dropDemand forgets that a node needs a job of a queue.
 func (s *protocol) dropDemand(node uint16, key string) {
-	d, ok := s.demand[key]
-	if !ok {
-		return
-	}
-	if d = slices.DeleteFunc(d, func(n need) bool { return n.node == node }); len(d) == 0 {
-		delete(s.demand, key)
-	} else {
-		s.demand[key] = d
+	if d, ok := s.demand[key]; ok {
+		s.setDemand(key, slices.DeleteFunc(d, func(n need) bool { return n.node == node }))
 	}
 }
 

@@ -59,7 +59,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	case !s.view.Leaving, leased && !s.view.Ending:
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
-		s.sendID(now, s.others(h), MsgDelJob, &j.id, fx)
+		s.sendDelJob(now, s.others(h), &j.id, FlagDeleted, fx)
 		s.drop(now, h, fx)
 		return
 	}
@@ -142,13 +142,13 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 // acknowledgement for them.
 func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) bool {
 	if first {
-		id := s.slots.get(h).id
+		id, deleted := s.slots.get(h).id, s.deletedFlag(h)
 		s.collect(now, h, fx)
 		if !s.slots.has(h) {
 			return false
 		}
 		if !s.pending(h).In(s.view.Linked) {
-			s.entrustAck(now, &id, 0, fx)
+			s.entrustAck(now, &id, ack{deleted: deleted}, fx)
 		}
 	}
 	return !s.pending(h).And(s.view.Linked).Empty()

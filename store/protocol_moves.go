@@ -119,9 +119,7 @@ func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
 	if s.keys.byID[j.id] == nil {
 		m.Flags = FlagVoid
 	}
-	if c := s.slots.copies(h); c != nil && c.flags&flagDeleted != 0 {
-		m.Flags |= FlagDeleted
-	}
+	m.Flags |= s.deletedFlag(h)
 	s.send(now, to, true, m, fx)
 }
 
@@ -139,7 +137,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		return
 	}
 	old := from.slots.get(h)
-	message := &Message{Kind: MsgSetAck, ID: old.id, Holders: from.holders(h)}
+	message := &Message{Kind: MsgSetAck, Flags: FlagDeleted, ID: old.id, Holders: from.holders(h)}
 	if newH != 0 && to.slots.get(newH).state != Acked {
 		j := *to.jobView(newH)
 		j.Body, j.Delay, j.NextQueue = nil, 0, 0

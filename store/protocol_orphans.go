@@ -10,35 +10,75 @@ import (
 // nodes until one says that it knows the job: that one tells the holders then. Orphan acks are limited in number and
 // age. They are not logged, and ACKJOB does not count them.
 
+// ack is what a SETACK without holders says about its job.
+type ack struct {
+	token   int64 // the delivery that is acknowledged; 0: whatever the latest one is
+	deleted uint8 // FlagDeleted if no client has acknowledged the job: it was deleted
+}
+
+func ackOf(m *Message) ack { return ack{m.Token, m.Flags & FlagDeleted} }
+
+func (a ack) message(id *ID, flags uint8) *Message {
+	return &Message{Kind: MsgSetAck, Flags: flags | a.deleted, ID: *id, Token: a.token}
+}
+
+// merge returns the acknowledgement that ends the job whenever a or b does.
+func (a ack) merge(b ack) ack {
+	switch {
+	case a == ack{} || b == ack{}:
+		return ack{}
+	case a.deleted != 0 || b.deleted != 0: // one with a token may be outdated, so it does not make the job done
+		return ack{deleted: FlagDeleted}
+	}
+	return ack{token: max(a.token, b.token)}
+}
+
 // orphanAck is an acknowledgement of a job that this node does not know.
 type orphanAck struct {
+	ack
 	etime     int64 // until when it is kept
 	ptime     int64 // when to tell other nodes again
 	confirmed Set   // nodes that do not know the job either
-	token     int64 // the delivery that is acknowledged; 0: whatever the latest one is
 	tries     uint8
 	wide      bool // all nodes were told, not only the one that made the job
+	again     bool // all have answered once, and are told a second time
+	counted   bool // against Limits.OrphanAcks
 }
 
-// orphanAckLasts is how long an orphan ack is kept at most, in milliseconds.
-const orphanAckLasts = 3600_000
+const (
+	orphanAckLasts = 3600_000 // how long an orphan ack is kept at most, in milliseconds
+	orphanAckCost  = 140      // bytes that Used counts for one
+)
 
-// addOrphanAck keeps the acknowledgement of an unknown job, and begins to tell others.
-func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) {
+// addOrphanAck is keepOrphanAck for a client. It refuses with ErrTooManyAcks.
+func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) error {
+	fresh := s.orphanAcks[*id] == nil && !s.view.Known.Empty()
+	if fresh && !s.mayGrow(s.usage.Other) {
+		return ErrTooManyAcks
+	}
+	counted := fresh && s.limits.OrphanAcks != nil
+	if counted && !s.limits.OrphanAcks.Take() {
+		return ErrTooManyAcks
+	}
+	if s.keepOrphanAck(now, id, ack{token: token}, fx); counted {
+		s.orphanAcks[*id].counted = true
+	}
+	return nil
+}
+
+// keepOrphanAck keeps the acknowledgement of an unknown job, and begins to tell others. It has no limit, because the
+// client has had its answer.
+func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 	if s.view.Known.Empty() {
 		return
 	}
 	o := s.orphanAcks[*id]
 	if o == nil {
-		if s.limits.OrphanAcks != nil && !s.limits.OrphanAcks.Take() {
-			return
-		}
-		o = &orphanAck{token: token, etime: now + min(orphanAckLasts, int64(id.ttlMinutes())*60_000+60_000)}
+		o = &orphanAck{ack: a, etime: now + min(orphanAckLasts, int64(id.ttlMinutes())*60_000+60_000)}
 		s.orphanAcks[*id] = o
+		s.account(&s.usage.Other, orphanAckCost)
 	}
-	if o.token = max(o.token, token); token == 0 {
-		o.token = 0
-	}
+	o.ack = o.merge(a)
 	s.sendOrphanAck(now, id, o, fx)
 }
 
@@ -54,11 +94,16 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 			o.wide = true
 		}
 	}
-	if s.view.Known.In(o.confirmed) {
+	switch {
+	case !s.view.Known.In(o.confirmed):
+		s.send(now, to.Minus(o.confirmed), true, o.message(id, 0), fx)
+	case id.AtMostOnce() && !o.again:
+		// Only one node has such a job. It may have moved to a node that had answered from one that had not.
+		o.confirmed, o.again, o.tries = Set{}, true, 0
+	default:
 		s.dropOrphanAck(id)
 		return
 	}
-	s.send(now, to.Minus(o.confirmed), true, &Message{Kind: MsgSetAck, ID: *id, Token: o.token}, fx)
 	o.ptime = now + collectPause(o.tries) + s.jitter()
 	o.tries = min(o.tries+1, 10)
 	s.orphanNext = min(s.orphanNext, o.ptime)
@@ -107,11 +152,13 @@ func (s *protocol) onOrphanAnswer(now int64, from uint16, id *ID, known bool, fx
 }
 
 func (s *protocol) dropOrphanAck(id *ID) {
-	if s.orphanAcks[*id] == nil {
+	o := s.orphanAcks[*id]
+	if o == nil {
 		return
 	}
 	delete(s.orphanAcks, *id)
-	if s.limits.OrphanAcks != nil {
+	s.account(&s.usage.Other, -orphanAckCost)
+	if o.counted {
 		s.limits.OrphanAcks.Give()
 	}
 }
@@ -128,11 +175,14 @@ func (s *protocol) ackedBefore(now int64, from uint16, m *Message, fx *Effects) 
 		return false, nil
 	}
 	h, err := s.addCopy(now, m, m.Holders.With(from).With(Self), from)
-	if err == nil {
-		s.dropOrphanAck(&m.ID)
-		s.acknowledge(now, h, s.slots.get(h), fx)
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	if s.dropOrphanAck(&m.ID); o.deleted != 0 {
+		s.noteDeleted(now, h, fx)
+	}
+	s.acknowledge(now, h, s.slots.get(h), fx)
+	return true, nil
 }
 
 // tickOrphanAcks does what is due for the orphan acks.
@@ -169,13 +219,13 @@ func compareIDs(a, b ID) int { return bytes.Compare(a[:], b[:]) }
 func (s *protocol) entrustOrphanAcks(now int64, fx *Effects) {
 	ids := slices.SortedFunc(maps.Keys(s.orphanAcks), compareIDs)
 	for i := range ids {
-		s.entrustAck(now, &ids[i], s.orphanAcks[ids[i]].token, fx)
+		s.entrustAck(now, &ids[i], s.orphanAcks[ids[i]].ack, fx)
 	}
 }
 
-// entrustAck asks another node to keep the acknowledgement of a job, or of its delivery with a token.
-func (s *protocol) entrustAck(now int64, id *ID, token int64, fx *Effects) {
+// entrustAck asks another node to keep the acknowledgement of a job.
+func (s *protocol) entrustAck(now int64, id *ID, a ack, fx *Effects) {
 	if !s.view.Linked.Empty() {
-		s.send(now, SetOf(s.anyOf(s.view.Linked)), true, &Message{Kind: MsgSetAck, Flags: FlagEnding, ID: *id, Token: token}, fx)
+		s.send(now, SetOf(s.anyOf(s.view.Linked)), true, a.message(id, FlagEnding), fx)
 	}
 }

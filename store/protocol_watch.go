@@ -1,10 +1,5 @@
 package store
 
-import (
-	"maps"
-	"slices"
-)
-
 // Clients can wait for the end of a job (WAITJOB, or its channel). Their node asks all others to say when the job ends
 // there, and repeats that as long as a client waits. Any node may have the job, or get it later.
 
@@ -15,7 +10,7 @@ const (
 	Lives       Outcome = iota
 	Done                // it was acknowledged
 	Died                // its tries were used up, or it was buried
-	Gone                // it was deleted, has expired, or no node knows it
+	Gone                // it was deleted or moved, has expired, or no node knows it
 	unknownHere         // only in messages: the sender does not know the job
 )
 
@@ -37,16 +32,35 @@ type watch struct {
 	until  int64 // when these are forgotten, unless they ask again
 }
 
+// watches has the jobs whose end somebody waits for.
+type watches struct {
+	named[watch]        // by id
+	renewed      cursor // how far RenewWatches is
+	nextAt       int64  // when it begins again
+}
+
+// hurry lets RenewWatches visit all watches as soon as it can.
+func (w *watches) hurry() { w.nextAt = 0 }
+
+// of returns the watch of a job, or nil.
+func (w *watches) of(id *ID) *watch {
+	if w.Len() == 0 { // each job that ends comes here
+		return nil
+	}
+	return w.find(string(id[:]))
+}
+
 const (
-	watchRenew = 30_000         // milliseconds until other nodes are asked again
-	watchLasts = 3 * watchRenew // milliseconds until a node is forgotten that does not ask again
-	watchesMax = 1 << 16        // jobs of a shard whose end somebody waits for
+	watchCost  = namedCost + 96 + 24 // bytes that Used counts for a watch
+	watchRenew = 30_000              // milliseconds until other nodes are asked again
+	watchLasts = 3 * watchRenew      // milliseconds until a node is forgotten that does not ask again
+	watchesMax = 1 << 16             // of a shard; beyond that, only jobs that are here are watched
 )
 
 // Watch lets the end of a job be reported in Effects.Ended. It returns at once how the job ended if that is known. ok is
-// false if too many jobs are watched.
+// false if the job is not here, and there is no space for another watch.
 func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool) {
-	if outcome = s.outcome(id); outcome == Done || outcome == Died {
+	if outcome = s.outcome(id); outcome != Lives && outcome != unknownHere {
 		return outcome, true
 	}
 	w := s.watchOf(id)
@@ -55,7 +69,7 @@ func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool)
 	}
 	w.own, w.silent = true, s.claimable()
 	if s.gone(id, w) {
-		delete(s.watches, *id)
+		s.dropWatch(id)
 		return Gone, true
 	}
 	s.sendID(now, w.silent, MsgWatch, id, fx)
@@ -67,14 +81,21 @@ func (s *protocol) gone(id *ID, w *watch) bool {
 	return s.outcome(id) == unknownHere && w.silent.Empty() && s.view.Known.Minus(s.view.Lost).In(s.view.Linked)
 }
 
-// watchOf returns the watch of a job. It makes one if there is none, unless there are too many.
+// watchOf returns the watch of a job. It makes one if there is none, unless the job is not here and there is no space.
 func (s *protocol) watchOf(id *ID) *watch {
-	w := s.watches[*id]
-	if w == nil && len(s.watches) < watchesMax {
+	w := s.watches.of(id)
+	space := s.watches.Len() < watchesMax && s.mayGrow(s.usage.Other)
+	if w == nil && (space || s.lives(id)) {
 		w = &watch{}
-		s.watches[*id] = w
+		s.watches.Set(string(id[:]), w)
+		s.account(&s.usage.Other, watchCost)
 	}
 	return w
+}
+
+func (s *protocol) dropWatch(id *ID) {
+	s.watches.Delete(string(id[:]))
+	s.account(&s.usage.Other, -watchCost)
 }
 
 // outcome returns what this node knows about the end of a job.
@@ -85,6 +106,9 @@ func (s *protocol) outcome(id *ID) Outcome {
 	}
 	switch s.slots.get(h).state {
 	case Acked:
+		if s.deletedFlag(h) != 0 {
+			return Gone
+		}
 		return Done
 	case Dead:
 		return Died
@@ -92,14 +116,15 @@ func (s *protocol) outcome(id *ID) Outcome {
 	return Lives
 }
 
-// RenewWatches asks the other nodes again about the jobs that clients of this node wait for, and forgets the others.
+// RenewWatches goes on with asking the other nodes again about the jobs that clients of this node wait for, and with
+// forgetting the others.
 func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
-	if len(s.watches) == 0 || now < s.watchesAt {
-		return
+	all := &s.watches
+	if all.renewed.done && now >= all.nextAt {
+		all.renewed, all.nextAt = cursor{}, now+watchRenew
 	}
-	s.watchesAt = now + watchRenew
-	for _, id := range slices.SortedFunc(maps.Keys(s.watches), compareIDs) {
-		w := s.watches[id]
+	all.step(&all.renewed, func(name string, w *watch) bool {
+		id := ID([]byte(name))
 		if w.until <= now {
 			w.nodes = Set{}
 		}
@@ -109,10 +134,23 @@ func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 				fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: Gone, Watched: true})
 			}
 			s.sendID(now, w.silent, MsgWatch, &id, fx)
-		} else if w.nodes.Empty() {
-			delete(s.watches, id)
+		}
+		if !w.own && w.nodes.Empty() {
+			s.dropWatch(&id)
+		}
+		return true
+	})
+}
+
+// flushWatches is called before all jobs are dropped. Those that no other node holds are gone. The other watches stay.
+func (s *protocol) flushWatches(now int64, fx *Effects) {
+	for _, name := range s.watches.Keys() {
+		id := ID([]byte(name))
+		if h := s.index.find(&id); h != 0 && s.others(h).Empty() {
+			s.end(now, h, Gone, false, fx)
 		}
 	}
+	s.watches.hurry()
 }
 
 // onWatch is called when a client of another node waits for the end of a job.
@@ -121,6 +159,8 @@ func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
 	if outcome == Lives || outcome == unknownHere {
 		if w := s.watchOf(id); w != nil {
 			w.nodes, w.until = w.nodes.With(from), now+watchLasts
+		} else {
+			s.noteMissed(from)
 		}
 	}
 	s.sendEnded(now, id, SetOf(from), outcome, fx)
@@ -128,15 +168,18 @@ func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
 
 func (s *protocol) sendEnded(now int64, id *ID, to Set, outcome Outcome, fx *Effects) {
 	m := &Message{Kind: MsgEnded, ID: *id, Count: uint32(outcome)}
-	if h := s.index.find(id); h != 0 && outcome == Died {
-		m.Attributes = s.attributesOf(h)
+	if h := s.index.find(id); h != 0 {
+		m.Queue = []byte(s.queues[s.slots.get(h).queue].name) // not every user may hear of every queue
+		if outcome == Died {
+			m.Attributes = s.attributesOf(h)
+		}
 	}
 	s.send(now, to, outcome == Done, m, fx)
 }
 
 // onEnded is called when another node says how a job ended there.
 func (s *protocol) onEnded(now int64, from uint16, m *Message, fx *Effects) {
-	w := s.watches[m.ID]
+	w := s.watches.of(&m.ID)
 	if w == nil || !w.own {
 		return
 	}
@@ -152,18 +195,20 @@ func (s *protocol) onEnded(now int64, from uint16, m *Message, fx *Effects) {
 		}
 		outcome = Gone
 	}
-	e := Ended{ID: m.ID, Outcome: outcome, Watched: true}
+	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Watched: true}
 	if m.Attributes != nil {
 		e.Reason = string(m.Attributes.Reason)
 	}
-	w.own = false
+	if w.own = false; w.nodes.Empty() {
+		s.dropWatch(&m.ID)
+	}
 	fx.Ended = append(fx.Ended, e)
 }
 
 // end tells those who wait for the end of a job. A dead job is always reported.
 func (s *protocol) end(now int64, h uint32, outcome Outcome, here bool, fx *Effects) {
 	j := s.slots.get(h)
-	w := s.watches[j.id]
+	w := s.watches.of(&j.id)
 	if w == nil && !here {
 		return
 	}
@@ -174,7 +219,7 @@ func (s *protocol) end(now int64, h uint32, outcome Outcome, here bool, fx *Effe
 	if w != nil {
 		e.Watched = w.own
 		s.sendEnded(now, &j.id, w.nodes, outcome, fx)
-		delete(s.watches, j.id)
+		s.dropWatch(&j.id)
 	}
 	if e.Watched || here {
 		fx.Ended = append(fx.Ended, e)

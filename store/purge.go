@@ -6,6 +6,10 @@ type Classes uint8
 // Purgeable has the classes of jobs that can be purged: all but acknowledged ones.
 const Purgeable Classes = 1<<ClassWaiting | 1<<ClassActive | 1<<ClassDelayed | 1<<ClassQueued | 1<<ClassDead
 
+// PurgeKeys is what a purge has in place of acknowledged jobs: the keys that FOR keeps of finished jobs. Version 0.2
+// ignores it.
+const PurgeKeys Classes = 1 << ClassAcked
+
 // Of returns the set with one class.
 func (c Class) Of() Classes { return 1 << c }
 
@@ -17,6 +21,46 @@ func (s *jobTable) Newest(now int64, foreign bool) int64 {
 		newest = max(newest, s.newest)
 	}
 	return newest
+}
+
+// Purging is a QPURGE of one queue that is under way.
+type Purging struct {
+	Queue        string
+	Classes      Classes
+	CreatedUntil int64 // nanoseconds; jobs that were created later stay, and so do their keys
+	ToldAt       int64 // when the command was given, in milliseconds
+
+	Deleted, Freed int // jobs and keys so far
+
+	pos     int64 // of the next job; -1: the keys are next
+	lastKey ID
+}
+
+// PurgeStep goes on with a purge for up to n jobs or keys, and reports whether it is done.
+func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *Effects) (done bool) {
+	if p.pos >= 0 {
+		var deleted int
+		p.pos, deleted = s.Purge(now, []byte(p.Queue), p.Classes&Purgeable, p.CreatedUntil, p.pos, n, fx)
+		if p.Deleted += deleted; p.pos >= 0 {
+			return false
+		}
+		n -= deleted
+	}
+	if p.Classes&PurgeKeys == 0 {
+		return true
+	}
+	for ; n > 0; n-- {
+		o := s.keys.nextKept(p.Queue, p.lastKey)
+		if o == nil {
+			return true
+		}
+		if p.lastKey = o.id; !o.given && o.added <= p.CreatedUntil/1e6 && p.CreatedUntil > 0 {
+			s.freeKey(&o.id, fx)
+			p.Freed++
+			fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0
+		}
+	}
+	return false
 }
 
 // Purge deletes jobs of a queue, as if they were acknowledged, so that all holders forget them. It deletes those of the

@@ -73,3 +73,45 @@ func TestPurgeSparesNewJobsInFront(t *testing.T) {
 	require.Equal(t, 3, deleted)
 	require.Equal(t, Queued, r.get(urgent).State)
 }
+
+// finishUnique adds a job whose key stays taken for an hour, and acknowledges it.
+func (r *testShard) finishUnique(queue, key string) {
+	sp := r.spec(queue, "b")
+	sp.Unique, sp.For = []byte(key), 3600
+	id := r.add(sp)
+	require.True(r.t, r.s.Ack(r.now, &id, &r.fx))
+}
+
+// A purge frees the keys of finished jobs of its queue, a few at a time and also in the log. It spares those of later
+// jobs, also after a restart.
+func TestPurgeFreesKeptKeys(t *testing.T) {
+	t.Parallel()
+	l := newLoggedShard(t, 1)
+	l.s.SetView(&View{})
+	for i := range 20 {
+		l.finishUnique("q", fmt.Sprint(i))
+	}
+	l.finishUnique("p", "before")
+	l.finishUnique("qq", "after")
+	purged := l.now
+	l.now += 10
+	l.finishUnique("q", "later")
+	l.saveRecords()
+	l.testShard, _ = l.restart(Trust{Complete: true})
+
+	p := &Purging{Queue: "q", Classes: Purgeable, CreatedUntil: purged * 1e6}
+	require.True(t, l.s.PurgeStep(l.now, p, 7, &l.fx))
+	require.Zero(t, p.Freed, "only jobs are purged")
+	p = &Purging{Queue: "q", Classes: Purgeable | PurgeKeys, CreatedUntil: purged * 1e6}
+	for done := false; !done; {
+		done = l.s.PurgeStep(l.now, p, 7, &l.fx)
+		require.LessOrEqual(t, l.saveRecords(), 7)
+	}
+	fresh, _ := l.restart(Trust{Complete: true})
+	l.requireSame(fresh)
+	var left []string
+	for name := range fresh.s.keys.byName {
+		left = append(left, name.key)
+	}
+	require.ElementsMatch(t, []string{"before", "after", "later"}, left)
+}

@@ -86,6 +86,24 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 	return q, nil
 }
 
+// mayName reports whether a command that adds no job may use a queue: it exists, or there is memory for it.
+func (s *jobTable) mayName(name []byte) bool {
+	return s.mayGrow(s.usage.Queues) || s.lookup(name) != nil
+}
+
+// mayBlock is mayName for a consumer that needs a ticket unless it gets a job at once.
+func (s *jobTable) mayBlock(name []byte) bool {
+	if s.mayGrow(s.usage.Other) {
+		return s.mayName(name)
+	}
+	return s.Len(name) > 0 && s.PauseState(name)&PauseOut == 0
+}
+
+// hasQueue reports whether this node has a queue, or keys of its finished jobs.
+func (s *jobTable) hasQueue(name []byte) bool {
+	return s.lookup(name) != nil || s.keys.nextKept(string(name), ID{}) != nil
+}
+
 // releaseQueue drops a queue if it is not live and has no job.
 func (s *jobTable) releaseQueue(q *queue) {
 	if q.live || q.refs > 0 {
@@ -119,7 +137,7 @@ func (s *jobTable) makeLive(q *queue, now int64) {
 // idle reports whether a live queue has been without jobs and consumers for longer than limit milliseconds.
 func (q *queue) idle(now, limit int64) bool {
 	return q.live && q.pause == 0 && q.jobs.Len() == 0 && q.waiters.len == 0 && (q.dead == nil || q.dead.Len() == 0) && now-q.atime > limit &&
-		(q.imports == nil || q.imports.told.Empty())
+		(q.imports == nil || q.imports.requested.Empty())
 }
 
 // dropIdle drops an idle queue.

@@ -50,7 +50,7 @@ func (s *Shard) Receive(now int64, from uint16, m *Message, fx *Effects) (err er
 	case MsgGotAck:
 		s.onGotAck(now, from, m, fx)
 	case MsgDelJob:
-		s.onDelJob(now, from, &m.ID, fx)
+		s.onDelJob(now, from, m, fx)
 	case MsgDropped:
 		s.onDropped(now, from, m, fx)
 	case MsgHolders:
@@ -77,7 +77,9 @@ func (s *Shard) Receive(now int64, from uint16, m *Message, fx *Effects) (err er
 	case MsgGotUpdate:
 		s.onGotUpdate(now, from, m, fx)
 	case MsgPause:
-		err = s.onPause(now, m, fx)
+		if err = s.onPause(now, m, fx); err != nil {
+			s.noteMissed(from)
+		}
 	case MsgClaim:
 		s.onClaim(now, from, m, fx)
 	case MsgClaimed:
@@ -93,7 +95,7 @@ func (s *Shard) Receive(now int64, from uint16, m *Message, fx *Effects) (err er
 }
 
 // Refuse is called for a message that this node has no memory or disk space for. If it brings a job, the sender gets an
-// answer.
+// answer. Refuse writes nothing to the log.
 func (s *Shard) Refuse(now int64, from uint16, m *Message, fx *Effects) {
 	known := s.index.find(&m.ID) != 0
 	switch {
@@ -108,6 +110,12 @@ func (s *Shard) Refuse(now int64, from uint16, m *Message, fx *Effects) {
 		s.endRequestTo(m.Job.Queue, from)
 		s.refuseImport(now, m.Job.Queue)
 		s.send(now, SetOf(from), false, &Message{Kind: MsgRefused, Flags: flags, ID: m.ID, Turn: m.Turn}, fx)
+	case m.Kind == MsgPause, m.Kind == MsgSchedule:
+		s.noteMissed(from)
+	case m.Kind == MsgWatch:
+		s.onWatch(now, from, &m.ID, fx)
+	case m.Kind == MsgEnded:
+		s.onEnded(now, from, m, fx)
 	case m.Kind != MsgReplJob:
 	case known:
 		_ = s.onReplJob(now, from, m, fx) // the copy is here already

@@ -63,28 +63,28 @@ const recSetHead = 6
 
 // record is a decoded record. Which fields count depends on its kind.
 type record struct {
-	kind       byte  // recPut, recState, recDel, recQueue, recFlush, or 0 for a note
-	note       byte  // the kind of a note
-	flags      byte  // of a put or state, see keptFlags
-	id         ID    // of a put, state or del
-	job        Job   // of a put, without its attributes and queue
-	jobState   State // of a state, like the next three
-	nextQueue  int64
-	nacks      uint16
-	extra      uint16
-	sync       uint16 // of a put or state, like the next two
-	holders    Set
-	attributes *Attributes
-	pause      Pause   // of a queue
-	queue      []byte  // of a put, queue or setting
-	setting    setting // of a setting
-	low, high  uint16  // of a flush
-	clock      Clock   // of a clock
-	tail       Side    // of a list
-	token      int64   // of a token, with id
-	key        string  // of a key, with id, queue and holders
-	until      int64   // of a key
-	schedule   Schedule
+	kind         byte  // recPut, recState, recDel, recQueue, recFlush, or 0 for a note
+	note         byte  // the kind of a note
+	flags        byte  // of a put or state, see keptFlags
+	id           ID    // of a put, state or del
+	job          Job   // of a put, without its attributes and queue
+	jobState     State // of a state, like the next three
+	nextQueue    int64
+	nacks        uint16
+	extra        uint16
+	sync         uint16 // of a put or state, like the next two
+	holders      Set
+	attributes   *Attributes
+	pause        Pause   // of a queue
+	queue        []byte  // of a put, queue or setting
+	setting      setting // of a setting
+	low, high    uint16  // of a flush
+	clock        Clock   // of a clock
+	tail         Side    // of a list
+	token        int64   // of a token, with id
+	key          string  // of a key, with id, queue and holders
+	added, until int64   // of a key
+	schedule     Schedule
 }
 
 // decode decodes a record that RecordHash accepts. Its job and queue alias rec.
@@ -116,7 +116,10 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			if len(note) < len(ID{}) {
 				return corrupt("the key of a job in %d bytes", len(note))
 			}
-			r.id = ID(note)
+			r.id, r.added = ID(note), int64(binary.LittleEndian.Uint64(rec[noteTimeAt:]))
+			if !possible(r.added) {
+				return corrupt("the key of a job that was added at %d", r.added)
+			}
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:
 			r.schedule, err = cutSchedule(note)

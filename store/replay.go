@@ -109,6 +109,9 @@ func (s *jobTable) replayFlags(h uint32, kept byte) {
 	if kept&keptSpreading != 0 {
 		c.flags |= flagSpreading
 	}
+	if s.slots.get(h).state == Acked && kept&keptDone == 0 {
+		c.flags |= flagDeleted
+	}
 }
 
 func (s *jobTable) replayState(r *record) error {
@@ -227,7 +230,7 @@ func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *
 	if pos == 0 && trust.Shift != 0 {
 		s.shift = trust.Shift
 		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
-		for _, st := range s.settings {
+		for _, st := range s.settings.Scan {
 			for k, until := range st.purged {
 				if until != 0 {
 					st.purged[k] = min(max(1, until+s.shift), maxTime-1)

@@ -1,10 +1,6 @@
 package store
 
-import (
-	"encoding/binary"
-	"maps"
-	"slices"
-)
+import "encoding/binary"
 
 // A schedule adds jobs at certain times. Each node keeps all schedules, in the shard of their name's hash, and repeats
 // them over each new link. What the text of one means is up to package node, which also runs them.
@@ -26,7 +22,7 @@ type schedule struct {
 const (
 	scheduleFixed = noteHead + 8 + 8 + 4 + 2 // bytes of its record, without name and text
 	scheduleCost  = 500                      // bytes that Used counts for a schedule, besides twice its name and text
-	schedulesMax  = 1 << 18                  // of a shard
+	schedulesMax  = 1 << 18                  // of a shard, beyond which SetSchedule refuses new ones
 	// MaxSchedule is the maximum length of the text of a schedule, in bytes.
 	MaxSchedule = 60_000
 )
@@ -34,10 +30,10 @@ const (
 // SetSchedule sets what a schedule does, or deletes it if text is empty. wall is the time of the system's clock. ok is
 // false if there are too many.
 func (s *Shard) SetSchedule(now int64, name, text string, wall int64, fx *Effects) (ok bool) {
-	sc := s.scheduleOf(name)
-	if sc == nil {
+	if s.schedules.Len() >= schedulesMax && s.schedules.find(name) == nil {
 		return false
 	}
+	sc := s.scheduleOf(name)
 	s.setText(sc, text)
 	sc.At, sc.Ran, sc.Runs = max(now, sc.At+1), wall, 0
 	s.noteSchedule(now, sc, s.view.Known, fx)
@@ -46,7 +42,7 @@ func (s *Shard) SetSchedule(now int64, name, text string, wall int64, fx *Effect
 
 // NoteRun notes that a schedule has run.
 func (s *Shard) NoteRun(now int64, name string, ran int64, fx *Effects) {
-	if sc := s.schedules[name]; sc != nil {
+	if sc := s.schedules.find(name); sc != nil {
 		sc.Ran, sc.Runs = ran, sc.Runs+1
 		s.noteSchedule(now, sc, s.view.Known, fx)
 	}
@@ -54,15 +50,15 @@ func (s *Shard) NoteRun(now int64, name string, ran int64, fx *Effects) {
 
 // Schedules returns the schedules of the shard in the order of their names, also deleted ones.
 func (s *jobTable) Schedules() (list []Schedule) {
-	for _, name := range slices.Sorted(maps.Keys(s.schedules)) {
-		list = append(list, s.schedules[name].Schedule)
+	for _, sc := range s.schedules.Scan {
+		list = append(list, sc.Schedule)
 	}
 	return list
 }
 
 // ScheduleOf returns a schedule. Its text is empty if there is none.
 func (s *jobTable) ScheduleOf(name string) (sc Schedule) {
-	if known := s.schedules[name]; known != nil {
+	if known := s.schedules.find(name); known != nil {
 		return known.Schedule
 	}
 	return Schedule{Name: name}
@@ -76,21 +72,29 @@ func (s *jobTable) setText(sc *schedule, text string) {
 	s.account(&s.usage.Schedules, sc.cost())
 }
 
-// cost returns what Used counts for a schedule. A deleted one is forgotten soon.
+// cost returns what Used counts for a schedule.
 func (sc *schedule) cost() int64 {
 	if sc.Text == "" {
-		return 0
+		return namedCost + 64 + stringCost(len(sc.Name))
 	}
 	return int64(scheduleCost + 2*(len(sc.Name)+len(sc.Text)))
 }
 
+// scheduleOf returns a schedule. It makes a deleted one if there is none.
 func (s *jobTable) scheduleOf(name string) *schedule {
-	sc := s.schedules[name]
-	if sc == nil && len(s.schedules) < schedulesMax {
+	sc := s.schedules.find(name)
+	if sc == nil {
 		sc = &schedule{Schedule: Schedule{Name: name}}
-		s.schedules[name] = sc
+		s.schedules.Set(name, sc)
+		s.account(&s.usage.Schedules, sc.cost())
 	}
 	return sc
+}
+
+func (s *jobTable) dropSchedule(sc *schedule) {
+	s.moveRecord(&sc.recordedIn, 0, sc.recordSize())
+	s.schedules.Delete(sc.Name)
+	s.account(&s.usage.Schedules, -sc.cost())
 }
 
 // noteSchedule logs a schedule that has changed, and tells it to other nodes and to package node.
@@ -100,8 +104,9 @@ func (s *protocol) noteSchedule(now int64, sc *schedule, to Set, fx *Effects) {
 	fx.Scheduled = append(fx.Scheduled, sc.Name)
 }
 
+// sendSchedule waits for the log: the other nodes count a run, so its job must survive a crash of this one.
 func (s *protocol) sendSchedule(now int64, sc *schedule, to Set, fx *Effects) {
-	s.send(now, to.Minus(s.view.Older), false, &Message{
+	s.send(now, to.Minus(s.view.Older), true, &Message{
 		Kind: MsgSchedule, Who: Self, Left: sc.At, Number: sc.Runs, Queue: []byte(sc.Name), Key: sc.Text, Token: sc.Ran,
 	}, fx)
 }
@@ -109,9 +114,6 @@ func (s *protocol) sendSchedule(now int64, sc *schedule, to Set, fx *Effects) {
 // onSchedule is called when another node tells a schedule.
 func (s *protocol) onSchedule(now int64, m *Message, fx *Effects) {
 	sc := s.scheduleOf(string(m.Queue))
-	if sc == nil {
-		return
-	}
 	same := m.Left == sc.At && m.Key == sc.Text
 	ran := later(m.Number, sc.Runs) || m.Number == sc.Runs && m.Token > sc.Ran // two nodes may run it at the same time
 	if m.Left > sc.At || m.Left == sc.At && m.Key > sc.Text || same && ran {
@@ -121,35 +123,9 @@ func (s *protocol) onSchedule(now int64, m *Message, fx *Effects) {
 	}
 }
 
-// tellSchedules goes on with telling the schedules to nodes with a new link. more says that it must be called again.
-func (s *protocol) tellSchedules(now int64, fx *Effects) (more bool) {
-	for len(s.scheduleNews) > 0 {
-		if len(fx.Outbox.Buf) >= maxOutbox {
-			return true
-		}
-		if sc := s.schedules[s.scheduleNews[0]]; sc != nil && sc.At > 0 {
-			s.sendSchedule(now, sc, s.scheduleNewsTo, fx)
-		}
-		s.scheduleNews = s.scheduleNews[1:]
-	}
-	s.scheduleNews, s.scheduleNewsTo = nil, Set{}
-	return false
-}
-
-// dropOldSchedules forgets deleted schedules that no node needs to hear of any more.
-func (s *jobTable) dropOldSchedules(now int64) {
-	for name, sc := range s.schedules {
-		if sc.Text == "" && now-sc.At > settingLasts {
-			s.moveRecord(&sc.recordedIn, 0, sc.recordSize())
-			delete(s.schedules, name)
-		}
-	}
-}
-
 // endSchedules deletes all schedules, because this node has left its cluster.
 func (s *protocol) endSchedules(now int64, fx *Effects) {
-	for _, name := range slices.Sorted(maps.Keys(s.schedules)) {
-		sc := s.schedules[name]
+	for _, sc := range s.schedules.Scan {
 		s.setText(sc, "")
 		sc.At = 0 // in another cluster the schedule may exist
 		s.noteSchedule(now, sc, Set{}, fx)
@@ -172,17 +148,18 @@ func (s *jobTable) logSchedule(sc *schedule, fx *Effects) {
 	fx.Journal.Awaited = true
 }
 
-// rewriteSchedules writes the records of schedules again that are in segments before below, as long as they fit.
+// rewriteSchedules is rewriteSettings for schedules.
 func (s *jobTable) rewriteSchedules(below uint32, fits func(int64) bool, fx *Effects) (done bool) {
-	for _, name := range slices.Sorted(maps.Keys(s.schedules)) {
-		if sc := s.schedules[name]; sc.recordedIn < below {
-			if !fits(sc.recordSize()) {
-				return false
-			}
-			s.logSchedule(sc, fx)
+	return s.schedules.step(&s.rewritten.schedules, func(_ string, sc *schedule) bool {
+		if sc.recordedIn >= below {
+			return true
 		}
-	}
-	return true
+		if !fits(sc.recordSize()) {
+			return false
+		}
+		s.logSchedule(sc, fx)
+		return true
+	})
 }
 
 // cutSchedule reads what logSchedule wrote after the head of the note.
@@ -201,9 +178,8 @@ func cutSchedule(src []byte) (sc Schedule, err error) {
 }
 
 func (s *jobTable) replaySchedule(read Schedule) {
-	if sc := s.scheduleOf(read.Name); sc != nil {
-		s.setText(sc, read.Text)
-		sc.Schedule = read
-		s.moveRecord(&sc.recordedIn, s.segment, sc.recordSize())
-	}
+	sc := s.scheduleOf(read.Name)
+	s.setText(sc, read.Text)
+	sc.At, sc.Ran, sc.Runs = read.At, read.Ran, read.Runs
+	s.moveRecord(&sc.recordedIn, s.segment, sc.recordSize())
 }

@@ -2,10 +2,7 @@ package store
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
-
-	"github.com/disqo/disqo/store/planted"
 )
 
 // PAUSE bcast and QPURGE bcast are valid for all nodes, also for those that join or return later. Each node keeps what
@@ -19,54 +16,58 @@ type setting struct {
 	recordedIn uint32 // the log segment with its record, or a later one; 0: none
 }
 
-// purgeTimes says for each class until which creation time jobs are purged, in milliseconds.
+// purgeTimes says for each class until which creation time jobs are purged, in milliseconds. ClassAcked stands
+// for the keys of jobs that have ended; see PurgeKeys.
 type purgeTimes [numJobClasses]int64
 
 const (
-	settingLasts  = 7 * 24 * 3600_000 // milliseconds: a node that was away for longer does not hear of a purge, or the end of a pause
-	settingNews   = 600_000           // milliseconds in which a setting is told again to all nodes, if one of them is lost
-	settingsMax   = 1 << 16           // queues of a shard
-	settingsCheck = 60_000            // milliseconds between two searches for old settings
+	settingNews = 600_000 // milliseconds in which a setting is told again to all nodes, if one of them is lost
+	settingsMax = 1 << 16 // queues of a shard, beyond which the commands of clients are refused
 )
+
+// settingCost returns what Used counts for a setting.
+func settingCost(name string) int64 { return namedCost + 80 + stringCost(len(name)) }
+
+// MaySet reports whether a client may say PAUSE bcast or QPURGE bcast for a queue: the error is ErrTooManySettings or
+// ErrNoMemory. What other nodes and the log say has no such limit, because its client has had its answer.
+func (s *Shard) MaySet(name []byte) error {
+	switch {
+	case s.settings.find(string(name)) != nil:
+	case s.settings.Len() >= settingsMax:
+		return ErrTooManySettings
+	case !s.mayGrow(s.usage.Settings) && !s.hasQueue(name):
+		return ErrNoMemory
+	}
+	return nil
+}
 
 // settingOf returns the setting of a queue. It makes one if there is none.
 func (s *jobTable) settingOf(name []byte) *setting {
-	st := s.settings[string(name)]
+	key := string(name)
+	st := s.settings.find(key)
 	if st == nil {
 		st = &setting{}
-		if len(s.settings) < settingsMax {
-			s.settings[string(name)] = st
-		}
+		s.settings.Set(key, st)
+		s.account(&s.usage.Settings, settingCost(key))
 	}
 	return st
+}
+
+func (s *jobTable) dropSetting(name string, st *setting) {
+	s.noteSettingRecord(name, st, 0)
+	s.settings.Delete(name)
+	s.account(&s.usage.Settings, -settingCost(name))
 }
 
 // latest returns when something was last said about a queue, by the clock of the node that said it.
 func (st *setting) latest() int64 { return max(st.pausedAt, slices.Max(st.purged[:])) }
 
-// dropOldSettings forgets settings that no node needs to hear of any more.
-func (s *jobTable) dropOldSettings(now int64) {
-	if now < s.settingsAt {
-		return
-	}
-	s.settingsAt = now + settingsCheck
-	s.dropOldSchedules(now)
-	for name, st := range s.settings {
-		if st.pause == 0 && now-st.latest() > settingLasts {
-			s.noteSettingRecord(name, st, 0)
-			delete(s.settings, name)
-		}
-	}
-}
-
-// endSettings ends all settings, because this node has left its cluster. The next dropOldSettings forgets them.
+// endSettings ends all settings, because this node has left its cluster. dropEnded forgets them.
 func (s *jobTable) endSettings(fx *Effects) {
-	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
-		st := s.settings[name]
+	for name, st := range s.settings.Scan {
 		st.pause, st.pausedAt, st.purged = 0, 0, purgeTimes{}
 		s.logSetting(name, st, fx)
 	}
-	s.settingsAt = 0
 }
 
 // pauseAll notes a PAUSE for all nodes, and tells them. A node whose link does not answer is told too: it may have
@@ -84,17 +85,47 @@ func (s *protocol) sendPause(now int64, to Set, name []byte, st *setting, fx *Ef
 
 // onPause is called when another node says PAUSE for all. Version 0.1 does not say when that was.
 func (s *Shard) onPause(now int64, m *Message, fx *Effects) error {
-	st, p := s.settingOf(m.Queue), Pause(m.Count)&(PauseIn|PauseOut)
-	at := m.Left
-	if at == 0 {
-		at = max(now, st.pausedAt+1)
+	var last setting
+	if st := s.settings.find(string(m.Queue)); st != nil {
+		last = *st
 	}
-	if at < st.pausedAt || at == st.pausedAt && p <= st.pause {
+	p, at := Pause(m.Count)&(PauseIn|PauseOut), m.Left
+	if at == 0 {
+		at = max(now, last.pausedAt+1)
+	}
+	if at < last.pausedAt || at == last.pausedAt && p <= last.pause {
 		return nil
 	}
+	q, err := s.queueToPause(m.Queue, p)
+	if err != nil {
+		return err
+	}
+	st := s.settingOf(m.Queue)
 	st.pause, st.pausedAt = p, at
 	s.logSetting(string(m.Queue), st, fx)
-	return s.SetPause(now, m.Queue, p, false, fx)
+	s.pauseQueue(now, q, p, fx)
+	return nil
+}
+
+// queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
+func (s *jobTable) queueToPause(name []byte, p Pause) (*queue, error) {
+	if p == 0 && s.PauseState(name) == 0 {
+		return nil, nil
+	}
+	return s.intern(name)
+}
+
+// pauseQueue sets the pause of a queue that queueToPause has returned.
+func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
+	if q == nil {
+		return
+	}
+	s.makeLive(q, now)
+	if q.pause != p {
+		q.pause = p
+		s.logQueue(q, fx)
+	}
+	s.serveWaiters(now, q, fx)
 }
 
 // PurgeElsewhere tells the other nodes to purge a queue too: the jobs of some classes that were created up to the time
@@ -109,9 +140,9 @@ func (s *protocol) sendPurge(now int64, to Set, name []byte, which Classes, unti
 
 // PurgeNews returns the classes for which this node has not done a QPURGE that is valid for all nodes.
 func (s *Shard) PurgeNews(name []byte, which Classes, until int64) (news Classes) {
-	st := s.settings[string(name)]
+	st := s.settings.find(string(name))
 	for k := range numJobClasses {
-		if which&Purgeable>>k&1 != 0 && (st == nil || until > st.purged[k]) {
+		if which>>k&1 != 0 && (st == nil || until > st.purged[k]) {
 			news |= k.Of()
 		}
 	}
@@ -129,33 +160,27 @@ func (s *Shard) NotePurge(name []byte, which Classes, until int64, fx *Effects) 
 	s.logSetting(string(name), st, fx)
 }
 
-// tellSettings tells nodes with a new link what is valid for all nodes. The others hear what is new, because the node
-// that said it may be lost.
-func (s *protocol) tellSettings(now int64, changed Set, fx *Effects) {
-	if changed.Empty() || planted.Is(planted.SilentPause) {
-		return
+// tellSetting tells nodes with a new link what is valid for all nodes. The others hear what is new, because the node
+// that said it may be lost. A node that is suspected or slow is told too: it gets no other new link.
+func (s *protocol) tellSetting(now int64, to Set, name string, st *setting, fx *Effects) {
+	if now-st.latest() <= settingNews {
+		to = to.Or(s.view.Linked)
 	}
-	knows := s.view.Linked.Minus(s.view.Older)
-	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
-		st, to := s.settings[name], knows
-		if now-st.latest() > settingNews {
-			to = knows.And(changed)
+	to = to.Minus(s.view.Older)
+	if st.pausedAt != 0 {
+		s.sendPause(now, to, []byte(name), st, fx)
+	}
+	for k, until := range st.purged {
+		if until == 0 || slices.Index(st.purged[:], until) < k {
+			continue
 		}
-		if st.pausedAt != 0 {
-			s.sendPause(now, to, []byte(name), st, fx)
-		}
-		for k, until := range st.purged {
-			if until == 0 || slices.Index(st.purged[:], until) < k {
-				continue
+		var which Classes
+		for other, u := range st.purged {
+			if u == until {
+				which |= Class(other).Of()
 			}
-			var which Classes
-			for other, u := range st.purged {
-				if u == until {
-					which |= Class(other).Of()
-				}
-			}
-			s.sendPurge(now, to, []byte(name), which, until, fx)
 		}
+		s.sendPurge(now, to, []byte(name), which, until, fx)
 	}
 }
 
@@ -193,7 +218,7 @@ func cutSetting(src []byte) (name []byte, st setting, err error) {
 
 // logSetting writes the record of a setting.
 func (s *jobTable) logSetting(name string, st *setting, fx *Effects) {
-	if s.segment == 0 || s.settings[name] != st {
+	if s.segment == 0 {
 		return
 	}
 	s.noteSettingRecord(name, st, s.segment)
@@ -211,24 +236,23 @@ func (s *jobTable) noteSettingRecord(name string, st *setting, segment uint32) {
 	s.moveRecord(&st.recordedIn, segment, int64(settingFixed+len(name)))
 }
 
-// rewriteSettings writes the records of settings again that are in segments before below, as long as they fit.
+// rewriteSettings goes on with writing the records of settings again that are in segments before below, as long as they
+// fit.
 func (s *jobTable) rewriteSettings(below uint32, fits func(int64) bool, fx *Effects) (done bool) {
-	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
-		if st := s.settings[name]; st.recordedIn < below {
-			if !fits(int64(settingFixed + len(name))) {
-				return false
-			}
-			s.logSetting(name, st, fx)
+	return s.settings.step(&s.rewritten.settings, func(name string, st *setting) bool {
+		if st.recordedIn >= below {
+			return true
 		}
-	}
-	return true
+		if !fits(int64(settingFixed + len(name))) {
+			return false
+		}
+		s.logSetting(name, st, fx)
+		return true
+	})
 }
 
 func (s *jobTable) replaySetting(r *record) {
 	st := s.settingOf(r.queue)
-	recordedIn := st.recordedIn
-	if *st = r.setting; s.settings[string(r.queue)] == st {
-		st.recordedIn = recordedIn
-		s.noteSettingRecord(string(r.queue), st, s.segment)
-	}
+	st.pause, st.pausedAt, st.purged = r.setting.pause, r.setting.pausedAt, r.setting.purged
+	s.noteSettingRecord(string(r.queue), st, s.segment)
 }

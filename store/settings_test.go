@@ -143,9 +143,9 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	same := func() {
 		t.Helper()
 		fresh, _ := l.restart(Trust{Complete: true})
-		require.Len(t, fresh.s.settings, 3)
-		for name, st := range l.s.settings {
-			require.Equal(t, *st, *fresh.s.settings[name], name)
+		require.Equal(t, 3, fresh.s.settings.Len())
+		for name, st := range l.s.settings.Scan {
+			require.Equal(t, *st, *fresh.s.settings.find(name), name)
 		}
 		l.requireSame(fresh)
 	}
@@ -156,8 +156,8 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	l.saveRecords()
 	same()
 	fresh, _ := l.restart(Trust{Complete: true, Shift: 5000})
-	require.Equal(t, l.now+5000, fresh.s.settings["purged"].purged[ClassDead])
-	require.Equal(t, l.s.settings["free"].pausedAt, fresh.s.settings["free"].pausedAt)
+	require.Equal(t, l.now+5000, fresh.s.settings.find("purged").purged[ClassDead])
+	require.Equal(t, l.s.settings.find("free").pausedAt, fresh.s.settings.find("free").pausedAt)
 }
 
 // A node that has left its cluster forgets what was valid there, also after a restart. So it does not tell its next
@@ -174,11 +174,12 @@ func TestSettingsEndWithTheCluster(t *testing.T) {
 	for _, r := range []*testShard{l.testShard, fresh} {
 		r.s.SetView(peers)
 		r.fx.Outbox.Reset()
-		r.s.Relink(r.now, SetOf(1), &r.fx)
+		r.s.Relink(r.now, SetOf(1))
+		require.False(t, r.s.CatchUp(r.now, &r.fx))
 		require.Empty(t, r.fx.Outbox.Mail)
 		require.Zero(t, r.s.PauseState([]byte("paused")))
 		r.s.Sweep(r.now, 300_000, 10, &r.fx)
-		require.Empty(t, r.s.settings)
+		require.Zero(t, r.s.settings.Len())
 	}
 	require.Empty(t, l.liveBytes())
 }
@@ -192,13 +193,13 @@ func TestOldSettingsAreForgotten(t *testing.T) {
 	require.NoError(t, l.s.SetPause(l.now, []byte("free"), 0, true, &l.fx))
 	l.s.NotePurge([]byte("purged"), Purgeable, l.now, &l.fx)
 	l.saveRecords()
-	l.now += settingLasts
+	l.now += keptForAbsent
 	l.s.Sweep(l.now, 300_000, 10, &l.fx)
-	require.Len(t, l.s.settings, 3)
-	l.now += settingsCheck
+	require.Equal(t, 3, l.s.settings.Len())
+	l.now += expiryPause
 	l.s.Sweep(l.now, 300_000, 10, &l.fx)
-	require.Len(t, l.s.settings, 1)
-	require.Contains(t, l.s.settings, "paused")
+	require.Equal(t, 1, l.s.settings.Len())
+	require.NotNil(t, l.s.settings.find("paused"))
 	l.rewrite()
 	require.Len(t, l.segments[0], 2, "the pause of this node, and that of all")
 }

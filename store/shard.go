@@ -14,6 +14,15 @@ var (
 	ErrFull          = errors.New("store: shard cannot address more jobs")
 )
 
+// Errors of commands that would add to a table that is full. Their texts are for clients.
+var (
+	ErrNoMemory    = errors.New("the node uses more memory than maxmemory allows; INFO memory says for what")
+	ErrTooManyAcks = errors.New("this node does not know the job, and keeps too many acknowledgements for nodes that do not answer " +
+		"(100,000, or fewer above maxmemory); try again, or send ACKJOB to the node that delivered the job")
+	ErrTooManySettings = errors.New("the node remembers PAUSE bcast and QPURGE bcast for too many queues, each for seven days; " +
+		"send the command to each node, without bcast")
+)
+
 // Errors of Working.
 var (
 	ErrNoJob   = errors.New("store: job is not known")
@@ -57,7 +66,6 @@ type Shard struct{ protocol }
 func NewShard(now int64, limits Limits) *Shard {
 	s := &Shard{}
 	s.limits, s.seed, s.since, s.view, s.demand = limits, limits.Seed, 1, &View{}, map[string][]need{}
-	s.settings, s.schedules = map[string]*setting{}, map[string]*schedule{}
 	s.init(now)
 	return s
 }
@@ -96,26 +104,35 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 				fx.Wakes = append(fx.Wakes, t.waiter)
 			}
 		}
+		s.cancelRequest(now, q, fx)
 		if s.limits.Queues != nil {
 			s.limits.Queues.Give()
 		}
 	}
 	for _, h := range slices.Sorted(maps.Keys(s.adders)) {
-		s.sendID(now, s.others(h), MsgDelJob, &s.slots.get(h).id, fx)
+		s.sendDelJob(now, s.others(h), &s.slots.get(h).id, FlagVoid|FlagDeleted, fx)
 		s.notifyAdder(h, ErrRemoved, fx)
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), compareIDs) {
-		if c := s.claims.byID[id]; c.spec.Adder != nil {
+		c := s.claims.byID[id]
+		if s.account(&s.usage.Other, -c.cost()); c.spec.Adder != nil {
 			fx.Added = append(fx.Added, Added{c.spec.Adder, ErrRemoved})
 		}
 	}
+	s.flushWatches(now, fx)
 	for id := range s.orphanAcks {
 		s.dropOrphanAck(&id)
 	}
 	s.init(now)
 	s.logFlush(low, high, fx)
 	if s.view.Known.Empty() { // the node has left its cluster
-		clear(s.demand)
+		for key := range s.demand {
+			s.setDemand(key, nil)
+		}
+		for _, key := range s.purges.Keys() {
+			s.dropPurge(key)
+		}
+		s.expiry.nextAt = 0
 		s.endSettings(fx)
 		s.endSchedules(now, fx)
 	}

@@ -22,9 +22,10 @@ type jobTable struct {
 	waited          *queue                // the first of the queues with waiting consumers
 	evictable       *btree.BTreeG[uint32] // jobs that will never be delivered again, oldest first
 	lastCtime       int64
-	newest          int64      // the latest creation time of jobs that came from other nodes
-	used            int64      // bytes, see Used
-	usage           Usage      // the parts of used, without Jobs
+	newest          int64 // the latest creation time of jobs that came from other nodes
+	used            int64 // bytes, see Used
+	usage           Usage // the parts of used, without Jobs
+	pressure        Pressure
 	shown           Job        // the view that jobView returns,
 	shownAttributes Attributes // and its attributes
 	counts          Counts     // of all queues; Jobs without the active ones
@@ -40,10 +41,9 @@ type jobTable struct {
 	shift     int64  // ms by which this node's clock is ahead of the log's
 	clock     loggedClock
 
-	settings   map[string]*setting // what is valid for all nodes, by queue
-	settingsAt int64               // when to look for old ones next
-
-	schedules map[string]*schedule // by name
+	settings  named[setting] // what is valid for all nodes, by queue
+	schedules named[schedule]
+	rewritten struct{ settings, schedules cursor } // how far Rewrite is with them
 
 	tokens map[ID]jobToken // of jobs that were delivered with one
 	keys   *keys           // of jobs that were added with one
@@ -74,7 +74,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 400
+	queueFixed = 620
 	delayBytes = 4
 )
 

@@ -92,6 +92,9 @@ func (s *Shard) Evict(now int64, n int, fx *Effects) int {
 		if !ok {
 			return i
 		}
+		if !s.handedOver(h) {
+			s.end(now, h, Gone, false, fx)
+		}
 		s.drop(now, h, fx)
 	}
 	return n

@@ -121,24 +121,16 @@ func (s *jobTable) settleTokens() {
 	}
 }
 
-// tellLeases goes on with telling nodes with a new link about jobs with a token, and about their leases. They may
-// know only an older token. more says that it must be called again.
-func (s *protocol) tellLeases(now int64, fx *Effects) (more bool) {
-	for len(s.leaseNews) > 0 {
-		if len(fx.Outbox.Buf) >= maxOutbox {
-			return true
-		}
-		if h := s.index.find(&s.leaseNews[0]); h != 0 {
-			switch j, to := s.slots.get(h), s.others(h).And(s.leaseNewsTo); {
-			case to.Empty():
-			case s.slots.copies(h).leased(j, now):
-				s.sendLeased(now, h, to, MsgLeased, fx)
-			case j.retry > 0: // any message carries the token
-				s.send(now, to, false, &Message{Kind: MsgHolders, ID: j.id, Holders: SetOf(Self)}, fx)
-			}
-		}
-		s.leaseNews = s.leaseNews[1:]
+// tellLease tells nodes with a new link about a job with a token, and about its lease. They may know only an older token.
+func (s *protocol) tellLease(now int64, to Set, h uint32, fx *Effects) {
+	j := s.slots.get(h)
+	if to = to.And(s.others(h)); to.Empty() || s.tokens[j.id].value == 0 {
+		return
 	}
-	s.leaseNews, s.leaseNewsTo = nil, Set{}
-	return false
+	switch {
+	case s.slots.copies(h).leased(j, now):
+		s.sendLeased(now, h, to, MsgLeased, fx)
+	case j.retry > 0: // any message carries the token
+		s.send(now, to, false, &Message{Kind: MsgHolders, ID: j.id, Holders: SetOf(Self)}, fx)
+	}
 }

@@ -19,7 +19,7 @@ func (n *meshNode) take(queue string) (token int64) {
 }
 
 func (n *meshNode) ackDelivery(id ID, token int64) (done bool) {
-	n.apply(func(s *Shard) { done = s.AckDelivery(n.mesh.now, &id, token, &n.fx) })
+	n.apply(func(s *Shard) { done, _ = s.AckDelivery(n.mesh.now, &id, token, &n.fx) })
 	return done
 }
 
@@ -121,7 +121,9 @@ func TestTokenOfPlainDelivery(t *testing.T) {
 	require.Len(t, r.fetch("q", 1), 1)
 	require.True(t, r.s.Outdated(&id, token))
 	r.check()
-	require.False(t, r.s.AckDelivery(r.now, &id, token, &r.fx))
+	acked, err := r.s.AckDelivery(r.now, &id, token, &r.fx)
+	require.NoError(t, err)
+	require.False(t, acked)
 	require.True(t, r.s.Ack(r.now, &id, &r.fx))
 	require.Empty(t, r.s.tokens)
 	r.check()

@@ -40,3 +40,25 @@ func (s *jobTable) account(part *int64, bytes int64) {
 	*part += bytes
 	s.used += bytes
 }
+
+// Pressure says how the memory of the whole node compares with maxmemory.
+type Pressure uint8
+
+const (
+	MemoryEnough   Pressure = iota
+	MemoryShort             // the node takes no new jobs
+	MemoryExceeded          // it uses more than maxmemory
+)
+
+// SetPressure says how short the node is of memory from now on.
+func (s *jobTable) SetPressure(p Pressure) { s.pressure = p }
+
+// partReserve is how many bytes a part of Usage may always have. With it, consumers and operators can go on working
+// with a node that jobs have filled.
+const partReserve = 64 << 10
+
+// mayGrow reports whether a command may add to a part of Usage that has so many bytes.
+func (s *jobTable) mayGrow(part int64) bool { return s.pressure < MemoryExceeded || part < partReserve }
+
+// stringCost returns what the runtime allocates for a string of n bytes, about.
+func stringCost(n int) int64 { return int64(n+n/16+15) &^ 15 }

@@ -208,17 +208,15 @@ func wideSet(nodes []uint16) bool {
 // verifySums compares what the shard counts with the sums.
 func (s *Shard) verifySums(sum *recount) error {
 	sum.used += int64(tokenCost * len(s.tokens))
-	for _, o := range s.keys.byID {
-		sum.used += keyCost + int64(len(o.key))
-	}
-	for _, sc := range s.schedules {
-		sum.used += sc.cost()
-	}
+	parts := s.recountUsage()
+	sum.used += parts.Total() - parts.Queues // verifyQueues has added these
 	switch {
 	case !freed(s.freeQueues, len(s.queues), func(i int) bool { return s.queues[i] == nil }):
 		return broken("the free places of queues are not %v", s.freeQueues)
 	case sum.used != s.used:
 		return broken("%d bytes are used, %d are accounted", sum.used, s.used)
+	case parts != s.usage:
+		return broken("the memory is used for %+v, accounted is %+v", parts, s.usage)
 	case sum.evictable != s.evictable.Len():
 		return broken("%d jobs are evictable, %d are listed", sum.evictable, s.evictable.Len())
 	case sum.adders != len(s.adders):
@@ -256,12 +254,12 @@ func (s *Shard) verifySums(sum *recount) error {
 			sum.live[o.recordedIn] += o.recordSize()
 		}
 	}
-	for _, sc := range s.schedules {
+	for _, sc := range s.schedules.Scan {
 		if s.inLog(sc.recordedIn) {
 			sum.live[sc.recordedIn] += sc.recordSize()
 		}
 	}
-	for name, st := range s.settings {
+	for name, st := range s.settings.Scan {
 		if s.inLog(st.recordedIn) {
 			sum.live[st.recordedIn] += int64(settingFixed + len(name))
 		}
@@ -341,7 +339,7 @@ func (s *Shard) verifyKeys() error {
 		}
 		last = max(last, o.recordedIn)
 	}
-	if all := len(k.byID); all != named || all != listed || over != k.over.Len() || unasked != k.unasked.Len() {
+	if all := len(k.byID); all != named || all != listed || over != k.over.Len() || over != k.kept.Len() || unasked != k.unasked.Len() {
 		return broken("%d keys: %d by name, %d records, %d over of %d, %d unasked of %d", all, named, listed, over, k.over.Len(), unasked, k.unasked.Len())
 	}
 	for id, c := range s.claims.byID {

@@ -145,9 +145,10 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`is known, but has an orphan acknowledgement`: func(r *testShard) {
 			h, _, _ := r.jobInState(Queued)
 			r.s.orphanAcks[r.s.slots.get(h).id] = &orphanAck{etime: maxTime, ptime: maxTime}
+			r.s.account(&r.s.usage.Other, orphanAckCost)
 		},
 		`no node needs its jobs`:     func(r *testShard) { r.s.demand["x"] = nil },
-		`these nodes need its jobs`:  func(r *testShard) { r.s.demand["x"] = []need{{node: 1}, {node: 2}, {node: 1}} },
+		`these nodes need its jobs`:  func(r *testShard) { r.s.setDemand("x", []need{{node: 1}, {node: 2}, {node: 1}}) },
 		`or its RETRY`:               func(r *testShard) { _, j, _ := r.findJob(again); j.retry, j.qtime = 0, 0 },
 		`will never be queued again`: func(r *testShard) { _, j, _ := r.findJob(leased); j.qtime = 0 },
 		`may be evicted, but also delivered`: func(r *testShard) {

@@ -46,7 +46,7 @@ func TestWatch(t *testing.T) {
 			for _, n := range m.nodes {
 				require.Len(t, n.ended, 1, "%s, %d copies, node %d", name, repl, n.num)
 				e := n.ended[0]
-				require.Equal(t, []any{id, test.want, true}, []any{e.ID, e.Outcome, e.Watched}, "%s, node %d", name, n.num)
+				require.Equal(t, []any{id, "q", test.want, true}, []any{e.ID, e.Queue, e.Outcome, e.Watched}, "%s, node %d", name, n.num)
 				require.Equal(t, test.want == Died && n.num == 0, e.Here)
 				if test.want == Died {
 					require.Equal(t, "why", e.Reason)
@@ -111,6 +111,141 @@ func TestWatchUnknownJob(t *testing.T) {
 	m.pass(100_000)
 	for _, n := range m.nodes {
 		n.apply(func(s *Shard) { s.RenewWatches(m.now, func(*ID) bool { return false }, &n.fx) })
-		require.Empty(t, n.s.watches)
+		require.Zero(t, n.s.watches.Len())
 	}
+}
+
+// outcomes returns what each living node says about a job when a client begins to wait for it now. It is Lives if the
+// node says nothing within a moment.
+func (m *mesh) outcomes(id ID) (all []Outcome) {
+	for _, n := range m.nodes {
+		if !n.alive {
+			continue
+		}
+		n.ended = nil
+		outcome := n.watch(id)
+		if m.pass(10); len(n.ended) > 0 {
+			outcome = n.ended[0].Outcome
+		}
+		all = append(all, outcome)
+	}
+	return all
+}
+
+// A holder is down when a job ends, so the others keep the end for it. They say done only if the job was acknowledged:
+// at any node, after a restart, and to the holder when it returns.
+func TestOnlyAcknowledgedJobsAreDone(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		end  func(n *meshNode, id ID)
+		want Outcome
+	}{
+		"ACKJOB": {func(n *meshNode, id ID) { require.True(t, n.ack(id)) }, Done},
+		"QPURGE": {func(n *meshNode, _ ID) { n.apply(func(*Shard) { n.purge("q", Purgeable) }) }, Gone},
+		"LREM": {func(n *meshNode, _ ID) {
+			n.apply(func(s *Shard) {
+				s.purgeJob(n.mesh.now, s.toBeMoved(&Move{From: []byte("q")}, &n.fx), s.names["q"], &n.fx)
+			})
+		}, Gone},
+		"LMOVE":       {func(n *meshNode, _ ID) { require.True(t, n.move("q", "b")) }, Gone},
+		"LMOVE twice": {func(n *meshNode, _ ID) { require.True(t, n.move("q", "b") && n.move("b", "c")) }, Gone},
+	} {
+		for _, then := range []string{"nothing", "restart", "stop"} {
+			t.Run(name+", then "+then, func(t *testing.T) {
+				m := newMesh(t, 3)
+				a, away := m.nodes[0], m.nodes[1]
+				m.fail(2)
+				id, _ := a.add(m.spec("q", "b", 2, 2, 50))
+				m.pass(5)
+				m.connect(2)
+				require.Equal(t, Lives, away.watch(id))
+				m.pass(5)
+				m.fail(1)
+				test.end(a, id)
+				m.pass(5)
+				if then == "restart" {
+					restartFromLog(a, Trust{Complete: true}, logSnapshot(a)...)
+				}
+				require.Equal(t, []Outcome{test.want, test.want}, m.outcomes(id))
+				if then == "stop" {
+					a.retire(true)
+				}
+				m.connect(1)
+				m.pass(5000)
+				require.Len(t, away.ended, 1)
+				require.Equal(t, test.want, away.ended[0].Outcome)
+			})
+		}
+	}
+}
+
+// A job ends before its producer has an answer. No node that has got a copy says that it is done.
+func TestWithdrawnJobsAreNotDone(t *testing.T) {
+	t.Parallel()
+	for name, withdraw := range map[string]func(s *Shard, now int64, id *ID, fx *Effects){
+		"timeout":  func(s *Shard, now int64, id *ID, fx *Effects) { s.GiveUp(now, id, fx) },
+		"DELJOB":   func(s *Shard, now int64, id *ID, fx *Effects) { s.Delete(now, id, fx) },
+		"FLUSHALL": func(s *Shard, now int64, _ *ID, fx *Effects) { s.Flush(now, 0, 65535, fx) },
+		"refused": func(s *Shard, now int64, id *ID, fx *Effects) {
+			require.NoError(t, s.Receive(now, 2, &Message{Kind: MsgDropped, ID: *id}, fx))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMesh(t, 3)
+			a, b := m.nodes[0], m.nodes[1]
+			m.partition([]int{0, 1}, []int{2})
+			sp := m.spec("q", "b", 3, 3, 50)
+			id, _ := a.add(sp)
+			a.apply(func(s *Shard) { s.setKey(&id, keyName{"q", "key"}, m.now, m.now+60_000, Set{}, &a.fx) })
+			m.pass(5)
+			require.Equal(t, Lives, b.watch(id))
+			m.pass(5)
+			a.apply(func(s *Shard) { withdraw(s, m.now, &id, &a.fx) })
+			m.pass(10)
+			require.Len(t, b.ended, 1)
+			require.Equal(t, Gone, b.ended[0].Outcome)
+			require.Empty(t, a.s.keys.byID, "the producer may add the job again")
+		})
+	}
+}
+
+// A client that waits hears of a job that is evicted or flushed.
+func TestWatchOfRemovedJob(t *testing.T) {
+	t.Parallel()
+	for name, remove := range map[string]func(s *Shard, fx *Effects){
+		"evicted": func(s *Shard, fx *Effects) { s.Evict(t0, 1, fx) },
+		"flushed": func(s *Shard, fx *Effects) { s.Flush(t0, 0, 65535, fx) },
+	} {
+		m := newMesh(t, 2)
+		a := m.nodes[0]
+		id, _ := a.add(m.spec("q", "b", 1, 1, 0))
+		a.fetch("q", 1)
+		require.Equal(t, []Outcome{Lives, Lives}, m.outcomes(id))
+		a.apply(func(s *Shard) { remove(s, &a.fx) })
+		m.pass(5)
+		for _, n := range m.nodes {
+			require.Len(t, n.ended, 1, name)
+			require.Equal(t, Gone, n.ended[0].Outcome, name)
+		}
+	}
+}
+
+// A node without space for watches refuses those of unknown jobs, but still reports the end of its own jobs.
+func TestWatchAtAFullNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "b", 1, 1, 50))
+	a.s.SetPressure(MemoryExceeded)
+	for ok := true; ok; {
+		unknown := a.newID("q", false)
+		_, ok = a.s.Watch(m.now, &unknown, &Effects{})
+		require.Less(t, a.s.Usage().Other, int64(2*partReserve))
+	}
+	require.Equal(t, Lives, b.watch(id))
+	m.pass(5)
+	require.True(t, a.ack(id))
+	m.pass(5)
+	require.Len(t, b.ended, 1)
+	require.Equal(t, Done, b.ended[0].Outcome)
 }

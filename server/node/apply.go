@@ -72,7 +72,7 @@ func (n *Node) applyToTwo(sh, second *shard, need reservation, logged *LogPos, d
 			continue
 		}
 		logged.Add(out.logged)
-		n.timers.reschedule(out.nextTimer, n.queues.taken.Load() > 0)
+		n.timers.reschedule(out.nextTimer, n.hasUpkeep())
 		for _, w := range out.wakes {
 			if planted.Is(planted.LostWake) {
 				continue
@@ -175,6 +175,7 @@ func (n *Node) prepare(sh *shard, j *journal) {
 		sh.store.Detach()
 	}
 	sh.store.SetView(n.peers.view.Load())
+	sh.store.SetPressure(n.pressure())
 }
 
 // finish is called after a change of a shard. It returns when the next timer of the shard ends.

@@ -6,8 +6,8 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// The methods in this file change one job, which the caller names by its id. An error means that the log had no space:
-// then the job did not change. The methods of store.Shard with the same names say more.
+// The methods in this file change one job, which the caller names by its id. After an error, usually because the log
+// had no space, the job has not changed. The methods of store.Shard with the same names say more.
 
 // onJob applies a change to the shard of a job.
 func (n *Node) onJob(id *store.ID, logged *LogPos, do change) error {
@@ -28,8 +28,9 @@ type Delivered struct {
 }
 
 // AckAll is Ack for many jobs, and returns how many it has acknowledged. Neighbours in the same shard share one change.
-// After an error, some of the jobs may be acknowledged.
+// After an error, some of the jobs may be acknowledged; after store.ErrTooManyAcks, all that the node knows are.
 func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
+	var refused error
 	for len(jobs) > 0 && err == nil {
 		sh, k := n.byHash(jobs[0].ID.Hash()), 1
 		for k < min(len(jobs), fetchBatch) && n.byHash(jobs[k].ID.Hash()) == sh {
@@ -40,14 +41,17 @@ func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
 				s.Expect(&jobs[i].ID)
 			}
 			for i := range jobs[:k] {
-				if s.AckDelivery(now, &jobs[i].ID, jobs[i].Token, fx) {
+				switch ok, err := s.AckDelivery(now, &jobs[i].ID, jobs[i].Token, fx); {
+				case ok:
 					acked++
+				case err != nil:
+					refused = err
 				}
 			}
 		})
 		jobs = jobs[k:]
 	}
-	return acked, err
+	return acked, cmp.Or(err, refused)
 }
 
 // FastAck removes a job from all nodes and reports whether it was known here. It tells the other nodes once, and does

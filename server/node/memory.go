@@ -9,7 +9,7 @@ const (
 	fullPercent = 95
 )
 
-// Used returns the memory of jobs and queues in bytes.
+// Used returns the memory that maxmemory limits, in bytes. MemoryParts says what it is used for.
 func (n *Node) Used() (bytes int64) {
 	for i := range n.shards {
 		bytes += n.shards[i].used.Load()
@@ -49,6 +49,18 @@ func (n *Node) MemoryLevel() int {
 		return 0
 	}
 	return memoryLevel(n.memory())
+}
+
+// pressure returns what the shards must know about the memory.
+func (n *Node) pressure() store.Pressure {
+	level := n.MemoryLevel()
+	switch {
+	case level == 0:
+		return store.MemoryEnough
+	case level == 2 && n.Used() > n.maxMemory.Load():
+		return store.MemoryExceeded
+	}
+	return store.MemoryShort
 }
 
 func memoryLevel(bytes, limit int64) int {

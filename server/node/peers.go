@@ -71,13 +71,13 @@ type peers struct {
 	relinked  []uint16 // peers whose links began or ended; see relink
 	removed   []uint16 // nodes that left the cluster and may still be holders of jobs; see forgetRemoved
 	restarted []uint16 // peers that have restarted; see resumeCopies
-	purges    []purge  // purges that peers asked for; see runPeerPurges
 
 	resumeNeeded atomic.Bool  // upkeep must call resumeCopies
 	checkNeeded  atomic.Bool  // upkeep must call checkCopies
 	lostAfter    atomic.Int64 // see SetRepair
 	repairRate   atomic.Int64
-	repairLeft   int64        // bytes that the last repairCopies did not use, or less than 0 if it used too many
+	repairLeft   int64 // bytes that the last repairCopies did not use, or less than 0 if it used too many
+	catchUp      catchUp
 	resetMu      sync.RWMutex // held for writing during Reset
 
 	invalid      atomic.Int64     // messages that no node can have sent
@@ -133,6 +133,7 @@ func (n *Node) initPeers(bus *Bus) {
 			return bus.Dial(ctx, hex.EncodeToString(id[:]))
 		},
 		Heard: func(h replication.Hello, remote net.Addr) {
+			n.noteSession(h.ID, h.Session)
 			n.noteLink(h.ID)
 			if bus.Heard != nil {
 				bus.Heard(hex.EncodeToString(h.ID[:]), h.Host, int(h.Port), int(h.BusPort))
@@ -153,6 +154,13 @@ func (n *Node) noteLink(id store.NodeID) {
 		m.away = true
 		p.relinked = append(p.relinked, m.number)
 		p.resumeNeeded.Store(true)
+	}
+}
+
+// noteSession forgets what a peer has asked for over its earlier links. It may have restarted, and never send a message.
+func (n *Node) noteSession(id store.NodeID, session uint64) {
+	if peer := (*n.peers.senders.Load())[id]; peer != nil && peer.session.Swap(session) != session {
+		n.onEachShard(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(peer.number) })
 	}
 }
 

@@ -69,6 +69,9 @@ func (n *Node) HandOver(ctx context.Context) (remaining int) {
 // complete. The owner of a Manual node calls it until a complete round has no remaining jobs.
 func (n *Node) HandOverSome() (remaining int, complete bool) {
 	h, keeps := &n.handOver, n.KeepsJobs()
+	if n.runPeerPurges() { // the peers have purged already, and would keep these jobs
+		return h.remaining, false
+	}
 	for h.shard < len(n.shards) {
 		n.updateView()
 		anyPeer, capacity := n.peerCapacity()

@@ -1,109 +1,100 @@
 package node
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 )
 
-// purgeBatch is how many jobs a purge looks at before it releases the shard's lock for a moment.
+// purgeBatch is how many jobs or keys a purge looks at before it releases the shard's lock for a moment.
 const purgeBatch = 256
-
-// purge is a running QPURGE of one queue.
-type purge struct {
-	queue        string
-	classes      store.Classes
-	createdUntil int64 // nanoseconds since the epoch; jobs that were created later stay
-	toldAt       int64 // when the command was given, if it is for all nodes, ms
-	pos          int64 // position in the shard to continue from, -1 at the end
-}
 
 // Purge deletes the jobs of a queue that belong to the given classes, and returns how many. Other nodes that hold them
 // delete them, too. With bcast, all peers also purge their own jobs of the queue. They keep a job if it was created
 // after this moment by their clock or by the clock of this node.
+//
+// A purge of all classes also frees the keys that FOR keeps of finished jobs. If there are any, all nodes free theirs,
+// also without bcast: a key is taken as long as one node has it.
 func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *LogPos) (deleted int, err error) {
-	p := &purge{queue: string(name), classes: classes}
-	err = n.apply(n.byQueue(name), reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		p.createdUntil = s.Newest(now, true)
-		if bcast {
-			p.toldAt = now
+	if classes == store.Purgeable {
+		classes |= store.PurgeKeys
+	}
+	sh, p := n.byQueue(name), &store.Purging{Queue: string(name), Classes: classes}
+	var refused error
+	err = n.apply(sh, reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		p.CreatedUntil, p.ToldAt = s.Newest(now, true), now
+		if !bcast {
+			return
+		}
+		if refused = s.MaySet(name); refused == nil {
 			s.PurgeElsewhere(now, name, classes, now, fx)
 		}
 	})
-	for err == nil && p.pos >= 0 {
-		var k int
-		k, err = n.purgeStep(p, logged)
-		deleted += k
+	err = cmp.Or(err, refused)
+	for done := false; err == nil && !done; {
+		err = n.apply(sh, forJobs(purgeBatch), logged,
+			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })
 	}
-	if err == nil && bcast {
-		err = n.endBroadcastPurge(p, logged)
+	switch {
+	case err != nil:
+	case bcast:
+		err = n.endBroadcastPurge(p, classes, logged)
+	case p.Freed > 0 && n.Size() > 1:
+		err = n.endBroadcastPurge(p, store.PurgeKeys, logged)
 	}
-	return deleted, err
+	return p.Deleted, err
 }
 
-// purgeStep continues a purge with one batch.
-func (n *Node) purgeStep(p *purge, logged *LogPos) (deleted int, err error) {
-	name := []byte(p.queue)
-	err = n.apply(n.byQueue(name), forJobs(purgeBatch), logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		p.pos, deleted = s.Purge(now, name, p.classes, p.createdUntil, p.pos, purgeBatch, fx)
-	})
-	return deleted, err
-}
-
-const (
-	maxPeerPurges    = 1024 // purges of peers that may wait; more are ignored
-	peerPurgeBatches = 64   // batches of them that one upkeep handles
-)
-
-// addPeerPurge remembers a purge that a peer asks for. It deletes only jobs that this node knows now and that were
-// created before the peer sent the message. Jobs that are added later stay, unless the clocks of the nodes differ. A
-// purge from before the node started without jobs deletes nothing.
-func (n *Node) addPeerPurge(m *store.Message) {
-	q := purge{queue: string(m.Queue), toldAt: m.Left}
-	n.byQueue(m.Queue).read(func(s *store.Shard) {
-		q.classes, q.createdUntil = s.PurgeNews(m.Queue, store.Classes(m.Count), m.Left), s.Newest(min(n.clock.Now(), m.Left), false)
-	})
-	if q.createdUntil = min(q.createdUntil, m.Left*1e6+999_999); m.Left < n.emptyAt.Load() { // the end of that millisecond
-		q.createdUntil = 0
-	}
-	p := &n.peers
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if q.classes != 0 && len(p.purges) < maxPeerPurges {
-		p.purges = append(p.purges, q)
-	}
-}
-
-// endBroadcastPurge notes that this node has done a purge that all nodes do.
-func (n *Node) endBroadcastPurge(q *purge, logged *LogPos) error {
-	return n.apply(n.byQueue([]byte(q.queue)), reservation{changeSize + len(q.queue), aof.Urgent}, logged,
-		func(s *store.Shard, _ int64, fx *store.Effects) {
-			s.NotePurge([]byte(q.queue), q.classes, q.toldAt, fx)
+// endBroadcastPurge notes that this node has done a purge that all nodes do. It tells them, perhaps a second time: a link
+// that began during the purge has not carried the first message, and the setting was not there yet to be repeated.
+func (n *Node) endBroadcastPurge(p *store.Purging, classes store.Classes, logged *LogPos) error {
+	name := []byte(p.Queue)
+	return n.apply(n.byQueue(name), reservation{changeSize + len(name), aof.Urgent}, logged,
+		func(s *store.Shard, now int64, fx *store.Effects) {
+			s.NotePurge(name, classes, p.ToldAt, fx)
+			s.PurgeElsewhere(now, name, classes, p.ToldAt, fx)
 		})
 }
 
-// runPeerPurges continues the purges that peers asked for.
-func (n *Node) runPeerPurges() {
-	p := &n.peers
-	p.mu.Lock()
-	purges := p.purges
-	p.purges = nil
-	p.mu.Unlock()
-	for left := peerPurgeBatches; left > 0 && len(purges) > 0; left-- {
-		if _, err := n.purgeStep(&purges[0], &LogPos{}); err != nil {
-			break // the log has no space: try again at the next upkeep
-		}
-		if purges[0].pos < 0 {
-			if n.endBroadcastPurge(&purges[0], &LogPos{}) != nil {
-				break
+// addPeerPurge handles the PURGE of a peer.
+func (n *Node) addPeerPurge(m *store.Message) {
+	if m.Flags&store.FlagRepeat != 0 {
+		n.repeatFor(m.Who)
+		return
+	}
+	_ = n.apply(n.byQueue(m.Queue), reservation{}, &LogPos{},
+		func(s *store.Shard, now int64, _ *store.Effects) { s.PurgeLater(now, m, n.emptyAt.Load()) })
+}
+
+// One upkeep deletes about peerPurgeJobs jobs and keys for the purges of peers. Each step counts as peerPurgeStep more.
+const (
+	peerPurgeJobs = 32 << 10
+	peerPurgeStep = 8
+)
+
+// runPeerPurges continues the purges that peers asked for. The shards take turns. more says that the next call may
+// have work left.
+func (n *Node) runPeerPurges() (more bool) {
+	more = true
+	for left := peerPurgeJobs; more && left > 0; {
+		more = false
+		for i := range n.shards {
+			nameLen, waits := 0, false
+			if n.shards[i].read(func(s *store.Shard) { nameLen, waits = s.NextPurge() }); !waits {
+				continue
 			}
-			purges = purges[1:]
+			need := forJobs(purgeBatch + 1)
+			need.bytes += nameLen
+			err := n.apply(&n.shards[i], need, &LogPos{},
+				func(s *store.Shard, now int64, fx *store.Effects) {
+					left -= peerPurgeStep + s.ContinuePurges(now, purgeBatch, fx)
+				})
+			if err != nil {
+				return false // the log has no space: try again at the next upkeep
+			}
+			more = true
 		}
 	}
-	if len(purges) > 0 {
-		p.mu.Lock()
-		p.purges = slices.Concat(purges, p.purges)
-		p.mu.Unlock()
-	}
+	return more
 }

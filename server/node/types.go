@@ -104,6 +104,8 @@ var (
 	ErrMaxLen        = store.ErrMaxLen
 	ErrTooManyQueues = store.ErrTooManyQueues
 	ErrFull          = store.ErrFull
+	ErrNoMemory      = store.ErrNoMemory
+	ErrTooManyAcks   = store.ErrTooManyAcks
 	ErrRefused       = store.ErrRefused
 	ErrRemoved       = store.ErrRemoved
 	ErrNoJob         = store.ErrNoJob

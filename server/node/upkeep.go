@@ -7,8 +7,10 @@ import (
 // Upkeep is work that has no exact time. RunDue does it up to ten times a second. The node wakes up for it only while
 // hasUpkeep is true.
 
-// hasUpkeep reports whether the node has queues or peers.
-func (n *Node) hasUpkeep() bool { return n.queues.taken.Load() > 0 || n.Size() > 1 }
+// hasUpkeep reports whether the node has queues or peers, or is short of memory.
+func (n *Node) hasUpkeep() bool {
+	return n.queues.taken.Load() > 0 || n.Size() > 1 || n.MemoryLevel() > 0
+}
 
 const (
 	sweepBatch = 128 // queues of a shard that one upkeep looks at
@@ -34,6 +36,7 @@ func (n *Node) dropIdleQueues() {
 func (n *Node) upkeep() {
 	n.forgetRemoved()
 	n.shareFigures()
+	n.runPeerPurges()
 	if n.Size() == 1 {
 		return
 	}
@@ -42,6 +45,8 @@ func (n *Node) upkeep() {
 		n.relink()
 		n.resumeCopies()
 	}
+	n.catchUpPeers()
+	n.askAgain()
 	if n.peers.checkNeeded.Swap(false) {
 		n.checkCopies()
 	}
@@ -49,7 +54,6 @@ func (n *Node) upkeep() {
 	n.requestJobs()
 	n.onEachShard(func(s *store.Shard, now int64, fx *store.Effects) { s.Search(now, searchBatch, fx) })
 	n.drainStep()
-	n.runPeerPurges()
 }
 
 // relinkBatch is for how many jobs relink reserves space in the log.
@@ -66,7 +70,8 @@ func (n *Node) relink() {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		if !changed.Empty() { // this needs no space in the log, so that a full disk does not stop it
-			_ = n.apply(sh, reservation{}, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.Relink(now, changed, fx) })
+			_ = n.apply(sh, reservation{}, &LogPos{}, func(s *store.Shard, now int64, _ *store.Effects) { s.Relink(now, changed) })
+			p.catchUp.pending = true
 		}
 		for more := true; more; {
 			err := n.apply(sh, forJobs(relinkBatch), &LogPos{},

@@ -144,8 +144,9 @@ func (s *sim) drain() {
 func (s *sim) checkMemory() {
 	s.advance(s.now + queueIdleTime)
 	for _, p := range s.procs {
-		if used := p.node.Used(); used != 0 || p.node.Queues() != 0 {
-			s.fail("memory", nil, "node %d has no jobs, but still uses %d bytes and %d queues", p.num, used, p.node.Queues())
+		parts := p.node.MemoryParts() // settings and deleted schedules stay for a week
+		if used := p.node.Used() - parts.Settings - parts.Schedules; used != 0 || p.node.Queues() != 0 {
+			s.fail("memory", nil, "node %d has no jobs, but still uses %d bytes and %d queues: %+v", p.num, used, p.node.Queues(), parts)
 		}
 	}
 }

@@ -238,12 +238,24 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	if receive(); !had || p.hasLive(m.ID) {
 		return
 	}
+	c.checkOutcome(p, m.ID)
 	switch j := c.find(m.ID); {
 	case j == nil:
 	case m.Kind == store.MsgClaimed:
 		c.noteRemoval(p, j, m)
 	case j.movedAt > 0:
 		c.noteMissedMove(p, j)
+	}
+}
+
+// checkOutcome checks that WAITJOB says done only for a job that a consumer has acknowledged.
+func (c *clients) checkOutcome(p *proc, id store.ID) {
+	j := c.find(id)
+	if j == nil || j.ackSent || !p.node.Get(&id, func(*store.Job) {}) {
+		return
+	}
+	if outcome, _ := p.node.Watch(&id); outcome == store.Done {
+		c.s.fail("outcome", j, "node %d says that %v is done, but nobody has acknowledged it", p.num, j)
 	}
 }
 

@@ -34,8 +34,10 @@ func (l *link) dial(after int64) {
 			l.toBoot = l.to.boot
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
+			hello := l.links.options.Self()
+			hello.Session = l.session
 			l.to.on(l.to.boot, func() {
-				l.to.links.options.Heard(l.links.options.Self(), nil)
+				l.to.links.options.Heard(hello, nil)
 				l.dialBack()
 			})
 		})

@@ -1,0 +1,104 @@
+package store
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A job is handed from node to node, and acknowledged at any node while the answers are still on their way. No node or
+// link fails. Afterwards no node has the job.
+func TestAckAfterHandovers(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]handovers{
+		"at most once":                  {retry: 0, delivered: true},
+		"at most once, FASTACK":         {retry: 0, delivered: true, fast: true},
+		"at most once, still queued":    {retry: 0},
+		"at least once":                 {retry: 300, delivered: true},
+		"at least once, FASTACK":        {retry: 300, delivered: true, fast: true},
+		"at least once, still queued":   {retry: 300},
+		"at least once, token, FASTACK": {retry: 300, delivered: true, fast: true, token: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for seed := range *randomSeeds {
+				c.run(t, seed)
+			}
+		})
+	}
+}
+
+// handovers is a case of TestAckAfterHandovers.
+type handovers struct {
+	retry     int
+	delivered bool // a consumer has the job; otherwise the job goes on moving after the acknowledgement
+	token     bool
+	fast      bool
+}
+
+func (c handovers) run(t *testing.T, seed uint64) {
+	const nodes = 5
+	rnd, m := rand.New(rand.NewPCG(seed, 2)), newMesh(t, nodes)
+	m.extraDelay = map[[2]int]int64{}
+	for from := range nodes {
+		for to := range nodes {
+			m.extraDelay[[2]int{from, to}] = []int64{0, 0, 2, 30}[rnd.IntN(4)]
+		}
+	}
+	copies := 1
+	if c.retry > 0 {
+		copies += rnd.IntN(2)
+	}
+	id, _ := m.nodes[0].add(m.spec("q", "b", copies, copies, c.retry))
+	queuedAt := func() int { // -1 if the job does not arrive anywhere
+		for wait := 0; wait < 100 && m.countInState(id, "queued") == 0; wait++ {
+			m.pass(1)
+		}
+		return slices.Index(m.states(id), "queued")
+	}
+	handOver := func(times int) {
+		for range times {
+			if from := queuedAt(); from >= 0 {
+				m.moveJob("q", from, (from+1+rnd.IntN(nodes-1))%nodes)
+			}
+		}
+	}
+	handOver(1 + rnd.IntN(4))
+	if c.delivered {
+		n := m.nodes[queuedAt()]
+		n.apply(func(s *Shard) {
+			require.NoError(t, errorOf(s.Fetch(m.now, []byte("q"), Taking{Token: c.token}, 1, &n.fx, func(*Job) bool { return true })))
+		})
+	}
+	m.pass(rnd.Int64N(5))
+	if n := m.nodes[rnd.IntN(nodes)]; c.fast {
+		n.apply(func(s *Shard) { s.FastAck(m.now, &id, &n.fx) })
+	} else {
+		n.ack(id)
+	}
+	handOver(rnd.IntN(3))
+	m.pass(5000)
+	require.Zero(t, m.jobCount(), "seed %d: %q", seed, m.states(id))
+}
+
+// The node that got an at-most-once job has passed it on, and is lost before it has answered. The acknowledgement still
+// reaches the node that has the job.
+func TestAckPassesALostNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a := m.nodes[0]
+	id, _ := a.add(m.spec("q", "b", 1, 1, 0))
+	m.cutLinks[[2]int{1, 0}] = true
+	m.moveJob("q", 0, 1)
+	m.pass(2)
+	m.moveJob("q", 1, 2)
+	m.pass(2)
+	m.fail(1)
+	require.Len(t, m.nodes[2].fetch("q", 1), 1)
+	require.True(t, a.ack(id))
+	a.apply(func(s *Shard) { s.Forget(m.now, 1, 0, 10, &a.fx) })
+	m.pass(10)
+	require.Zero(t, m.jobCount())
+}

@@ -1,0 +1,59 @@
+package store
+
+// A purge that another node asks for may take long, and the link must not wait for it. So it is noted, and done in steps
+// later. Purges of the same queue and classes are merged: there are no more of them than settings at other nodes.
+
+// purgeCost returns what Used counts for a purge that waits.
+func purgeCost(key string) int64 { return namedCost + 112 + 2*stringCost(len(key)) }
+
+// PurgeLater notes a QPURGE that is valid for all nodes; ContinuePurges does it. It deletes only jobs that this node
+// knows now and that were created before the command. Jobs that are added later stay, unless the clocks of the nodes
+// differ. A purge from before emptyAt, when this node started without jobs, deletes nothing.
+func (s *Shard) PurgeLater(now int64, m *Message, emptyAt int64) {
+	which := s.PurgeNews(m.Queue, Classes(m.Count), m.Left)
+	key := string(m.Queue) + string([]byte{byte(which)})
+	old := s.purges.find(key)
+	switch {
+	case which == 0, old != nil && old.ToldAt >= m.Left:
+		return
+	case len(m.Queue) > LongName && s.pressure != MemoryEnough && !s.hasQueue(m.Queue):
+		s.noteMissed(m.Who)
+		return
+	case old == nil:
+		s.account(&s.usage.Other, purgeCost(key))
+	}
+	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Left}
+	if m.Left >= emptyAt {
+		p.CreatedUntil = min(s.Newest(min(now, m.Left), false), m.Left*1e6+999_999) // the end of that millisecond
+	}
+	s.purges.Set(key, p)
+}
+
+// NextPurge returns the length of the name of the queue that ContinuePurges purges next. ok is false if there is none.
+func (s *Shard) NextPurge() (nameLen int, ok bool) {
+	_, p, ok := s.purges.Min()
+	if !ok {
+		return 0, false
+	}
+	return len(p.Queue), true
+}
+
+// ContinuePurges does a step of a purge that PurgeLater has noted, for up to n jobs or keys. It returns how many it has
+// deleted.
+func (s *Shard) ContinuePurges(now int64, n int, fx *Effects) (deleted int) {
+	key, p, ok := s.purges.Min()
+	if !ok {
+		return 0
+	}
+	before := p.Deleted + p.Freed
+	if s.PurgeStep(now, p, n, fx) {
+		s.NotePurge([]byte(p.Queue), p.Classes, p.ToldAt, fx)
+		s.dropPurge(key)
+	}
+	return p.Deleted + p.Freed - before
+}
+
+func (s *protocol) dropPurge(key string) {
+	s.purges.Delete(key)
+	s.account(&s.usage.Other, -purgeCost(key))
+}

@@ -1,0 +1,29 @@
+package store
+
+// recountUsage returns what jobTable.usage must be.
+func (s *Shard) recountUsage() (u Usage) {
+	for _, q := range s.names {
+		u.Queues += queueCost(len(q.name))
+		u.Other += ticketCost * int64(q.waiters.len)
+	}
+	for _, o := range s.keys.byID {
+		u.Keys += o.cost()
+	}
+	for _, sc := range s.schedules.Scan {
+		u.Schedules += sc.cost()
+	}
+	for name := range s.settings.Scan {
+		u.Settings += settingCost(name)
+	}
+	for _, c := range s.claims.byID {
+		u.Other += c.cost()
+	}
+	for key := range s.purges.Scan {
+		u.Other += purgeCost(key)
+	}
+	for _, d := range s.demand {
+		u.Other += demandCost(d)
+	}
+	u.Other += orphanAckCost*int64(len(s.orphanAcks)) + watchCost*int64(s.watches.Len())
+	return u
+}
