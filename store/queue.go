@@ -83,8 +83,26 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 		s.queues = append(s.queues, q)
 	}
 	s.names[q.name] = q
-	s.used += queueCost(len(q.name))
+	s.account(&s.usage.Queues, queueCost(len(q.name)))
 	return q, nil
+}
+
+// mayName reports whether a command that adds no job may use a queue: it exists, or there is memory for it.
+func (s *jobTable) mayName(name []byte) bool {
+	return s.mayGrow(s.usage.Queues) || s.lookup(name) != nil
+}
+
+// mayBlock is mayName for a consumer that needs a ticket unless it gets a job at once.
+func (s *jobTable) mayBlock(name []byte) bool {
+	if s.mayGrow(s.usage.Other) {
+		return s.mayName(name)
+	}
+	return s.Len(name) > 0 && s.PauseState(name)&PauseOut == 0
+}
+
+// hasQueue reports whether this node has a queue, or keys of its finished jobs.
+func (s *jobTable) hasQueue(name []byte) bool {
+	return s.lookup(name) != nil || s.keys.nextKept(string(name), ID{}) != nil
 }
 
 // releaseQueue drops a queue if it is not live and has no job.
@@ -96,7 +114,7 @@ func (s *jobTable) releaseQueue(q *queue) {
 	delete(s.names, q.name)
 	s.queues[q.num], s.lastNamed = nil, nil
 	s.freeQueues = append(s.freeQueues, q.num)
-	s.used -= queueCost(len(q.name))
+	s.account(&s.usage.Queues, -queueCost(len(q.name)))
 	if s.limits.Queues != nil {
 		s.limits.Queues.Give()
 	}
@@ -120,7 +138,7 @@ func (s *jobTable) makeLive(q *queue, now int64) {
 // idle reports whether a live queue has been without jobs and consumers for longer than limit milliseconds.
 func (q *queue) idle(now, limit int64) bool {
 	return q.live && q.pause == 0 && q.jobs.Len() == 0 && q.waiters.len == 0 && (q.dead == nil || q.dead.Len() == 0) && now-q.atime > limit &&
-		(q.imports == nil || q.imports.told.Empty())
+		(q.imports == nil || q.imports.requested.Empty())
 }
 
 // dropIdle drops an idle queue.
