@@ -374,7 +374,7 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	if s.pending(h).And(s.view.Reachable).Minus(s.refusing(now)).Or(s.confirmed(h)).Len() < int(c.sync) {
 		s.notifyAdder(h, ErrRefused, fx)
 		if j.state == WaitRepl {
-			s.discard(now, h, j, fx)
+			s.discard(now, h, fx)
 		}
 	}
 }

@@ -82,9 +82,7 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	if m == nil {
 		return
 	}
-	if peer.session.Swap(session) != session {
-		n.onEachShard(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(peer.number) })
-	}
+	n.noteSession(from, session)
 	if errors.Is(n.applyMessage(peer.number, m), errRefused) {
 		_ = n.apply(n.byHash(m.Hash()), reservation{}, &LogPos{},
 			func(s *store.Shard, now int64, fx *store.Effects) { s.Refuse(now, peer.number, m, fx) })
@@ -113,6 +111,8 @@ func (n *Node) applyMessage(from uint16, m *store.Message) error {
 			return errRefused
 		}
 		need.bytes += 2 * len(m.Queue) // the pause of this node, and what is valid for all
+	case store.MsgSchedule:
+		need.bytes += len(m.Queue) + len(m.Key)
 	case store.MsgMoved:
 		return n.receiveMoved(from, m)
 	case store.MsgLookup: // this needs no space in the log, so that a node with a full disk answers, too

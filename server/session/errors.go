@@ -41,6 +41,8 @@ var nodeErrors = []struct {
 	{node.ErrTooManyQueues, "ERR the node has as many queues as max-queues allows; use existing ones or raise it"},
 	{node.ErrFull, "OOM the node cannot address more jobs; consume some or add a node"},
 	{node.ErrMemory, string(errOOM)},
+	{node.ErrNoMemory, "OOM " + node.ErrNoMemory.Error()},
+	{node.ErrTooManyAcks, "TRYAGAIN " + node.ErrTooManyAcks.Error()},
 	{node.ErrNoJob, "NOJOB Job not known in the context of this node."},
 	{node.ErrTooLate, "TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery."},
 	{node.ErrLogBusy, "MISCONF Errors writing to the AOF file: the disk does not keep up, try again later"},

@@ -24,14 +24,11 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 	}
 	from := len(s.Reply.B)
 	for _, name := range names {
-		if err := s.PubSub.Subscribe(sub, kind, string(name)); err != nil {
+		if err := s.subscribe(sub, kind, name); err != nil {
 			s.Fail(err)
 			break
 		}
 		s.confirm(command, name)
-		if id, ok := broker.JobOfChannel(name); ok && kind == pubsub.Channel {
-			s.watchChannel(&id, sub)
-		}
 	}
 	s.mayGetPushes(from)
 }
@@ -52,12 +49,28 @@ func (s *Session) mayWatchChannels(kind pubsub.Kind, names [][]byte) error {
 	return s.mayWatch(ids...)
 }
 
-// watchChannel lets the end of a job be published. If it has ended, the subscriber hears that at once.
-func (s *Session) watchChannel(id *node.ID, sub *pubsub.Subscriber) {
-	outcome, ok := s.watch(id)
-	if !ok || outcome == node.Lives {
-		return
+// subscribe subscribes to one name. If it is the channel of a job, the end of the job will be published. If it has ended,
+// the subscriber hears that at once.
+func (s *Session) subscribe(sub *pubsub.Subscriber, kind pubsub.Kind, name []byte) error {
+	if err := s.PubSub.Subscribe(sub, kind, string(name)); err != nil {
+		return err
 	}
+	id, ofJob := broker.JobOfChannel(name)
+	if !ofJob || kind != pubsub.Channel {
+		return nil
+	}
+	switch outcome, ok := s.watch(&id); {
+	case !ok:
+		s.PubSub.Unsubscribe(sub, kind, string(name))
+		return errTooManyWatches
+	case outcome != node.Lives:
+		s.tellEnd(sub, &id, outcome)
+	}
+	return nil
+}
+
+// tellEnd tells a subscriber how a job has ended.
+func (s *Session) tellEnd(sub *pubsub.Subscriber, id *node.ID, outcome node.Outcome) {
 	reason := ""
 	s.Node.Get(id, func(j *node.Job) {
 		if j.Attributes != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/disqo/disqo/server/resp"
 )
 
+const errTooManyWatches Fault = "ERR clients wait for too many jobs; try again later, or at another node"
+
 // jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {
 	sub     *pubsub.Subscriber
@@ -43,7 +45,7 @@ func (s *Session) WaitJob(id *node.ID, timeout int64) {
 	outcome, ok := s.watch(id)
 	switch {
 	case !ok:
-		s.Reply.Error("ERR clients wait for too many jobs; try again later, or at another node")
+		s.Fail(errTooManyWatches)
 	case outcome != node.Lives:
 		s.Logged.Add(s.Node.Logged())
 		s.Reply.BulkString(outcomeWord(broker.OutcomeText(outcome, "")))
