@@ -31,7 +31,7 @@ type Ticket struct {
 func (t *Ticket) Move() *Move { return t.how.Move }
 
 // ticketCost is what Used counts for a ticket, with its place in the list of its consumer.
-const ticketCost = 64
+const ticketCost = 96
 
 // waitList is the line of waiting consumers of a queue: first come, first served.
 type waitList struct {
