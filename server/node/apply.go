@@ -140,7 +140,7 @@ func inOrder(sh, second *shard) (low, high *shard) {
 
 // carryOut does the steps 5 and 6 of apply. No shard is locked.
 func (n *Node) carryOut(out *outcome) {
-	n.timers.reschedule(out.nextTimer, n.queues.taken.Load() > 0)
+	n.timers.reschedule(out.nextTimer, n.hasUpkeep())
 	for _, w := range out.wakes {
 		if planted.Is(planted.LostWake) {
 			continue
@@ -251,6 +251,7 @@ func (n *Node) prepare(sh *shard, j *journal) {
 		sh.store.Detach()
 	}
 	sh.store.SetView(n.peers.view.Load())
+	sh.store.SetPressure(n.pressure())
 }
 
 // finish is called after a change of a shard. It returns when the next timer of the shard ends.
