@@ -4,6 +4,8 @@
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
+# Brokers have four threads in all tests.
+TORTURE = GOMAXPROCS=4 bin/disqo-bench torture
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-15s %s\n", $$1, $$2 }'
@@ -45,13 +47,13 @@ torture: build ## the long tests: every crash state, 200 histories, 100,000 move
 	go test -tags torture ./server/tests/torture -v -run Linearizable -linear.runs 200 -timeout 60m
 	go test ./server/node -v -run Holds -holds.jobs 10000000
 	go test ./store -run RandomMoves -moves.seeds 100000 -timeout 60m
-	bin/disqo-bench torture kill -server bin/disqo -cycles 200
+	$(TORTURE) kill -server bin/disqo -cycles 200
 	$(MAKE) strikes
 
 strikes: build ## separate, kill, freeze and restart the nodes of a cluster for 15 minutes (root)
-	bin/disqo-bench torture cluster -server bin/disqo
-	bin/disqo-bench torture cluster -server bin/disqo -faults restart -directives "--cluster-protected-mode no --protected-mode no --cluster-node-timeout 2000 --appendonly yes"
-	bin/disqo-bench torture cluster -server bin/disqo -probe
+	$(TORTURE) cluster -server bin/disqo
+	$(TORTURE) cluster -server bin/disqo -faults restart -directives "--cluster-protected-mode no --protected-mode no --cluster-node-timeout 2000 --appendonly yes"
+	$(TORTURE) cluster -server bin/disqo -probe
 
 disque-suite: ## run Disque's own test suite on our binary; DISQUE_SRC=path/to/disque, or it is cloned
 	bash .ci/disque-suite

@@ -12,7 +12,7 @@ import (
 const module = "github.com/disqo/disqo"
 
 // rule says what a package may import. Every package may import the standard library, except cgo and what never lists.
-// Every test may import testify.
+// Every test may import testify and testThreads.
 type rule struct {
 	ours   []string // packages of this module, by their path from its root
 	others []string // other modules, or packages in them
@@ -25,15 +25,16 @@ type rule struct {
 var ioPackages = []string{"context", "log", "math/rand", "net", "os", "sync", "syscall", "time"}
 
 const (
-	redcon     = "github.com/tidwall/redcon"
-	btree      = "github.com/tidwall/btree"
-	match      = "github.com/tidwall/match"
-	memberlist = "github.com/hashicorp/memberlist"
-	testify    = "github.com/stretchr/testify"
-	goRedis    = "github.com/redis/go-redis/v9"
-	goCron     = "github.com/netresearch/go-cron"
-	sys        = "golang.org/x/sys"
-	testServer = "server/tests/servertest"
+	redcon      = "github.com/tidwall/redcon"
+	btree       = "github.com/tidwall/btree"
+	match       = "github.com/tidwall/match"
+	memberlist  = "github.com/hashicorp/memberlist"
+	testify     = "github.com/stretchr/testify"
+	goRedis     = "github.com/redis/go-redis/v9"
+	goCron      = "github.com/netresearch/go-cron"
+	sys         = "golang.org/x/sys"
+	testServer  = "server/tests/servertest"
+	testThreads = "server/tests/threads"
 )
 
 // rules has a rule for each package of this module. If you add a package, add its rule here.
@@ -70,7 +71,8 @@ var rules = map[string]rule{
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},
 	"server/tests/sim":       {ours: []string{"server/node", "replication", "aof", "aof/memfs", "store"}, never: []string{"net", "os/exec"}},
-	testServer:               {ours: []string{"server", "server/config", "server/resp"}, others: []string{testify}},
+	testServer:               {ours: []string{"server", "server/config", "server/resp", testThreads}, others: []string{testify}},
+	testThreads:              {},
 	"server/tests/durable":   {tests: []string{"aof", testServer, "bench/load", sys}},
 	"server/tests/cli":       {tests: []string{testServer}},
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
@@ -117,7 +119,7 @@ func forbidden(p pkg) (list []string) {
 			list = append(list, fmt.Sprintf("%s must not import %s", path, i))
 		}
 	}
-	may = slices.Concat(may, r.tests, []string{path, testify})
+	may = slices.Concat(may, r.tests, []string{path, testify, testThreads})
 	for _, i := range slices.Concat(p.TestImports, p.XTestImports) {
 		if !(rule{}).allows(i, may) {
 			list = append(list, fmt.Sprintf("tests of %s must not import %s", path, i))
@@ -152,6 +154,18 @@ func TestImports(t *testing.T) {
 				require.Empty(t, forbidden(p))
 			}
 		})
+	}
+}
+
+// Tests that start a broker without servertest, which imports package threads, must import that themselves.
+func TestBrokersInTestsHaveFourThreads(t *testing.T) {
+	t.Parallel()
+	for _, p := range goList[pkg](t, "linux", "", "./...") {
+		imports := slices.Concat([]string{p.ImportPath}, p.TestImports, p.XTestImports)
+		has := func(path string) bool { return slices.Contains(imports, module+"/"+path) }
+		if has("server") || has("client/disqotest") {
+			require.True(t, has(testServer) || has(testThreads), "the tests of %s must import %s", p.ImportPath, testThreads)
+		}
 	}
 }
 

@@ -50,7 +50,7 @@ final class Broker
     {
         $command = [
             getenv('DISQO') ?: 'disqo', '--port', "$this->port", '--bind', '127.0.0.1', '--dir', $this->folder,
-            '--cluster-name', $this->cluster, '--appendonly', 'yes',
+            '--cluster-name', $this->cluster, '--appendonly', 'yes', '--procs', '4',
         ];
         $this->process = new Process($command, "$this->folder/log");
         Check::until("the broker answers, see $this->folder/log", function (): bool {

@@ -54,7 +54,7 @@ class Broker:
         directory.mkdir()
         self._command = [
             PROGRAM, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(directory),
-            "--cluster-name", cluster or uuid.uuid4().hex, *options]
+            "--cluster-name", cluster or uuid.uuid4().hex, "--procs", "4", *options]
         self._process: Optional[subprocess.Popen[bytes]] = None
 
     def start(self) -> "Broker":

@@ -40,7 +40,7 @@ class Broker
   def url = "disqo://127.0.0.1:#{port}"
 
   def start
-    @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--bind", "127.0.0.1", "--dir", @dir,
+    @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--bind", "127.0.0.1", "--dir", @dir, "--procs", "4",
                          "--cluster-name", @name, "--appendonly", "yes", "--appendfsync", "always",
                          %i[out err] => File.join(@dir, "log"))
     self.class.wait("the broker starts") { call("PING") == "PONG" }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/threads"
 )
 
 const (
@@ -88,6 +90,9 @@ func newProject(t *testing.T) *project {
 	for _, name := range []string{"Dockerfile.prebuilt", ".dockerignore", "docker/disqo.conf", "docker/data/.keep", "LICENSE", "THIRD_PARTY_NOTICES"} {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		require.NoError(t, err)
+		if name == "docker/disqo.conf" {
+			text = fmt.Appendf(text, "procs %d\n", threads.Count)
+		}
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, "src", name)), 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "src", name), text, 0o644))
 	}

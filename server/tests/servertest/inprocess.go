@@ -13,6 +13,7 @@ import (
 
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
+	_ "github.com/disqo/disqo/server/tests/threads" // brokers in tests have four threads
 )
 
 // Server is a broker in this process.
