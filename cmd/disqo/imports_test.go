@@ -73,7 +73,7 @@ var rules = map[string]rule{
 	"server/tests/sim":       {ours: []string{"server/node", "replication", "aof", "aof/memfs", "store"}, never: []string{"net", "os/exec"}},
 	testServer:               {ours: []string{"server", "server/config", "server/resp", testThreads}, others: []string{testify}},
 	testThreads:              {},
-	"server/tests/durable":   {tests: []string{"aof", testServer, "bench/load", sys}},
+	"server/tests/durable":   {tests: []string{"aof", testServer, "server", "bench/load", sys}},
 	"server/tests/cli":       {tests: []string{testServer}},
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
 	"server/tests/disque":    {tests: []string{testServer}},

@@ -4,14 +4,19 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -41,36 +46,118 @@ func unpack(t *testing.T, archive string) string {
 	}
 }
 
-// A broker opens the logs that the released commit 1a4eecd wrote, after a normal end and after a kill. All jobs are
-// there and work as before.
+// releases are the commits that wrote the archives in testdata.
+var releases = []string{"1a4eecd", "1de8fb5"}
+
+// opener starts a broker on a directory of an archive, and returns its address.
+type opener func(t *testing.T, dir string) string
+
+// eachArchive runs a test on the archive with this name of each release: today, and with a clock that is twenty years
+// ahead. The second run shows that nothing which the test expects will expire.
+func eachArchive(t *testing.T, releases []string, name string, test func(t *testing.T, data string, open opener)) {
+	for _, release := range releases {
+		for when, open := range map[string]opener{"today": openToday, "in 20 years": openLater} {
+			t.Run(release+" "+when, func(t *testing.T) {
+				t.Parallel()
+				test(t, unpack(t, filepath.Join("testdata", release, name+".tar.gz")), open)
+			})
+		}
+	}
+}
+
+func openToday(t *testing.T, dir string) string {
+	t.Helper()
+	p := startWithLog(t, dir, "always", "--aof-segment-size", "1mb")
+	require.NotContains(t, p.Log(), "torn")
+	return p.Addr
+}
+
+func openLater(t *testing.T, dir string) string {
+	t.Helper()
+	const ahead = 20 * 365 * 24 * time.Hour
+	later := func(o *server.Options) { o.Clock.Now = func() int64 { return time.Now().Add(ahead).UnixMilli() } }
+	return servertest.StartWith(t, later, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb").Addr
+}
+
+// A broker opens the logs that the released commits wrote, after a normal end and after a kill. All jobs are there and
+// work as before.
 func TestReleasedData(t *testing.T) {
 	t.Parallel()
-	data := unpack(t, "testdata/1a4eecd/one-node.tar.gz")
-	for _, kind := range []string{"clean", "killed"} {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			p := startWithLog(t, filepath.Join(data, kind), "always", "--aof-segment-size", "1mb")
-			require.NotContains(t, p.Log(), "torn")
-			c := p.Dial(t)
-			require.Equal(t, ":5\r\n", c.Do("QLEN", "plain"))
-			for _, body := range []string{"first", "second", "late"} {
-				require.Equal(t, body, get(c, "urgent"), "order of priority")
-			}
-			require.Equal(t, "at most once", get(c, "once"))
-			require.Empty(t, get(c, "once"), "the other job was delivered before")
-			dead := scanJobs(t, c, "STATE", "dead")
-			require.Len(t, dead, 1)
-			require.Contains(t, c.Do("SHOW", dead[0], "FULL"), "550 again")
-			require.Equal(t, ":0\r\n", c.Do("QLEN", "later"))
-			require.Len(t, scanJobs(t, c, "QUEUE", "later", "STATE", "active"), 1)
-			require.Empty(t, get(c, "done"), "the job was acknowledged")
-			require.Contains(t, c.Do("GETJOB", "TIMEOUT", "20000", "FROM", "held"), "waits for its worker")
-			require.Equal(t, strings.Repeat("x", 300_000), get(c, "big"))
-			require.Contains(t, c.Do("GETJOB", "NOHANG", "FROM", "q\x00\xff\n"), "$5\r\n\x00\r\n\xfe\x01\r\n")
-			require.Equal(t, ":10\r\n", c.Do("QLEN", "churn"))
-			require.Equal(t, "+out\r\n", c.Do("PAUSE", "stopped", "state"))
-		})
+	eachArchive(t, releases, "one-node", func(t *testing.T, data string, open opener) {
+		for _, kind := range []string{"clean", "killed"} {
+			t.Run(kind, func(t *testing.T) {
+				checkReleasedJobs(t, servertest.Dial(t, open(t, filepath.Join(data, kind))))
+			})
+		}
+	})
+}
+
+func checkReleasedJobs(t *testing.T, c *servertest.Client) {
+	require.Equal(t, ":5\r\n", c.Do("QLEN", "plain"))
+	for _, body := range []string{"first", "second", "late"} {
+		require.Equal(t, body, get(c, "urgent"), "order of priority")
 	}
+	require.Equal(t, "at most once", get(c, "once"))
+	require.Empty(t, get(c, "once"), "the other job was delivered before")
+	dead := scanJobs(t, c, "STATE", "dead")
+	require.Len(t, dead, 1)
+	require.Contains(t, c.Do("SHOW", dead[0], "FULL"), "550 again")
+	require.Equal(t, ":0\r\n", c.Do("QLEN", "later"))
+	require.Len(t, scanJobs(t, c, "QUEUE", "later", "STATE", "active"), 1)
+	require.Empty(t, get(c, "done"), "the job was acknowledged")
+	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "20000", "FROM", "held"), "waits for its worker")
+	require.Equal(t, strings.Repeat("x", 300_000), get(c, "big"))
+	require.Contains(t, c.Do("GETJOB", "NOHANG", "FROM", "q\x00\xff\n"), "$5\r\n\x00\r\n\xfe\x01\r\n")
+	require.Equal(t, ":10\r\n", c.Do("QLEN", "churn"))
+	require.Equal(t, "+out\r\n", c.Do("PAUSE", "stopped", "state"))
+}
+
+// A broker opens a log with what 0.2 added: lists, databases, keys, tokens, schedules and a pause of all nodes. The
+// broker that wrote it was killed.
+func TestReleasedFeatures(t *testing.T) {
+	t.Parallel()
+	eachArchive(t, releases[1:], "features", func(t *testing.T, data string, open opener) {
+		dir := filepath.Join(data, "features")
+		c := servertest.Dial(t, open(t, dir))
+		do := func(words ...string) any { return servertest.Decode(t, c.Do(words...)) }
+		require.Equal(t, []any{"a", "b", "c"}, do("LRANGE", "list", "0", "-1"))
+		require.Equal(t, []any{"d"}, do("LRANGE", "moved", "0", "-1"))
+		require.Equal(t, "+out\r\n", c.Do("PAUSE", "everywhere", "state"))
+
+		c.Job("unique", "again", "UNIQUE", "open")   // the key of a queued job
+		c.Job("unique", "again", "UNIQUE", "closed") // the key of a finished job, kept by FOR
+		require.Equal(t, []any{"waiting"}, do("LRANGE", "unique", "0", "-1"))
+
+		delivery, err := os.ReadFile(filepath.Join(dir, "delivery"))
+		require.NoError(t, err)
+		reply := strings.Fields(string(delivery)) // of GETJOB WITHTOKEN: queue, id, body, "token", token
+		id := reply[1]
+		token, err := strconv.Atoi(reply[4])
+		require.NoError(t, err)
+		require.Equal(t, ":0\r\n", c.Do("ACKJOB", fmt.Sprint(id, ":", token-1)), "an outdated token")
+		require.Equal(t, "work", show(t, c, id, "body"))
+		require.Equal(t, ":1\r\n", c.Do("ACKJOB", fmt.Sprint(id, ":", token)), "the token of the last delivery")
+
+		schedules := do("SCHEDULES").([]any)
+		require.Len(t, schedules, 1)
+		checkYearly(t, schedules[0].([]any))
+
+		require.Equal(t, "+OK\r\n", c.Do("SELECT", "3"))
+		require.Equal(t, "in database 3", do("RPOP", "list"))
+	})
+}
+
+// checkYearly checks the fields of the schedule in the archive. Its next run is at 3:30 on a New Year's Day in Berlin.
+func checkYearly(t *testing.T, row []any) {
+	t.Helper()
+	fields := map[any]any{}
+	for pair := range slices.Chunk(row, 2) {
+		fields[pair[0]] = pair[1]
+	}
+	require.Equal(t, "yearly", fields["name"])
+	require.Equal(t, "CRON_TZ=Europe/Berlin 30 3 1 1 *", fields["when"])
+	require.Equal(t, []any{"reports", "run", "0", "PRIORITY", "7"}, fields["job"])
+	require.Equal(t, "Jan 1 02:30:00", time.Unix(fields["next"].(int64), 0).UTC().Format("Jan 2 15:04:05"))
 }
 
 // scanJobs returns the jobs that JSCAN finds.
@@ -84,16 +171,19 @@ func scanJobs(t *testing.T, c *servertest.Client, filter ...string) (ids []strin
 	return ids
 }
 
-// Three nodes open the logs of the same commit and find each other. They deliver each job that was not acknowledged.
+// Three nodes open the logs of a released commit and find each other. They deliver each job that was not acknowledged.
 // One of the nodes did not know of one acknowledgement.
 func TestReleasedCluster(t *testing.T) {
 	t.Parallel()
-	data := unpack(t, "testdata/1a4eecd/three-nodes.tar.gz")
+	eachArchive(t, releases, "three-nodes", checkReleasedCluster)
+}
+
+func checkReleasedCluster(t *testing.T, data string, open opener) {
 	var addrs []string
 	var nodes []*servertest.Client
 	for _, name := range []string{"n1", "n2", "n3"} {
-		p := startWithLog(t, filepath.Join(data, name), "always", "--aof-segment-size", "1mb")
-		addrs, nodes = append(addrs, p.Addr), append(nodes, p.Dial(t))
+		addr := open(t, filepath.Join(data, name))
+		addrs, nodes = append(addrs, addr), append(nodes, servertest.Dial(t, addr))
 	}
 	servertest.JoinAt(t, addrs...)
 	bodies := map[string]int{}
