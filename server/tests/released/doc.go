@@ -1,17 +1,18 @@
-// Package released tests that everything that programs and users can rely on since a release still works the same. It
-// also tests that the archives contain all licences. To run the main test:
+// Package released tests that everything that programs and users can rely on since a release still works the same: the
+// broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
+// (TestClientPackages) and a rolling upgrade (TestUpgrade). It also tests that the archives contain all licences.
 //
-//	go test ./server/tests/released -run TestInterface -v
+// testdata has a folder for each release. Its lists have one line for each fact: a command and its reply, a directive
+// and its default, an option, an exit code, an HTTP path and its fields, a metric, a parameter of a client's method. A
+// list leaves out what an earlier release's list has. New things may be added, but no fact may disappear or change, with
+// these exceptions: an error may have more text at its end, a reply to a command with FULL may be longer, and ACL CAT
+// may list more commands. If a fact was changed on purpose, its line has the reason after "#". The value * stands for
+// any value.
 //
-// testdata/interface.txt has one line for each fact: a command and its reply, a directive and its default, an option,
-// an exit code, an HTTP path and its fields, a metric. New things may be added, but no fact may disappear or change,
-// with these exceptions: an error may have more text at its end, a reply to a command with FULL may be longer, and ACL
-// CAT may list more commands. If a
-// fact was changed on purpose, its line has the reason after "#". The value * stands for any value.
-//
-// The first line of the file names the commit that wrote it. To write the list for another commit:
+// To add a release, append its commit to releases, and probe what is new in it. Then write its lists:
 //
 //	git worktree add /tmp/release <commit>
-//	cp -r server/tests/released /tmp/release/server/
-//	cd /tmp/release && go test ./server/tests/released -record
+//	cp -r server/tests/{released,servertest,threads} /tmp/release/server/tests/
+//	(cd /tmp/release && go test ./server/tests/released -run 'Interface|Exports' -record)
+//	cp -r /tmp/release/server/tests/released/testdata/<commit> server/tests/released/testdata/
 package released

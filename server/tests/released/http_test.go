@@ -63,6 +63,32 @@ GET /q/rest
 DELETE /q/rest
 POST /queue {"cmd":"add","queue":"rest","value":"hello"}
 POST /queue {"cmd":"get","queue":"rest"}
+POST / queue=rest&msg=hello&ttl=60
+GET /?queue=rest
+GET /q/
+POST /p/rest policy=broadcast
+GET /p/rest
+POST /p/rest policy=roundrobin
+POST /control/rest status=start
+POST /queue {"cmd":"take","queue":"none"}
+GET /ws/rest
+POST /v1/queues/keyed/jobs?unique=k&for=60 hello
+POST /v1/queues/keyed/jobs?unique=k hello
+GET /v1/jobs/ID
+POST /v1/jobs/ID:wait?wait=1ms
+POST /v1/queues/keyed/jobs:get?withtoken=true
+DELETE /v1/jobs/ID:1
+POST /v1/jobs:ack {"nack":[{"id":"ID","free":true}]}
+POST /v1/jobs/ID:bury?reason=broken
+POST /v1/jobs/ID:wait?wait=20s
+POST /v1/queues/batch/jobs ["one",{"body":"AAE=","encoding":"base64"}]
+PUT /v1/schedules/yearly?when=@yearly&queue=reports&priority=7&catchup=true run
+PUT /v1/schedules/other?when=@yearly&queue=reports run
+PUT /v1/schedules/wrong?when=never&queue=reports run
+GET /v1/schedules
+GET /v1/schedules?after=other&count=1
+DELETE /v1/schedules/other
+DELETE /v1/schedules/other
 `
 
 // routes records the status and the fields of each HTTP reply, and what OpenAPI says about the paths.
@@ -140,7 +166,7 @@ func request(t *testing.T, base, line string) (status int, text string) {
 	r, err := http.NewRequestWithContext(t.Context(), parts[0], base+parts[1], strings.NewReader(body))
 	require.NoError(t, err)
 	switch {
-	case strings.HasPrefix(body, "{"):
+	case strings.HasPrefix(body, "{"), strings.HasPrefix(body, "["):
 		r.Header.Set("Content-Type", "application/json")
 	case strings.Contains(body, "="):
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -213,10 +239,10 @@ func metrics(t *testing.T, p *servertest.Process, seen *facts) {
 		}
 		if m := sample.FindStringSubmatch(line); m != nil && m[2] != "" {
 			for _, label := range regexp.MustCompile(`(\w+)="([^"]*)"`).FindAllStringSubmatch(m[2], -1) {
-				switch label[1] {
-				case "le", "version", "commit", "node", "goversion":
+				switch {
+				case slices.Contains([]string{"le", "version", "commit", "node", "goversion"}, label[1]):
 					seen.note("yes", "metric", m[1], "label", label[1])
-				default:
+				case label[1] != "queue" || label[2] == "mail" || label[2] == "rest":
 					seen.note("yes", "metric", m[1], "label", label[1], label[2])
 				}
 			}

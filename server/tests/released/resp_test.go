@@ -20,13 +20,16 @@ func commands(t *testing.T, p *servertest.Process, seen *facts) {
 		r := row.([]any)
 		name := r[0].(string)
 		seen.note(fmt.Sprint(r[1]), "command", name, "arity")
+		if r[3] != int64(0) {
+			seen.note(fmt.Sprint(r[3:6]), "command", name, "keys")
+		}
 		for _, flag := range r[2].([]any) {
 			seen.note("yes", "command", name, flag.(string))
 		}
 	}
 }
 
-// conversation has the commands that one client sends, one per line. $id is the id of the latest job.
+// conversation has the commands that one client sends, one per line. They are those of 0.1.
 const conversation = `
 PING
 PING hello
@@ -234,19 +237,33 @@ var masks = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{40}\b`), "NODE"},
 	{regexp.MustCompile(`(127\.0\.0\.1:)\d{2,}(@\d+)?`), "${1}PORT"},
 	{regexp.MustCompile(`("127\.0\.0\.1" )"\d+"`), `${1}"PORT"`},
-	{regexp.MustCompile(`("(?:ctime|ttl|next-requeue-within|next-awake-within|age|idle|oldest-age|id)" )\d+`), "${1}N"},
+	{regexp.MustCompile(`("(?:ctime|ttl|next-requeue-within|next-awake-within|age|idle|oldest-age|id|token|next)" )\d+`), "${1}N"},
 }
 
 // replies records the replies to the conversation. It starts a new broker for it.
 func replies(t *testing.T, _ *servertest.Process, seen *facts) {
 	p := servertest.Exec(t, "--appendonly", "no")
-	c := p.Dial(t)
-	id, said := "", map[string]int{}
-	for line := range strings.SplitSeq(conversation, "\n") {
+	converse(t, p.Dial(t), conversation, func(line, reply string) { seen.note(reply, line) })
+	other := p.Dial(t)
+	seen.note(strings.TrimSpace(other.Do("QUIT")), "QUIT")
+	other.Closed()
+}
+
+var (
+	word       = regexp.MustCompile(`"[^"]*"|\S+`)
+	tokenReply = regexp.MustCompile(`token\r\n:(\d+)`)
+)
+
+// converse sends the lines of a script, and reports each reply. A line that is repeated gets a number. $id stands for
+// the id of the latest job, and $token for the latest token.
+func converse(t *testing.T, c *servertest.Client, script string, heard func(line, reply string)) {
+	t.Helper()
+	id, delivery, said := "", "", map[string]int{}
+	for line := range strings.SplitSeq(script, "\n") {
 		if line == "" {
 			continue
 		}
-		words := strings.Fields(strings.ReplaceAll(line, "$id", id))
+		words := word.FindAllString(strings.NewReplacer("$id", id, "$token", delivery).Replace(line), -1)
 		for i := range words {
 			words[i] = strings.Trim(words[i], `"`)
 		}
@@ -254,25 +271,35 @@ func replies(t *testing.T, _ *servertest.Process, seen *facts) {
 		if words[0] == "ADDJOB" && raw[0] == '+' && len(raw) > 40 {
 			id = strings.TrimSpace(raw[1:])
 		}
-		r := strings.NewReader(raw)
-		reply, err := resp.ReadReply(r, resp.DefaultReplyLimits())
-		require.NoError(t, err, "%q", raw)
-		require.Zero(t, r.Len(), "%q", raw)
-		text := show(reply)
-		for _, m := range masks {
-			text = m.what.ReplaceAllString(text, m.as)
+		if m := tokenReply.FindStringSubmatch(raw); m != nil {
+			delivery = m[1]
 		}
+		text := masked(t, raw)
 		if line == "TIME" || line == "CLIENT ID" {
 			text = regexp.MustCompile(`\d+`).ReplaceAllString(text, "N")
 		}
 		if said[line]++; said[line] > 1 {
 			line += fmt.Sprintf(" (%d)", said[line])
 		}
-		seen.note(text, line)
+		heard(line, text)
 	}
-	other := p.Dial(t)
-	seen.note(strings.TrimSpace(other.Do("QUIT")), "QUIT")
-	other.Closed()
+}
+
+// masked writes a reply in one line, without the parts that are different each time.
+func masked(t *testing.T, raw string) string {
+	t.Helper()
+	r := strings.NewReader(raw)
+	reply, err := resp.ReadReply(r, resp.DefaultReplyLimits())
+	require.NoError(t, err, "%q", raw)
+	require.Zero(t, r.Len(), "%q", raw)
+	text := show(reply)
+	if raw[0] == '>' {
+		text = "push " + text
+	}
+	for _, m := range masks {
+		text = m.what.ReplaceAllString(text, m.as)
+	}
+	return text
 }
 
 // show writes a reply in one line: +status, -error, "bulk", number, null, [array], {map}. In RESP2 there are two nulls:

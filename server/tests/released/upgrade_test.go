@@ -2,10 +2,7 @@ package released
 
 import (
 	"context"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,7 +27,7 @@ const noJobs = "*2\r\n$1\r\n0\r\n*0\r\n"
 // they are.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t)
+	old := releasedBinary(t, release)
 	u := &upgrade{check: bench.NewChecker()}
 	for range 3 {
 		n := upgradeNode{dir: t.TempDir(), port: bench.FreePort()}
@@ -59,25 +56,6 @@ func TestUpgrade(t *testing.T) {
 			return c.Do("JSCAN", "BUSYLOOP", "QUEUE", "plain")+c.Do("JSCAN", "BUSYLOOP", "QUEUE", "kept") != noJobs+noJobs
 		})
 	})
-}
-
-// releasedBinary builds the broker of the released commit from the history of this repository.
-func releasedBinary(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	root, err := exec.Command(servertest.Need(t, "git"), "rev-parse", "--show-toplevel").Output()
-	archive := filepath.Join(dir, "sources.tar")
-	if err == nil {
-		_, err = exec.Command("git", "-C", strings.TrimSpace(string(root)), "archive", "-o", archive, release).Output()
-	}
-	if err != nil {
-		servertest.Missing(t, "the history of this repository has no commit %s (%v); a shallow clone gets it with git fetch --unshallow", release, err)
-	}
-	out, err := exec.Command(servertest.Need(t, "tar"), "-xf", archive, "-C", dir).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	path := filepath.Join(dir, "disqo")
-	servertest.Build(t, dir, path, "./cmd/disqo")
-	return path
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.

@@ -1,0 +1,43 @@
+package released
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// releases are the released commits, the oldest first.
+var releases = []string{"1a4eecd", "1de8fb5"}
+
+var latest = releases[len(releases)-1]
+
+// sources returns a directory with the files of a release, from the history of this repository.
+func sources(t *testing.T, release string) string {
+	t.Helper()
+	dir := t.TempDir()
+	root, err := exec.Command(servertest.Need(t, "git"), "rev-parse", "--show-toplevel").Output()
+	archive := filepath.Join(dir, "sources.tar")
+	if err == nil {
+		_, err = exec.Command("git", "-C", strings.TrimSpace(string(root)), "archive", "-o", archive, release).Output()
+	}
+	if err != nil {
+		servertest.Missing(t, "the history of this repository has no commit %s (%v); a shallow clone gets it with git fetch --unshallow", release, err)
+	}
+	out, err := exec.Command(servertest.Need(t, "tar"), "-xf", archive, "-C", dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return dir
+}
+
+// releasedBinary builds the broker of a release.
+func releasedBinary(t *testing.T, release string) string {
+	t.Helper()
+	dir := sources(t, release)
+	path := filepath.Join(dir, "disqo")
+	servertest.Build(t, dir, path, "./cmd/disqo")
+	return path
+}

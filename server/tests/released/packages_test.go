@@ -1,0 +1,69 @@
+package released
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// transcript is what each program in testdata/programs prints.
+const transcript = `one job for a key: true
+refused: paused
+ok after 0 failures
+fails after 0 failures
+fails after 1 failures
+postponed after 0 failures
+postponed after 0 failures
+buried after 0 failures
+last after 0 failures
+`
+
+// The released client packages work with today's broker. Each program adds jobs, and its worker ends them in every way.
+func TestClientPackages(t *testing.T) {
+	t.Parallel()
+	root := sources(t, latest)
+	check := func(name string, program func(t *testing.T, addr string) string) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := servertest.Exec(t)
+			c := p.Dial(t)
+			c.Do("PAUSE", "paused", "in")
+			require.Equal(t, transcript, program(t, p.Addr))
+			require.Equal(t, "4", c.Info("stats", "total_jobs_acked"))
+			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "dead", "REPLY", "all"), "buried")
+			require.Contains(t, c.Do("SCHEDULES"), "yearly")
+		})
+	}
+	check("go", func(t *testing.T, addr string) string {
+		require.NoError(t, os.CopyFS(filepath.Join(root, "program"), os.DirFS("testdata/programs/go")))
+		program := filepath.Join(t.TempDir(), "program")
+		servertest.Build(t, root, program, "./program")
+		return output(t, nil, program, addr)
+	})
+	for _, l := range languages {
+		check(l.name, func(t *testing.T, addr string) string {
+			return interpret(t, l.interpreter, root, "testdata/programs/program"+l.extension, addr)
+		})
+	}
+}
+
+// output runs a program with more environment variables, and returns its standard output. The program must succeed.
+func output(t *testing.T, env []string, program string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // go list may have to compile the broker
+	defer cancel()
+	var complaints strings.Builder
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), env...), &complaints, time.Second
+	out, err := cmd.Output()
+	require.NoError(t, err, "%s%s", out, &complaints)
+	return string(out)
+}
