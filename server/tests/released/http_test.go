@@ -120,9 +120,9 @@ func routes(t *testing.T, p *servertest.Process, seen *facts) {
 		queues, _ := first["state"].(map[string]any)["queues"].([]any)
 		return len(queues) > 0
 	})
-	for _, name := range []string{"state", "change"} {
-		shape(seen, "GET /v1/events "+name, "", first[name])
-	}
+	shape(seen, "GET /v1/events state", "", first["state"])
+	change := first["change"].(map[string]any) // its other fields depend on the moment
+	shape(seen, "GET /v1/events change", "", map[string]any{"at": change["at"], "node": change["node"]})
 }
 
 // events returns the first event of each name, up to the first change.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/disqo/disqo/bench"
 )
 
 const (
@@ -56,66 +58,97 @@ func (c *upgradeClient) close() {
 	}
 }
 
-// produce adds jobs with different numbers of copies, priorities and delays. A body is the number of the job, and the
-// time before which it must not come.
-func (u *upgrade) produce(ctx context.Context, c *upgradeClient, queue string) {
-	tick := time.NewTicker(upgradePace)
-	defer tick.Stop()
+// await connects to any node. It returns false if ctx ends first.
+func (c *upgradeClient) await(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		if !c.connect() {
-			continue
+		if c.connect() {
+			return true
 		}
-		n := u.check.Send(queue == onceQueue)
-		options := []any{"RETRY", "0", "REPLICATE", "1"}
-		if queue != onceQueue {
-			options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
-		}
-		due := time.Now()
-		if n%4 == 0 && queue != onceQueue { // 0.1.0 can lose such a job when it stops: see docs/cluster.md
-			delay := 1 + n%5
-			options = append(options, "DELAY", delay)
-			due = due.Add(time.Duration(delay) * time.Second)
-		}
-		id, err := redis.String(c.do("ADDJOB", append([]any{queue, fmt.Sprint(n, " ", due.UnixMilli()), upgradeReply.Milliseconds() / 2}, options...)...))
-		if err == nil {
-			u.check.Added(n, id)
-		}
-		<-tick.C
+	}
+	return false
+}
+
+// work is what a client does again and again. The client is connected when it is called.
+type work func(context.Context, *upgradeClient)
+
+// load is a group of clients, and what they have seen.
+type load struct {
+	name                 string
+	check                *bench.Checker
+	producers, consumers []work
+}
+
+// paced limits how often a producer works.
+func paced(step work) work {
+	return func(ctx context.Context, c *upgradeClient) {
+		next := time.After(upgradePace)
+		step(ctx, c)
+		<-next
 	}
 }
 
-// consume fetches and acknowledges jobs. If a node stops before it answers an ACKJOB, the next node gets it again.
-func (u *upgrade) consume(ctx context.Context, c *upgradeClient, queue string) {
-	for ctx.Err() == nil {
-		if !c.connect() {
-			continue
+// jobLoad uses what every release has.
+func jobLoad() *load {
+	l := &load{name: "jobs", check: bench.NewChecker()}
+	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {
+		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) { l.produce(c, queue) }))
+		l.consumers = append(l.consumers, func(ctx context.Context, c *upgradeClient) { l.consume(ctx, c, "FROM", queue) })
+	}
+	return l
+}
+
+// produce adds a job. Jobs have different numbers of copies, priorities and delays. A body is the number of the job,
+// and the time before which it must not come.
+func (l *load) produce(c *upgradeClient, queue string) {
+	n := l.check.Send(queue == onceQueue)
+	options := []any{"RETRY", "0", "REPLICATE", "1"}
+	if queue != onceQueue {
+		options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
+	}
+	due := time.Now()
+	if n%4 == 0 && queue != onceQueue { // 0.1.0 can lose such a job when it stops: see docs/cluster.md
+		delay := 1 + n%5
+		options = append(options, "DELAY", delay)
+		due = due.Add(time.Duration(delay) * time.Second)
+	}
+	if id, err := c.addJob(queue, fmt.Sprint(n, " ", due.UnixMilli()), options...); err == nil {
+		l.check.Added(n, id)
+	}
+}
+
+func (c *upgradeClient) addJob(queue, body string, options ...any) (id string, err error) {
+	return redis.String(c.do("ADDJOB", append([]any{queue, body, upgradeReply.Milliseconds() / 2}, options...)...))
+}
+
+// consume fetches jobs with these last arguments of GETJOB, and acknowledges them, with their tokens if they have any.
+func (l *load) consume(ctx context.Context, c *upgradeClient, args ...any) {
+	from, asked := c.conn, l.check.Asked()
+	jobs, _ := redis.Values(c.do("GETJOB", append([]any{"TIMEOUT", upgradeGetFor, "COUNT", upgradeCount}, args...)...)) // none after an error
+	for _, job := range jobs {
+		fields := job.([]any) // queue, id, body, and perhaps "token" and the token
+		id, body := string(fields[1].([]byte)), string(fields[2].([]byte))
+		delivery := id
+		if len(fields) > 3 {
+			delivery = fmt.Sprint(id, ":", fields[4])
 		}
-		from, asked := c.conn, u.check.Asked()
-		jobs, _ := redis.Values(c.do("GETJOB", "TIMEOUT", upgradeGetFor, "COUNT", upgradeCount, "FROM", queue)) // none after an error
-		for _, job := range jobs {
-			fields, _ := redis.Strings(job, nil) // queue, id, body
-			var n uint64
-			var due int64
-			_, err := fmt.Sscan(fields[2], &n, &due)
-			if early := due - time.Now().UnixMilli(); err != nil || early > upgradeRounding {
-				u.check.Unexpected(fields[1], fmt.Sprintf("has the body %q and came %d ms too early", fields[2], early))
-			} else if u.check.Delivered(asked, n, fields[1]) {
-				u.acknowledge(ctx, c, from, n, fields[1])
-			}
+		var n uint64
+		var due int64
+		_, err := fmt.Sscan(body, &n, &due)
+		if early := due - time.Now().UnixMilli(); err != nil || early > upgradeRounding {
+			l.check.Unexpected(id, fmt.Sprintf("has the body %q and came %d ms too early", body, early))
+		} else if l.check.Delivered(asked, n, id) {
+			l.acknowledge(ctx, c, from, n, delivery)
 		}
 	}
 }
 
 // acknowledge repeats an ACKJOB until a node answers it. Only the node that delivered the job must know it.
-func (u *upgrade) acknowledge(ctx context.Context, c *upgradeClient, from redis.Conn, n uint64, id string) {
-	u.check.Acking(n)
-	for ctx.Err() == nil {
-		if !c.connect() {
-			continue
-		}
+func (l *load) acknowledge(ctx context.Context, c *upgradeClient, from redis.Conn, n uint64, id string) {
+	l.check.Acking(n)
+	for c.await(ctx) {
 		at := c.conn
 		if done, err := redis.Int(c.do("ACKJOB", id)); err == nil {
-			u.check.Acked(n, done == 1 || at != from)
+			l.check.Acked(n, done == 1 || at != from)
 			return
 		}
 	}

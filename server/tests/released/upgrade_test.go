@@ -13,47 +13,70 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// release is the released commit with which the cluster begins and ends.
-const release = "1a4eecd"
-
 // upgradeWithin is the most time for each step of the test.
 const upgradeWithin = 60 * time.Second
 
 // noJobs is the reply of JSCAN if there are no jobs.
 const noJobs = "*2\r\n$1\r\n0\r\n*0\r\n"
 
-// A cluster is upgraded from the released commit to this version and back, one node after the other. Clients add and
-// fetch jobs all the time. No job is lost, and none comes twice. Jobs that wait meanwhile, and dead ones, stay what
-// they are.
+// A cluster is upgraded from each release to this version and back, one node after the other. Clients add and fetch
+// jobs all the time. No job is lost, and none comes twice. Jobs that wait meanwhile, and dead ones, stay what they are.
+// From 0.2 on, the clients also use lists, keys, tokens and schedules.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, release)
-	u := &upgrade{check: bench.NewChecker()}
+	for i, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			upgradeAndBack(t, releasedBinary(t, release), i > 0)
+		})
+	}
+}
+
+func upgradeAndBack(t *testing.T, old string, withFeatures bool) {
+	u := &upgrade{}
 	for range 3 {
 		n := upgradeNode{dir: t.TempDir(), port: bench.FreePort()}
 		n.start(t, old)
 		u.nodes, u.addrs = append(u.nodes, n), append(u.addrs, n.broker.Addr)
 	}
 	servertest.JoinAt(t, u.addrs...)
-	defer func() { t.Logf("%+v", u.check.Verdict(true)) }()
-	stopConsumers := u.run(t, u.consume, "plain", "plain", "plain", onceQueue)
-	kept := u.keep(t, "released")
-	u.change(t, servertest.Binary(t), "plain", "plain", "plain", onceQueue)
-	kept = append(kept, u.keep(t, "upgraded")...)
-	u.change(t, old, "plain", "plain", "plain", onceQueue)
-	kept = append(kept, u.keep(t, "downgraded")...)
+	u.loads = []*load{jobLoad()}
+	if withFeatures {
+		u.loads = append(u.loads, listLoad(), keyLoad())
+	}
+	defer func() {
+		for _, l := range u.loads {
+			t.Logf("%s: %+v", l.name, l.check.Verdict(true))
+		}
+	}()
+	stopConsumers := u.run(t, func(l *load) []work { return l.consumers })
+	var kept []string
+	var state lasting
+	for i, phase := range []struct{ name, program string }{{"released", old}, {"upgraded", servertest.Binary(t)}, {"downgraded", old}} {
+		if i > 0 {
+			u.change(t, phase.program)
+		}
+		kept = append(kept, u.keep(t, phase.name)...)
+		if withFeatures {
+			state.add(t, u.dial(t), phase.name)
+			state.check(t, u.dial(t))
+		}
+	}
 	stopConsumers()
-	v := u.check.Verdict(true)
-	require.Greater(t, v.Added, 300, "too few to show anything")
-	require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates)
-	var clients []*servertest.Client
-	for _, addr := range u.addrs {
-		clients = append(clients, servertest.Dial(t, addr))
+	for _, l := range u.loads {
+		v := l.check.Verdict(true)
+		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, l.name)
+	}
+	clients := u.dial(t)
+	if withFeatures {
+		state.finish(t, clients)
 	}
 	fetchKept(t, clients, kept)
 	servertest.Until(t, "no job is left that could come again", upgradeWithin, func() bool {
 		return !slices.ContainsFunc(clients, func(c *servertest.Client) bool {
-			return c.Do("JSCAN", "BUSYLOOP", "QUEUE", "plain")+c.Do("JSCAN", "BUSYLOOP", "QUEUE", "kept") != noJobs+noJobs
+			return slices.ContainsFunc([]string{"plain", "kept", inbox, outbox, keyedQueue, "fenced"}, func(queue string) bool {
+				return c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue) != noJobs
+			})
 		})
 	})
 }
@@ -62,7 +85,16 @@ func TestUpgrade(t *testing.T) {
 type upgrade struct {
 	nodes []upgradeNode
 	addrs []string // of the nodes, for clients
-	check *bench.Checker
+	loads []*load
+}
+
+// dial connects a client to each node.
+func (u *upgrade) dial(t *testing.T) (clients []*servertest.Client) {
+	t.Helper()
+	for _, addr := range u.addrs {
+		clients = append(clients, servertest.Dial(t, addr))
+	}
+	return clients
 }
 
 // upgradeNode is a node. It keeps its directory and its address when its program changes.
@@ -88,16 +120,32 @@ func (n *upgradeNode) start(t *testing.T, program string) {
 	n.broker = p
 }
 
-// change gives all nodes another program, one after the other, while producers add jobs to these queues. Then it waits
+// change gives all nodes another program, one after the other, while producers add jobs. Then it waits
 // until the jobs are done.
-func (u *upgrade) change(t *testing.T, program string, queues ...string) {
+func (u *upgrade) change(t *testing.T, program string) {
 	t.Helper()
-	stop := u.run(t, u.produce, queues...)
+	stop := u.run(t, func(l *load) []work { return l.producers })
 	for i := range u.nodes {
 		u.restart(t, i, program)
+		u.progress(t)
 	}
 	stop()
-	servertest.Until(t, "all jobs are done", upgradeWithin, func() bool { return u.check.Due() == 0 })
+	for _, l := range u.loads {
+		servertest.Until(t, "all "+l.name+" are done", upgradeWithin, func() bool { return l.check.Due() == 0 })
+	}
+}
+
+// progress waits until each load has finished more jobs, so that each mix of versions has to do some work.
+func (u *upgrade) progress(t *testing.T) {
+	t.Helper()
+	const least = 60
+	for _, l := range u.loads {
+		_, before := l.check.Counts()
+		servertest.Until(t, "more "+l.name+" are done", upgradeWithin, func() bool {
+			_, done := l.check.Counts()
+			return done >= before+least
+		})
+	}
 }
 
 // restart stops a node in good order and starts it with another program. It waits until all nodes are linked.
@@ -113,16 +161,20 @@ func (u *upgrade) restart(t *testing.T, i int, program string) {
 	})
 }
 
-// run starts a client for each of these queues. stop ends them and waits for them.
-func (u *upgrade) run(t *testing.T, work func(context.Context, *upgradeClient, string), queues ...string) (stop func()) {
+// run starts the producers or the consumers of all loads. stop ends them and waits for them.
+func (u *upgrade) run(t *testing.T, which func(*load) []work) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	for i, queue := range queues {
-		clients.Go(func() {
-			c := &upgradeClient{addrs: u.addrs, node: i % len(u.addrs)}
-			defer c.close()
-			work(ctx, c, queue)
-		})
+	for _, l := range u.loads {
+		for i, step := range which(l) {
+			clients.Go(func() {
+				c := &upgradeClient{addrs: u.addrs, node: i % len(u.addrs)}
+				defer c.close()
+				for c.await(ctx) {
+					step(ctx, c)
+				}
+			})
+		}
 	}
 	stop = func() { cancel(); clients.Wait() }
 	t.Cleanup(stop)
@@ -168,7 +220,11 @@ func fetchKept(t *testing.T, nodes []*servertest.Client, want []string) {
 		require.Empty(t, fetch(c, "dead"))
 	}
 	nodes[0].Do("KICK", "dead", "COUNT", "100")
-	defer func() { t.Logf("kept jobs that came: %q", got) }()
+	defer func() {
+		if t.Failed() {
+			t.Logf("kept jobs that came: %q", got)
+		}
+	}()
 	servertest.Until(t, "all kept jobs come", upgradeWithin, func() bool {
 		for _, c := range nodes {
 			fetch(c, "dead")

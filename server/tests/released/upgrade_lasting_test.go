@@ -1,0 +1,141 @@
+package released
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// lasting is what each phase of an upgrade leaves for the later ones: elements of a list, keys, deliveries with tokens,
+// and schedules.
+type lasting struct {
+	elements   []string
+	keys       map[string]string // the ids of their jobs
+	deliveries []fenced
+	schedules  map[string]map[any]any // their fields, by name
+	runs       int64                  // of the schedule tick, at the last check
+}
+
+// fenced is a job that was delivered twice.
+type fenced struct {
+	id                string
+	outdated, current int64 // tokens
+}
+
+// tick is the name of a schedule that runs each second, and of its queue.
+const tick = "tick"
+
+// add leaves one more of each kind.
+func (s *lasting) add(t *testing.T, nodes []*servertest.Client, phase string) {
+	t.Helper()
+	c := nodes[len(s.deliveries)%len(nodes)]
+	if s.keys == nil {
+		s.keys, s.schedules = map[string]string{}, map[string]map[any]any{}
+		require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", tick, "@every 1s", tick, "run", "0"))
+		// 0.2 wants both the 28th and a Tuesday, unlike cron. What it stored keeps that meaning.
+		s.schedule(t, c, "both days", "30 4 28 * 2")
+	}
+	s.schedule(t, c, phase, "CRON_TZ=Europe/Berlin 30 3 29 2 *")
+	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "deleted "+phase, "@yearly", "reports", "run", "0"))
+	require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", "deleted "+phase))
+
+	c.Do("RPUSH", "stays", "removed", "pushed "+phase, "moved "+phase, "popped")
+	require.Contains(t, c.Do("RPOP", "stays"), "popped")
+	require.Equal(t, ":1\r\n", c.Do("LREM", "stays", "0", "removed"))
+	require.Contains(t, c.Do("LMOVE", "stays", "db3:moved", "RIGHT", "LEFT"), phase)
+	s.elements = append(s.elements, "moved "+phase, "pushed "+phase)
+
+	s.keys["queued "+phase] = c.Job("unique", "queued", "UNIQUE", "queued "+phase)
+	s.keys["done "+phase] = c.Job("unique", "done", "UNIQUE", "done "+phase, "FOR", "3600")
+	require.Equal(t, ":1\r\n", c.Do("ACKJOB", s.keys["done "+phase]))
+
+	id := c.Job("fenced", phase, "RETRY", "3600")
+	deliver := func() int64 {
+		job := servertest.Decode(t, c.Do("GETJOB", "WITHTOKEN", "FROM", "fenced")).([]any)[0].([]any)
+		require.Equal(t, id, job[1])
+		return job[4].(int64)
+	}
+	outdated := deliver()
+	require.Equal(t, ":1\r\n", c.Do("NACK", fmt.Sprint(id, ":", outdated)))
+	s.deliveries = append(s.deliveries, fenced{id, outdated, deliver()})
+}
+
+// schedule sets a schedule that does not run during the test.
+func (s *lasting) schedule(t *testing.T, c *servertest.Client, name, when string) {
+	t.Helper()
+	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", name, when, "reports", name, "0", "PRIORITY", "7", "CATCHUP"))
+	s.schedules[name] = schedules(t, c)[name]
+}
+
+// schedules returns the schedules of a node by name, with the fields that all releases have.
+func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
+	t.Helper()
+	all := map[string]map[any]any{}
+	for _, row := range servertest.Decode(t, c.Do("SCHEDULES")).([]any) {
+		fields := map[any]any{}
+		for pair := range slices.Chunk(row.([]any), 2) {
+			if slices.Contains([]any{"name", "when", "next", "last", "runs", "catch-up", "job"}, pair[0]) {
+				fields[pair[0]] = pair[1]
+			}
+		}
+		all[fields["name"].(string)] = fields
+	}
+	return all
+}
+
+// check verifies that each node has the schedules, that they run, and that it knows the keys and the latest tokens.
+func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
+	t.Helper()
+	before := schedules(t, nodes[0])[tick]
+	require.NotNil(t, before)
+	require.GreaterOrEqual(t, before["runs"], s.runs)
+	servertest.Until(t, "the schedule runs again", upgradeWithin, func() bool {
+		s.runs = schedules(t, nodes[0])[tick]["runs"].(int64)
+		return s.runs > before["runs"].(int64)
+	})
+	for _, c := range nodes {
+		servertest.Until(t, fmt.Sprint("a node has the schedules ", s.schedules), upgradeWithin, func() bool {
+			has := schedules(t, c)
+			delete(has, tick)
+			return assert.ObjectsAreEqual(s.schedules, has)
+		})
+		for _, key := range slices.Sorted(maps.Keys(s.keys)) {
+			require.Equal(t, s.keys[key], c.Job("unique", "again", "UNIQUE", key), key)
+		}
+		for _, d := range s.deliveries[:len(s.deliveries)-1] { // news of the last one may be on its way
+			require.Equal(t, ":0\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.outdated)))
+		}
+	}
+}
+
+// finish verifies that the latest tokens count, that each element is there once, and that each run has added a job.
+func (s *lasting) finish(t *testing.T, nodes []*servertest.Client) {
+	t.Helper()
+	c := nodes[0]
+	for _, d := range s.deliveries {
+		require.Equal(t, ":1\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.current)))
+	}
+	pop := func(lists ...string) (element string) {
+		reply := servertest.Decode(t, c.Do(slices.Concat([]string{"BLPOP"}, lists, []string{"20"})...))
+		require.NotNil(t, reply, "an element of %v is lost", lists)
+		return reply.([]any)[1].(string)
+	}
+	var elements []string
+	for range s.elements {
+		elements = append(elements, pop("stays", "db3:moved"))
+	}
+	require.ElementsMatch(t, s.elements, elements)
+	for _, n := range nodes {
+		require.Equal(t, ":0\r\n", n.Do("EXISTS", "stays", "db3:moved"))
+	}
+	require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", tick))
+	for range s.runs {
+		require.Equal(t, "run", pop(tick))
+	}
+}
