@@ -19,7 +19,6 @@ type lasting struct {
 	keys       map[string]string // the ids of their jobs
 	deliveries []fenced
 	schedules  map[string]map[any]any // their fields, by name
-	runs       int64                  // of the schedule tick, at the last check
 }
 
 // fenced is a job that was delivered twice.
@@ -28,16 +27,12 @@ type fenced struct {
 	outdated, current int64 // tokens
 }
 
-// tick is the name of a schedule that runs each second, and of its queue.
-const tick = "tick"
-
 // add leaves one more of each kind.
 func (s *lasting) add(t *testing.T, nodes []*servertest.Client, phase string) {
 	t.Helper()
 	c := nodes[len(s.deliveries)%len(nodes)]
 	if s.keys == nil {
 		s.keys, s.schedules = map[string]string{}, map[string]map[any]any{}
-		require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", tick, "@every 1s", tick, "run", "0"))
 		// 0.2 wants both the 28th and a Tuesday, unlike cron. What it stored keeps that meaning.
 		s.schedule(t, c, "both days", "30 4 28 * 2")
 	}
@@ -89,21 +84,12 @@ func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
 	return all
 }
 
-// check verifies that each node has the schedules, that they run, and that it knows the keys and the latest tokens.
+// check verifies that each node has the schedules, the keys and the latest tokens.
 func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
-	before := schedules(t, nodes[0])[tick]
-	require.NotNil(t, before)
-	require.GreaterOrEqual(t, before["runs"], s.runs)
-	servertest.Until(t, "the schedule runs again", upgradeWithin, func() bool {
-		s.runs = schedules(t, nodes[0])[tick]["runs"].(int64)
-		return s.runs > before["runs"].(int64)
-	})
 	for _, c := range nodes {
 		servertest.Until(t, fmt.Sprint("a node has the schedules ", s.schedules), upgradeWithin, func() bool {
-			has := schedules(t, c)
-			delete(has, tick)
-			return assert.ObjectsAreEqual(s.schedules, has)
+			return assert.ObjectsAreEqual(s.schedules, schedules(t, c))
 		})
 		for _, key := range slices.Sorted(maps.Keys(s.keys)) {
 			require.Equal(t, s.keys[key], c.Job("unique", "again", "UNIQUE", key), key)
@@ -114,28 +100,21 @@ func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 	}
 }
 
-// finish verifies that the latest tokens count, that each element is there once, and that each run has added a job.
+// finish verifies that the latest tokens count, and that each element is there once.
 func (s *lasting) finish(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	c := nodes[0]
 	for _, d := range s.deliveries {
 		require.Equal(t, ":1\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.current)))
 	}
-	pop := func(lists ...string) (element string) {
-		reply := servertest.Decode(t, c.Do(slices.Concat([]string{"BLPOP"}, lists, []string{"20"})...))
-		require.NotNil(t, reply, "an element of %v is lost", lists)
-		return reply.([]any)[1].(string)
-	}
 	var elements []string
 	for range s.elements {
-		elements = append(elements, pop("stays", "db3:moved"))
+		reply := servertest.Decode(t, c.Do("BLPOP", "stays", "db3:moved", "20"))
+		require.NotNil(t, reply, "only these elements came: %q", elements)
+		elements = append(elements, reply.([]any)[1].(string))
 	}
 	require.ElementsMatch(t, s.elements, elements)
 	for _, n := range nodes {
 		require.Equal(t, ":0\r\n", n.Do("EXISTS", "stays", "db3:moved"))
-	}
-	require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", tick))
-	for range s.runs {
-		require.Equal(t, "run", pop(tick))
 	}
 }

@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -21,7 +22,7 @@ const noJobs = "*2\r\n$1\r\n0\r\n*0\r\n"
 
 // A cluster is upgraded from each release to this version and back, one node after the other. Clients add and fetch
 // jobs all the time. No job is lost, and none comes twice. Jobs that wait meanwhile, and dead ones, stay what they are.
-// From 0.2 on, the clients also use lists, keys, tokens and schedules.
+// From 0.2 on, the clients also use lists, keys and tokens, and schedules must keep their next runs.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	for i, release := range releases {
@@ -33,13 +34,7 @@ func TestUpgrade(t *testing.T) {
 }
 
 func upgradeAndBack(t *testing.T, old string, withFeatures bool) {
-	u := &upgrade{}
-	for range 3 {
-		n := upgradeNode{dir: t.TempDir(), port: bench.FreePort()}
-		n.start(t, old)
-		u.nodes, u.addrs = append(u.nodes, n), append(u.addrs, n.broker.Addr)
-	}
-	servertest.JoinAt(t, u.addrs...)
+	u := startCluster(t, old)
 	u.loads = []*load{jobLoad()}
 	if withFeatures {
 		u.loads = append(u.loads, listLoad(), keyLoad())
@@ -72,13 +67,48 @@ func upgradeAndBack(t *testing.T, old string, withFeatures bool) {
 		state.finish(t, clients)
 	}
 	fetchKept(t, clients, kept)
-	servertest.Until(t, "no job is left that could come again", upgradeWithin, func() bool {
-		return !slices.ContainsFunc(clients, func(c *servertest.Client) bool {
-			return slices.ContainsFunc([]string{"plain", "kept", inbox, outbox, keyedQueue, "fenced"}, func(queue string) bool {
-				return c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue) != noJobs
+	awaitEmpty(t, clients, "plain", "kept", inbox, outbox, keyedQueue, "fenced")
+}
+
+// awaitEmpty waits until no node has a job of these queues.
+func awaitEmpty(t *testing.T, nodes []*servertest.Client, queues ...string) {
+	t.Helper()
+	left := noJobs
+	defer func() {
+		if left != noJobs {
+			t.Logf("jobs that are left: %.3000s", fmt.Sprint(servertest.Decode(t, left)))
+		}
+	}()
+	for _, c := range nodes {
+		for _, queue := range queues {
+			servertest.Until(t, "no job is left that could come again", upgradeWithin, func() bool {
+				left = c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all")
+				return left == noJobs
 			})
-		})
-	})
+		}
+	}
+}
+
+// A schedule runs with each mix of the latest release and this version, and each run that is counted has added a job.
+// There is no other load, because the timers of 0.2 can hang if a schedule falls due while those of jobs run.
+func TestUpgradeWhileScheduleRuns(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, latest)
+	u := startCluster(t, old)
+	require.Equal(t, "+OK\r\n", u.dial(t)[0].Do("SCHEDULE", "tick", "@every 1s", "ticks", "run", "0"))
+	var runs, jobs int64
+	for _, program := range []string{servertest.Binary(t), old} {
+		for i := range u.nodes {
+			u.restart(t, i, program)
+			c := servertest.Dial(t, u.addrs[i])
+			counted := func() int64 { return schedules(t, c)["tick"]["runs"].(int64) }
+			before := max(runs, counted())
+			servertest.Until(t, "the schedule runs again", upgradeWithin, func() bool { return counted() > before })
+			for runs = counted(); jobs < runs; jobs++ {
+				require.Contains(t, c.Do("BLPOP", "ticks", "20"), "run", "%d runs have added %d jobs", runs, jobs)
+			}
+		}
+	}
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.
@@ -86,6 +116,19 @@ type upgrade struct {
 	nodes []upgradeNode
 	addrs []string // of the nodes, for clients
 	loads []*load
+}
+
+// startCluster starts three nodes of a program.
+func startCluster(t *testing.T, program string) *upgrade {
+	t.Helper()
+	u := &upgrade{}
+	for range 3 {
+		n := upgradeNode{dir: t.TempDir(), port: bench.FreePort()}
+		n.start(t, program)
+		u.nodes, u.addrs = append(u.nodes, n), append(u.addrs, n.broker.Addr)
+	}
+	servertest.JoinAt(t, u.addrs...)
+	return u
 }
 
 // dial connects a client to each node.
