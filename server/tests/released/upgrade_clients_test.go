@@ -3,6 +3,7 @@ package released
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -87,11 +88,17 @@ func paced(step work) work {
 	}
 }
 
-// jobLoad uses what every release has.
-func jobLoad() *load {
+// jobLoad uses what every release has. It adds no at-most-once job while onceGate is locked.
+func jobLoad(onceGate *sync.RWMutex) *load {
 	l := &load{name: "jobs", check: bench.NewChecker()}
 	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {
-		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) { l.produce(c, queue) }))
+		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) {
+			if queue == onceQueue {
+				onceGate.RLock()
+				defer onceGate.RUnlock()
+			}
+			l.produce(c, queue)
+		}))
 		l.consumers = append(l.consumers, func(ctx context.Context, c *upgradeClient) { l.consume(ctx, c, "FROM", queue) })
 	}
 	return l

@@ -35,7 +35,8 @@ func TestUpgrade(t *testing.T) {
 
 func upgradeAndBack(t *testing.T, old string, withFeatures bool) {
 	u := startCluster(t, old)
-	u.loads = []*load{jobLoad()}
+	u.spareOnce = withFeatures
+	u.loads = []*load{jobLoad(&u.starting)}
 	if withFeatures {
 		u.loads = append(u.loads, listLoad(), keyLoad())
 	}
@@ -116,6 +117,11 @@ type upgrade struct {
 	nodes []upgradeNode
 	addrs []string // of the nodes, for clients
 	loads []*load
+
+	// A node of 0.2 can lose an at-most-once job that it gives to a node which is just starting, because that cannot
+	// answer yet. With spareOnce, no such job waits then: restart locks starting, and their producer read-locks it.
+	spareOnce bool
+	starting  sync.RWMutex
 }
 
 // startCluster starts three nodes of a program.
@@ -195,6 +201,14 @@ func (u *upgrade) progress(t *testing.T) {
 func (u *upgrade) restart(t *testing.T, i int, program string) {
 	t.Helper()
 	require.NoError(t, u.nodes[i].broker.Stop())
+	if u.spareOnce {
+		u.starting.Lock()
+		defer u.starting.Unlock()
+		for _, addr := range slices.Delete(slices.Clone(u.addrs), i, i+1) {
+			c := servertest.Dial(t, addr)
+			servertest.Until(t, "no at-most-once job waits", upgradeWithin, func() bool { return c.Do("QLEN", onceQueue) == ":0\r\n" })
+		}
+	}
 	u.nodes[i].start(t, program)
 	servertest.Until(t, "all nodes are linked", upgradeWithin, func() bool {
 		return !slices.ContainsFunc(u.addrs, func(addr string) bool {
