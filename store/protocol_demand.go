@@ -279,7 +279,8 @@ func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 		if !s.canServe(q) {
 			return
 		}
-		if s.view.Linked.Has(n.node) && !(n.polls && (own || q.keepsLast(now))) {
+		answers := s.view.Linked.Has(n.node) && !s.view.Unheard.Has(n.node)
+		if answers && !(n.polls && (own || q.keepsLast(now))) {
 			s.dropDemand(n.node, key)
 			s.giveFirst(now, q, n.node, fx)
 		}

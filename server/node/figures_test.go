@@ -69,7 +69,7 @@ func (m *figuresNode) start(id string, seed uint64) {
 	})
 	require.NoError(m.c.t, err)
 	for _, o := range m.c.nodes {
-		o.noteLink(nodeID(id))
+		o.noteLink(nodeID(id), m.boot)
 	}
 }
 

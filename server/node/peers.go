@@ -95,6 +95,7 @@ type member struct {
 	timeoutFrom int64  // silence before this time does not count, ms
 	suspect     bool   // silent for longer than the timeout
 	startID     uint64 // changes when the peer restarts; 0 if unknown
+	heardID     uint64 // the startID with which it last opened a link to this node
 	session     uint64 // of the link to the peer; 0 without a link
 	failedAt    int64  // when it failed, ms; 0: it did not
 	lost        bool   // it failed so long ago that its copies are replaced
@@ -134,7 +135,7 @@ func (n *Node) initPeers(bus *Bus) {
 		},
 		Heard: func(h replication.Hello, remote net.Addr) {
 			n.noteSession(h.ID, h.Session)
-			n.noteLink(h.ID)
+			n.noteLink(h.ID, h.Boot)
 			if bus.Heard != nil {
 				bus.Heard(hex.EncodeToString(h.ID[:]), h.Host, int(h.Port), int(h.BusPort))
 			}
@@ -146,12 +147,12 @@ func (n *Node) initPeers(bus *Bus) {
 
 // noteLink is called when a peer has opened a link to this node. Now that node knows this one, and can answer. Before,
 // it may have ignored what this node said.
-func (n *Node) noteLink(id store.NodeID) {
+func (n *Node) noteLink(id store.NodeID, startID uint64) {
 	p := &n.peers
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.members[id]; m != nil {
-		m.away = true
+		m.away, m.heardID = true, startID
 		p.relinked = append(p.relinked, m.number)
 		p.resumeNeeded.Store(true)
 	}

@@ -70,3 +70,18 @@ func TestForgetLastPeer(t *testing.T) {
 	n.upkeep()
 	require.Equal(t, 1, holdersOf(n, id).Len())
 }
+
+// A peer that has restarted gets no job for the consumers of its earlier process. Until its own link is up, it could not
+// even refuse the job, and an at-most-once job would be lost.
+func TestNoJobForARestartedPeer(t *testing.T) {
+	t.Parallel()
+	c := newFiguresCluster(t, 2)
+	n, peer := c.nodes[0], c.nodes[1]
+	_, err := peer.Block([][]byte{[]byte("q")}, store.Taking{}, consumer{})
+	require.NoError(t, err)
+	c.run(time.Second)
+	peer.boot++ // this node's link reaches the new process first
+	n.updateView()
+	n.addAlone("q")
+	require.Equal(t, 1, n.QueueLen([]byte("q")))
+}

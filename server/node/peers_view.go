@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/hex"
 	"net"
 	"time"
@@ -60,7 +61,10 @@ func (n *Node) readLinks() {
 				p.restarted = append(p.restarted, m.number)
 				p.resumeNeeded.Store(true)
 			}
-			m.startID = st.Boot
+			m.startID, m.heardID = st.Boot, cmp.Or(m.heardID, st.Boot)
+			if m.heardID != m.startID {
+				v.Unheard = v.Unheard.With(m.number)
+			}
 		}
 		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
 		if answers && st.Kinds < uint8(lastKindOf02) {
