@@ -59,8 +59,8 @@ func TestClientMemoryIsCounted(t *testing.T) {
 		"name":           {"names", 0, func(c, _ *servertest.Client) { c.Do("CLIENT", "SETNAME", large) }},
 		"channels":       {"subscriptions", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("c", 3000, "SUBSCRIBE")...) }},
 		"patterns":       {"subscriptions", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("c*", 3000, "PSUBSCRIBE")...) }},
-		"GETJOB":         {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("q", 9000, "GETJOB", "FROM")...) }},
-		"BLPOP":          {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, append(numbered("q", 9000, "BLPOP"), "0")...) }},
+		"GETJOB":         {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, numbered("q", 6000, "GETJOB", "FROM")...) }},
+		"BLPOP":          {"waits", 0, func(c, _ *servertest.Client) { sendOnly(c, append(numbered("q", 6000, "BLPOP"), "0")...) }},
 		"held jobs": {"deliveries", 17_000, func(c, other *servertest.Client) {
 			addSizedJobs(other, "q", 17_000, 1)
 			c.Do("GETJOB", "COUNT", "17000", "HELD", "FROM", "q")
@@ -120,7 +120,7 @@ func TestLargeTransfersAreNotEvicted(t *testing.T) {
 	body := strings.Repeat("x", megabyte)
 	commands := []byte(bulks("ADDJOB", "q", body, "0") + bulks("GETJOB", "FROM", "q"))
 	var clients sync.WaitGroup
-	errs := make([]error, 60)
+	errs := make([]error, 80)
 	for i := range errs {
 		c := srv.Dial(t)
 		clients.Go(func() {
@@ -182,25 +182,25 @@ func TestWaitsCannotTakeTheMemoryOfJobs(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t, "--maxmemory", "8mb")
 	waiter, c := srv.Dial(t), srv.Dial(t)
-	sendOnly(waiter, numbered("a", 2500, "GETJOB", "FROM")...)
+	sendOnly(waiter, numbered("a", 1600, "GETJOB", "FROM")...)
 	blockedClients(t, c, 1)
-	servertest.Replied(t, "-OOM this command would create 2500 queues, but queues that have only consumers may take 1048576 bytes, an eighth of maxmemory...",
-		c.Do(numbered("b", 2500, "GETJOB", "FROM")...))
-	servertest.Replied(t, "-OOM this command...", c.Do(numbered("b", 2500, "GETJOB", "NOHANG", "FROM")...))
-	servertest.Replied(t, "-OOM this command...", c.Do(append(numbered("b", 2500, "BLPOP"), "0")...))
-	require.Equal(t, "2500", c.Info("queues", "registered_queues"))
+	servertest.Replied(t, "-OOM this command would create 1600 queues, but queues that have only consumers may take 1048576 bytes, an eighth of maxmemory...",
+		c.Do(numbered("b", 1600, "GETJOB", "FROM")...))
+	servertest.Replied(t, "-OOM this command...", c.Do(numbered("b", 1600, "GETJOB", "NOHANG", "FROM")...))
+	servertest.Replied(t, "-OOM this command...", c.Do(append(numbered("b", 1600, "BLPOP"), "0")...))
+	require.Equal(t, "1600", c.Info("queues", "registered_queues"))
 	id := c.Job("b7", "body")
-	require.Contains(t, c.Do(numbered("b", 2500, "GETJOB", "FROM")...), id, "a job that is there is delivered")
-	require.Equal(t, nullArray, c.Do(numbered("a", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...), "these queues exist")
+	require.Contains(t, c.Do(numbered("b", 1600, "GETJOB", "FROM")...), id, "a job that is there is delivered")
+	require.Equal(t, nullArray, c.Do(numbered("a", 1600, "GETJOB", "TIMEOUT", "1", "FROM")...), "these queues exist")
 	require.Equal(t, nullArray, c.Do(numbered("c", 16, "GETJOB", "TIMEOUT", "1", "FROM")...), "a few are never refused")
 
 	id = c.Job("a7", "body")
 	require.Contains(t, waiter.Raw(), id)
 	eventually(t, "the unused queues are removed", func() bool { return c.Info("queues", "registered_queues") == "18" })
-	eventually(t, "their share is free", func() bool { return c.Do(numbered("e", 2500, "GETJOB", "TIMEOUT", "1", "FROM")...) == nullArray })
+	eventually(t, "their share is free", func() bool { return c.Do(numbered("e", 1600, "GETJOB", "TIMEOUT", "1", "FROM")...) == nullArray })
 
-	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1gb", "max-queues", "6000"))
-	require.Contains(t, c.Do(numbered("d", 3001, "GETJOB", "FROM")...), "3000 places, half of max-queues")
+	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1gb", "max-queues", "4000"))
+	require.Contains(t, c.Do(numbered("d", 2001, "GETJOB", "FROM")...), "2000 places, half of max-queues")
 }
 
 func TestHTTPClientMemoryIsCounted(t *testing.T) {

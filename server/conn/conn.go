@@ -196,7 +196,7 @@ func (c *Conn) run(now time.Time) {
 			break
 		}
 		c.commandStart, c.reserved, executed = time.Time{}, 0, true
-		c.execute(cmd.Args)
+		c.execute(cmd)
 		if len(c.s.Ready()) >= batchOutput {
 			if !c.flush() {
 				c.s.Closing = true

@@ -1,10 +1,12 @@
 package conn
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -56,24 +58,45 @@ func (c *Conn) reserveInput() {
 }
 
 // execute executes a command. If clients hold much, a command that may need more first waits for memory.
-func (c *Conn) execute(args [][]byte) {
-	a := c.Client.Memory
+func (c *Conn) execute(cmd resp.Command) {
+	a, args := c.Client.Memory, cmd.Args
 	switch {
 	case !a.Crowded():
 		c.s.Execute(args)
 		return
-	case c.s.Amplifies(args):
+	case c.s.Amplifies(args) && len(cmd.Raw) <= session.BusyBytes: // a larger command has waited for its input
+		args = c.freeBeforeWait(args)
 		defer a.AwaitReply(c.b.Config.Get().MaxJobSize)()
 	case a.Total() > 0:
 		a.AwaitEvictions()
 	}
-	if c.Client.Killed.Load() {
+	if c.s.Closing || c.Client.Killed.Load() {
 		c.s.Closing = true
 		return
 	}
 	c.s.BeginBatch(time.Now()) // the wait does not count for the command
 	c.s.Execute(args)
 	c.countMemory()
+}
+
+// freeBeforeWait frees what earlier commands of the batch have left, because clients that hold memory while they wait for more
+// could wait for each other. It returns a copy of the arguments, which outlives the input buffer.
+func (c *Conn) freeBeforeWait(args [][]byte) [][]byte {
+	if c.dec.Size() <= session.BusyBytes && len(c.s.Ready()) <= quietBytes {
+		return args
+	}
+	own := make([][]byte, len(args))
+	for i, arg := range args {
+		own[i] = bytes.Clone(arg)
+	}
+	if c.dec.Size() > session.BusyBytes {
+		c.dec.Shrink()
+	}
+	if len(c.s.Ready()) > quietBytes && !c.flush() {
+		c.s.Closing = true
+	}
+	c.countMemory()
+	return own
 }
 
 // spareBytes returns up to which size the connection keeps an empty buffer between two batches.

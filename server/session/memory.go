@@ -17,7 +17,7 @@ import (
 const modestLists = 64 << 10
 
 // ticketBytes is what a waiter takes for each of its queues.
-const ticketBytes = 64
+const ticketBytes = 96
 
 // CountMemory brings the account of the client up to date. It writes nothing if no part has changed.
 func (s *Session) CountMemory() {
