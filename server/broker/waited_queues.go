@@ -36,16 +36,13 @@ func (b *Broker) AdmitQueues(n *node.Node, queues [][]byte) (admitted [][]byte, 
 	}
 	missing, bytes := map[string]bool{}, int64(0)
 	for _, name := range queues {
-		switch {
-		case missing[string(name)]:
-		case n.HasQueue(name):
-			admitted = append(admitted, name)
-		default:
+		if !missing[string(name)] && !n.HasQueue(name) {
 			missing[string(name)] = true
 			bytes += node.QueueBytes(len(name))
 		}
 	}
 	if limit := b.waited.add(missing, bytes, b.Config.Get()); limit != "" {
+		admitted = slices.DeleteFunc(slices.Clone(queues), func(name []byte) bool { return missing[string(name)] })
 		return admitted, fmt.Sprintf("OOM this command would create %d queues, but queues that have only consumers may take %s; name fewer queues",
 			len(missing), limit)
 	}
