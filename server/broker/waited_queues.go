@@ -34,14 +34,13 @@ func (b *Broker) AdmitQueues(n *node.Node, queues [][]byte) (admitted [][]byte, 
 	if len(queues) <= fewQueues {
 		return queues, ""
 	}
-	missing, bytes := map[string]bool{}, int64(0)
+	missing := map[string]bool{}
 	for _, name := range queues {
 		if !missing[string(name)] && !n.HasQueue(name) {
 			missing[string(name)] = true
-			bytes += node.QueueBytes(len(name))
 		}
 	}
-	if limit := b.waited.add(missing, bytes, b.Config.Get()); limit != "" {
+	if limit := b.waited.add(missing, b.Config.Get()); limit != "" {
 		admitted = slices.DeleteFunc(slices.Clone(queues), func(name []byte) bool { return missing[string(name)] })
 		return admitted, fmt.Sprintf("OOM this command would create %d queues, but queues that have only consumers may take %s; name fewer queues",
 			len(missing), limit)
@@ -50,23 +49,27 @@ func (b *Broker) AdmitQueues(n *node.Node, queues [][]byte) (admitted [][]byte, 
 }
 
 // add counts queues that are about to be created, or says which limit they would exceed.
-func (w *waitedQueues) add(missing map[string]bool, bytes int64, cfg *config.Config) (limit string) {
+func (w *waitedQueues) add(missing map[string]bool, cfg *config.Config) (limit string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	count, bytes := 0, int64(0)
+	for name := range missing {
+		if _, known := w.names[name]; !known { // workers that start together name the same queues
+			count, bytes = count+1, bytes+node.QueueBytes(len(name))
+		}
+	}
 	switch maxBytes, maxCount := cfg.MaxMemoryOrStandard()/waitedMemoryShare, cfg.MaxQueues/waitedCountShare; {
-	case len(missing) <= fewQueues:
+	case count <= fewQueues:
 	case w.bytes+bytes > maxBytes:
 		return fmt.Sprintf("%d bytes, an eighth of maxmemory", maxBytes)
-	case len(w.names)+len(missing) > maxCount:
+	case len(w.names)+count > maxCount:
 		return fmt.Sprintf("%d places, half of max-queues", maxCount)
 	}
 	if w.names == nil {
 		w.names = map[string]bool{}
 	}
+	w.bytes += bytes
 	for name := range missing {
-		if _, known := w.names[name]; !known {
-			w.bytes += node.QueueBytes(len(name))
-		}
 		w.names[name] = false
 	}
 	return ""
