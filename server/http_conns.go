@@ -96,7 +96,7 @@ func (l *httpConns) limit(next http.Handler) http.Handler {
 		waits := httpapi.Waits(r)
 		scarce, ok := l.hold(nc, waits)
 		if !ok {
-			httpapi.Busy(w, r)
+			httpapi.Busy(w, r, l.maxWaiting(), l.maxHeld())
 			return
 		}
 		defer l.release(nc, waits)
@@ -110,14 +110,17 @@ func (l *httpConns) limit(next http.Handler) http.Handler {
 	})
 }
 
+func (l *httpConns) maxHeld() int    { return l.max * 9 / 10 }
+func (l *httpConns) maxWaiting() int { return l.max * 8 / 10 }
+
 // hold keeps a connection open until release is called. ok is false if too many requests hold a connection. scarce
 // means that there are almost too many connections.
 func (l *httpConns) hold(nc net.Conn, waits bool) (scarce, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maxHeld := l.max * 9 / 10
+	maxHeld := l.maxHeld()
 	place := l.all[nc]
-	if place == nil || len(l.all)-l.idle.Len() >= maxHeld || waits && l.waiting >= l.max*8/10 {
+	if place == nil || len(l.all)-l.idle.Len() >= maxHeld || waits && l.waiting >= l.maxWaiting() {
 		return false, false
 	}
 	l.idle.Remove(place)

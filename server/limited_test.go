@@ -136,7 +136,7 @@ var attempts = map[string][]string{
 		"CLUSTER NODES -> $", "CLUSTER MYID -> $", "CLUSTER INFO -> $", "CLUSTER SAVECONFIG -> +OK"},
 	"client": {"CLIENT PAUSE 1", "CLIENT LIST -> $", "CLIENT KILL TYPE normal -> :", "CLIENT INFO -> $", "CLIENT ID -> :", "CLIENT GETNAME -> $",
 		"CLIENT SETNAME x -> +OK", "CLIENT SETINFO LIB-VER 1 -> +OK", "CLIENT REPLY ON -> +OK", "CLIENT TRACKING ON -> +OK",
-		"CLIENT NO-EVICT ON -> +OK", "CLIENT NO-TOUCH ON -> +OK"},
+		"CLIENT NO-EVICT ON", "CLIENT NO-TOUCH ON -> +OK"},
 	"latency": {"LATENCY LATEST -> *", "LATENCY HISTORY command -> *", "LATENCY GRAPH command -> -ERR", "LATENCY DOCTOR -> $", "LATENCY RESET -> :"},
 	"command": {"COMMAND COUNT -> :", "COMMAND DOCS ping -> *", "COMMAND INFO ping -> *", "COMMAND LIST -> *"},
 	"info":    {"INFO everything -> $"}, "bgrewriteaof": {"BGREWRITEAOF -> "},

@@ -48,7 +48,9 @@ func client(s *session.Session, args [][]byte) {
 		clientPause(s, rest[0])
 	case sub == "reply" && len(rest) == 1:
 		clientReply(s, rest[0])
-	case sub == "tracking" && len(rest) > 0, sub == "no-evict" && len(rest) == 1, sub == "no-touch" && len(rest) == 1:
+	case sub == "no-evict" && len(rest) == 1:
+		clientNoEvict(s, rest[0])
+	case sub == "tracking" && len(rest) > 0, sub == "no-touch" && len(rest) == 1:
 		// These options are about cached keys, and Disqo has no keys.
 		s.Reply.Status("OK")
 	default:

@@ -2,9 +2,9 @@ package command
 
 import (
 	"math"
-	"slices"
 
 	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -59,25 +59,23 @@ func dbSize(s *session.Session, _ [][]byte) {
 
 // KEYS pattern. It shows the lists that the user may access.
 func keys(s *session.Session, args [][]byte) {
-	pattern, u := string(args[1]), s.User()
+	pattern, u := glob.Simplify(string(args[1])), s.User()
 	from := len(s.Reply.B)
-	limit, n := from+s.ReplyLimit(), 0
-	s.Node.ScanLists(0, -1, func(full string) bool {
-		if name, own := s.InDatabase(full); own && u.Queue(full) && matchesKey(pattern, name) {
+	n, err := writeWhole(s, "use SCAN", func(more func() bool) {
+		s.Node.ScanLists(0, -1, func(full string) bool {
+			name, own := s.InDatabase(full)
+			if !own || !u.Queue(full) || !matchesKey(pattern, name) {
+				return true
+			}
 			s.Reply.BulkString(name)
-			n++
-		}
-		return len(s.Reply.B) < limit
+			return more()
+		})
 	})
-	if len(s.Reply.B) >= limit {
-		s.Reply.B = s.Reply.B[:from]
-		refuseLargeReply(s, "use SCAN")
+	if err != nil {
+		s.RefuseList(err)
 		return
 	}
-	names := slices.Clone(s.Reply.B[from:])
-	s.Reply.B = s.Reply.B[:from]
-	s.Reply.Array(n)
-	s.Reply.B = append(s.Reply.B, names...)
+	insertHead(s, from, func(head *resp.Reply) { head.Array(n) })
 }
 
 // matchesKey matches the name of a list with a pattern. Only the pattern * matches the empty name.
@@ -99,7 +97,7 @@ func scan(s *session.Session, args [][]byte) {
 		}
 		switch {
 		case session.Is(args[i], "MATCH"):
-			pattern = string(args[i+1])
+			pattern = glob.Simplify(string(args[i+1]))
 		case session.Is(args[i], "COUNT"):
 			n, ok := session.StrictInt(args[i+1])
 			if !ok {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 
 	"github.com/disqo/disqo/server/node"
@@ -51,7 +50,7 @@ func lRange(s *session.Session, args [][]byte) {
 			})
 		}
 		if size > limit {
-			refuseLargeReply(s, "ask for fewer elements")
+			s.RefuseList(errReplyTooLarge(s, "ask for fewer elements"))
 			return
 		}
 		if err := s.ReserveReply(size + len("*\r\n") + digits(n)); err != nil {
@@ -75,11 +74,6 @@ func digits(n int) (count int) {
 		count++
 	}
 	return count
-}
-
-// refuseLargeReply replies that the reply of a list command would be too large.
-func refuseLargeReply(s *session.Session, advice string) {
-	s.RefuseList(session.Fault(fmt.Sprintf("ERR the reply would exceed %d bytes (client-output-buffer-limit, 64mb at most); %s", s.ReplyLimit(), advice)))
 }
 
 // parseRange parses the positions start and stop in args[2] and args[3]. If one is invalid, it replies with an error.
@@ -179,7 +173,7 @@ func lPos(s *session.Session, args [][]byte) {
 	s.Atomically(args[1:2], false, func() { found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest) })
 	switch {
 	case int64(len(found)) > most:
-		refuseLargeReply(s, "use a smaller COUNT")
+		s.RefuseList(errReplyTooLarge(s, "use a smaller COUNT"))
 	case count >= 0:
 		s.Reply.Array(len(found))
 		for _, at := range found {

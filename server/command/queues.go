@@ -29,6 +29,16 @@ func qPeek(s *session.Session, args [][]byte) {
 	count := int(min(max(n, -n), math.MaxInt32))
 	from := len(s.Reply.B)
 	limit := from + s.ReplyLimit()
+	// The reply is measured first. So a refusal copies nothing, and the shard is not locked while memory is allocated.
+	size := 0
+	s.Node.Peek(args[1], count, newest, func(j *node.Job) bool {
+		size += len(j.Queue) + len(j.Body) + peekedJobExtra
+		return from+size < limit
+	})
+	if err := s.ReserveReply(size); err != nil {
+		s.Fail(err)
+		return
+	}
 	s.Reply.Array(count)
 	head := len(s.Reply.B) - from
 	got := 0
@@ -41,6 +51,9 @@ func qPeek(s *session.Session, args [][]byte) {
 		s.SetArrayLen(from, head, got)
 	}
 }
+
+// peekedJobExtra is at most what a job has in the reply to QPEEK besides the name of its queue and its body.
+const peekedJobExtra = 80
 
 // QSTAT queue [FULL|CLUSTER]
 func qStat(s *session.Session, args [][]byte) {

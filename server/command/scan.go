@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -75,24 +76,27 @@ func (a *scanArgs) steps() (steps, enough int) {
 // element, and stops if the result is false.
 func replyScan(s *session.Session, a *scanArgs, walk func(cursor uint64, steps int, more func() bool) uint64) {
 	steps, enough := a.steps()
-	from := len(s.Reply.B)
-	limit := s.ReplyLimit()
-	n := 0
-	next := walk(a.cursor, steps, func() bool {
-		n++
-		return (enough < 0 || n < enough) && len(s.Reply.B)-from < limit
-	})
-	if a.busyloop && next != 0 {
-		s.Reply.B = s.Reply.B[:from]
-		s.Errorf("ERR the reply would exceed %d bytes; scan with a cursor instead of BUSYLOOP", limit)
-		return
+	from, n, next := len(s.Reply.B), 0, uint64(0)
+	if a.busyloop {
+		var err error
+		n, err = writeWhole(s, "scan with a cursor instead of BUSYLOOP", func(more func() bool) { walk(a.cursor, steps, more) })
+		if err != nil {
+			s.Fail(err)
+			return
+		}
+	} else {
+		limit, end := from+s.ReplyLimit(), from
+		next = walk(a.cursor, steps, func() bool {
+			last := len(s.Reply.B) - end
+			n, end = n+1, len(s.Reply.B)
+			return (enough < 0 || n < enough) && s.ReplyTakesMore(limit, last)
+		})
 	}
-	items := append([]byte(nil), s.Reply.B[from:]...)
-	s.Reply.B = s.Reply.B[:from]
-	s.Reply.Array(2)
-	s.Reply.BulkString(strconv.FormatUint(next, 10))
-	s.Reply.Array(n)
-	s.Reply.B = append(s.Reply.B, items...)
+	insertHead(s, from, func(head *resp.Reply) {
+		head.Array(2)
+		head.BulkString(strconv.FormatUint(next, 10))
+		head.Array(n)
+	})
 }
 
 // QSCAN shows the queues that the user may access.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"math"
 	"net/http"
 	"sync"
@@ -280,7 +281,7 @@ func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
 	}
 	sub := g.broadcaster.subscribe()
 	if sub == nil {
-		writeBusy(rw, r, "too many watch this node already")
+		writeBusy(rw, r, fmt.Sprintf("too many watch this node already (the limit is %d, and is fixed)", subscribersMax))
 		return
 	}
 	defer g.broadcaster.unsubscribe(sub)

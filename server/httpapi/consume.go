@@ -104,6 +104,7 @@ func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 	begun := r.Context().Err() == nil
 	written := begun && writeJSON(w, http.StatusOK, jobs)
 	if held && written { // its jobs return when the client closes the connection
+		a.Values = nil // their bodies would stay in memory until then
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 		select {
 		case <-r.Context().Done():

@@ -56,9 +56,12 @@ func (f form) get(names ...string) ([]byte, error) {
 	return nil, badRequest("the form has no parameter %s; send it with curl --data-urlencode '%s=...'", names[0], names[0])
 }
 
+// wordBytesMax limits the word of readWord.
+const wordBytesMax = 1 << 10
+
 // readWord returns the only parameter of a form, a word in any case.
 func readWord(w http.ResponseWriter, r *http.Request, name string) (string, error) {
-	f, err := readForm(w, r, 1<<10, name)
+	f, err := readForm(w, r, wordBytesMax, name)
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -101,12 +102,30 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the request exceeds %d bytes", large.Limit)}
+		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the request exceeds %d bytes (%s)", large.Limit, limitSource(r, large.Limit))}
+	}
+	if refusal := Fault(""); errors.As(err, &refusal) {
+		return nil, refusal
 	}
 	if err != nil {
 		return nil, badRequest("the request ended early: %v", err)
 	}
 	return b, nil
+}
+
+// limitSource says where the limit for the body of a request comes from.
+func limitSource(r *http.Request, limit int64) string {
+	switch {
+	case limit == batchBytesMax && isJSON(r.Header.Get("Content-Type")):
+		return "the fixed limit of a batch; send several"
+	case strings.HasSuffix(r.URL.Path, "/jobs:ack"):
+		return "the fixed limit of this route; send several requests"
+	case limit == formBytes(wordBytesMax):
+		return "the fixed limit of this form"
+	case strings.HasPrefix(r.URL.Path, "/v1/"):
+		return "max-job-size"
+	}
+	return "a form may have three times max-job-size"
 }
 
 // extendDeadlines gives a request time to wait for jobs and then to write the answer. The request must have been read.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 )
@@ -18,9 +19,10 @@ func Waits(r *http.Request) bool {
 	return strings.HasSuffix(r.URL.Path, ":wait") || strings.HasPrefix(r.URL.Path, "/c/") || strings.HasPrefix(r.URL.Path, "/ws/") || strings.HasSuffix(r.URL.Path, "/jobs:get") && (parameters(r)["wait"] != "" || parameters(r)["held"] != "")
 }
 
-// Busy refuses a request because there are too many others.
-func Busy(w http.ResponseWriter, r *http.Request) {
-	writeBusy(w, r, "too many long polls or other requests are in progress at this node; try again later, or ask another node")
+// Busy refuses a request because there are too many others. polls and requests are the limits.
+func Busy(w http.ResponseWriter, r *http.Request, polls, requests int) {
+	writeBusy(w, r, fmt.Sprintf("too many long polls or other requests are in progress at this node; try again later, or ask another node "+
+		"(the limits are %d long polls and %d requests; no directive sets them)", polls, requests))
 }
 
 func writeBusy(w http.ResponseWriter, r *http.Request, text string) {

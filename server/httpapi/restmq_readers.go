@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	copyBytes = 16 << 10         // a larger element counts as several, so that a slow reader holds little memory
 	copiesMax = 64               // elements that a reader may be behind the others before these wait for it
 	behindMax = 10 * time.Second // how long they wait; then the reader is disconnected
 )
@@ -109,6 +110,9 @@ func (g gateway) next(rd *reader) (line, error) {
 		}
 		select {
 		case l := <-rd.copies:
+			if l.text == nil { // it only takes space for a large element
+				continue
+			}
 			return l, g.mayRead(rd.request) // the reader that has fetched it may have other rights
 		case <-ctx.Done():
 			continue
@@ -153,17 +157,25 @@ func (g gateway) share(rd *reader, l line) {
 		if other == rd {
 			continue
 		}
-		select {
-		case other.copies <- l:
-			continue
-		default:
+		for range min(len(l.text)/copyBytes, copiesMax-1) {
+			other.offer(patience, line{})
 		}
-		select {
-		case other.copies <- l:
-		case <-other.ctx.Done():
-		case <-patience.Done():
-			other.disconnect()
-		}
+		other.offer(patience, l)
+	}
+}
+
+// offer gives a reader a copy. If the reader is too far behind until patience ends, it is disconnected.
+func (rd *reader) offer(patience context.Context, l line) {
+	select {
+	case rd.copies <- l:
+		return
+	default:
+	}
+	select {
+	case rd.copies <- l:
+	case <-rd.ctx.Done():
+	case <-patience.Done():
+		rd.disconnect()
 	}
 }
 

@@ -26,9 +26,9 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 		more = yield(j)
 		return more
 	}
-	for got < count && more {
-		before := got
-		for _, q := range queues {
+	next := make([][]byte, 0, 4) // the queues that had a job in this round; if all were asked in each round, empty ones would cost for each job
+	for round := queues; len(round) > 0 && got < count; {
+		for _, q := range round {
 			fetched, want := 0, min(perQueue, count-got)
 			var refused error
 			err = n.apply(n.byQueue(q), forJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
@@ -39,10 +39,11 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 			if err != nil || got >= count || !more || len(queues) == 1 && fetched < perQueue {
 				return got, err
 			}
+			if fetched > 0 {
+				next = append(next, q)
+			}
 		}
-		if got == before {
-			break
-		}
+		round, next = next, next[:0] // the next round overwrites only names that it has read
 	}
 	return got, nil
 }

@@ -31,7 +31,7 @@ const (
 )
 
 // ErrTooMany means that a client has too many subscriptions.
-var ErrTooMany = errors.New("the channels and patterns of one client take too much memory; use patterns, or more connections")
+var ErrTooMany = errors.New("the channels and patterns of one client take too much memory; use patterns, or more connections (the limit is 16 MiB, with 256 bytes for each name, and is fixed)")
 
 // Rights say which queues a client may hear about.
 type Rights interface {
@@ -55,6 +55,7 @@ type Subscriber struct {
 	names  [kinds]map[string]struct{}
 	counts [kinds]atomic.Int32 // the sizes of names; any goroutine may read them
 	bytes  int                 // see namesMax
+	ended  int                 // subscriptions that have ended since names were made
 }
 
 // NewSubscriber returns a client without subscriptions that uses RESP2 or RESP3. push gets each message as the client
@@ -74,7 +75,26 @@ func (s *Subscriber) Total() int { return s.Count(Channel) + s.Count(Pattern) }
 type Hub struct {
 	mu          sync.Mutex
 	subscribers [kinds]map[string]map[*Subscriber]struct{} // by the name of the channel or pattern; no empty maps
+	matchers    map[string]matcher                         // for each pattern among the subscribers
 	clients     int                                        // with subscriptions
+}
+
+// matcher is a pattern in the form in which each message is matched with it.
+type matcher struct {
+	simplified string
+	clients    map[*Subscriber]struct{} // the same map as in Hub.subscribers
+}
+
+// addMatcher is called for the first subscriber of a pattern. The caller holds the lock.
+func (h *Hub) addMatcher(pattern string) {
+	if h.matchers == nil {
+		h.matchers = map[string]matcher{}
+	}
+	m := matcher{pattern, h.subscribers[Pattern][pattern]}
+	if short := glob.Simplify(pattern); len(short) < len(pattern)/2 { // otherwise a second copy is not worth its memory
+		m.simplified = short
+	}
+	h.matchers[pattern] = m
 }
 
 // Subscribe adds a subscription, unless the client has it already.
@@ -99,6 +119,9 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string) error {
 	}
 	if h.subscribers[kind][name] == nil {
 		h.subscribers[kind][name] = map[*Subscriber]struct{}{}
+		if kind == Pattern {
+			h.addMatcher(name)
+		}
 	}
 	h.subscribers[kind][name][s] = struct{}{}
 	return nil
@@ -119,11 +142,16 @@ func (h *Hub) remove(s *Subscriber, kind Kind, name string) {
 	delete(s.names[kind], name)
 	s.counts[kind].Add(-1)
 	s.bytes -= len(name) + subscriptionBytes
+	if s.ended++; s.ended > 2*s.Total()+keptNames {
+		s.shrink()
+	}
 	if s.Total() == 0 {
 		h.clients--
 	}
 	if delete(h.subscribers[kind][name], s); len(h.subscribers[kind][name]) == 0 {
-		delete(h.subscribers[kind], name)
+		if delete(h.subscribers[kind], name); kind == Pattern {
+			delete(h.matchers, name)
+		}
 	}
 }
 
@@ -167,9 +195,9 @@ func (h *Hub) PublishTo(channel, message []byte, to Audience) (receivers int) {
 	}
 	name := string(channel)
 	receivers = send(to.among(Channel, h.subscribers[Channel][name]), "message", name, message)
-	for pattern, clients := range h.subscribers[Pattern] {
-		if glob.Match(pattern, name) {
-			receivers += send(to.among(Pattern, clients), "pmessage", pattern, channel, message)
+	for pattern, m := range h.matchers {
+		if glob.Match(m.simplified, name) {
+			receivers += send(to.among(Pattern, m.clients), "pmessage", pattern, channel, message)
 		}
 	}
 	return receivers
@@ -213,10 +241,14 @@ func send(clients map[*Subscriber]struct{}, kind, name string, rest ...[]byte) i
 // Channels returns the channels that have subscribers and match all of the glob patterns, sorted. Subscribers of
 // patterns do not count.
 func (h *Hub) Channels(patterns ...[]byte) [][]byte {
+	short := make([]string, len(patterns))
+	for i, p := range patterns {
+		short[i] = glob.Simplify(string(p))
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return sortedKeys(h.subscribers[Channel], func(name string) bool {
-		return !slices.ContainsFunc(patterns, func(p []byte) bool { return !glob.Match(string(p), name) })
+		return !slices.ContainsFunc(short, func(p string) bool { return !glob.Match(p, name) })
 	})
 }
 

@@ -54,8 +54,8 @@ func (s *Session) errClientMemory(what, advice string) error {
 		what, s.ClientMemory.Limit(), advice))
 }
 
-// GrowTransaction makes the buffer of the open transaction hold size bytes. After an error, the caller must abort it.
-func (s *Session) GrowTransaction(size int) error {
+// growTransaction makes the buffer of the open transaction hold size bytes. After an error, the caller must abort it.
+func (s *Session) growTransaction(size int) error {
 	t := s.tx
 	if size <= cap(t.buf) {
 		return nil
@@ -69,8 +69,8 @@ func (s *Session) GrowTransaction(size int) error {
 	return nil
 }
 
-// AdmitSubscriptions returns an error if the client may not subscribe to these channels or patterns now.
-func (s *Session) AdmitSubscriptions(names [][]byte) error {
+// admitSubscriptions returns an error if the client may not subscribe to these channels or patterns now.
+func (s *Session) admitSubscriptions(names [][]byte) error {
 	if !s.Client.Memory.Admit(broker.PartSubscriptions, s.subscriptionBytes()+pubsub.MemoryOf(names), modestLists) {
 		return s.errClientMemory("these subscriptions", "use patterns, or try again later")
 	}

@@ -214,9 +214,12 @@ const (
 // the connection stays open.
 func (s *Session) RefuseInput(err error) {
 	from := s.beginReply()
-	s.Reply.Error("ERR " + err.Error())
 	var large *resp.TooLargeError
-	if !errors.As(err, &large) {
+	text, skipped := "ERR "+err.Error(), errors.As(err, &large)
+	if skipped && large.Whole && large.Limit == s.limits.MaxCommand {
+		text += " (it follows from max-job-size and max-arguments); send several commands"
+	}
+	if s.Reply.Error(text); !skipped {
 		s.Closing = true
 		return
 	}

@@ -22,6 +22,10 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 		sub.Rights = s.presentRights
 		s.Client.Subscriber.Store(sub)
 	}
+	if err := s.admitSubscriptions(names); err != nil {
+		s.Fail(err)
+		return
+	}
 	from := len(s.Reply.B)
 	for _, name := range names {
 		if err := s.subscribe(sub, kind, name); err != nil {

@@ -58,6 +58,11 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 			cfg.MultiMaxCommands, cfg.MultiMaxBytes)
 		return
 	}
+	if err := s.growTransaction(int(size) + 16); err != nil {
+		t.abort()
+		s.Fail(err)
+		return
+	}
 	t.n++
 	t.buf = redcon.AppendArray(t.buf, len(args))
 	for _, a := range args {

@@ -11,7 +11,7 @@ import (
 	"github.com/disqo/disqo/server/resp"
 )
 
-const errTooManyWatches Fault = "ERR clients wait for too many jobs; try again later, or at another node"
+const errTooManyWatches Fault = "ERR clients wait for too many jobs; try again later, or at another node (at most 65536 in a shard, and only while maxmemory has space)"
 
 // jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {

@@ -1,0 +1,92 @@
+package server_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// A command that can do without its memory is refused, and the client stays connected.
+func TestClientMemoryRefusals(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory-clients", "16mb")
+	holder, c, word := srv.Dial(t), srv.Dial(t), strings.Repeat("x", 100_000)
+	addSizedJobs(c, "q", 60, len(word))
+	fill := func(c *servertest.Client) string {
+		require.Equal(t, ok, c.Do("MULTI"))
+		return strings.Join(servertest.Each(c, make([]int, 70), func(int) []string { return []string{"ADDJOB", "m", word, "0"} }), "")
+	}
+	require.NotContains(t, fill(holder), "-")
+	const refusal = "-OOM the clients of this node hold too much memory for %s (maxmemory-clients is 16777216)"
+	require.Contains(t, fill(c), fmt.Sprintf(refusal, "this MULTI"))
+	servertest.Replied(t, "-EXECABORT...", c.Do("EXEC"))
+	require.Contains(t, c.Do(numbered("c", 20_000, "SUBSCRIBE")...), fmt.Sprintf(refusal, "these subscriptions"))
+	require.Contains(t, c.Do("QPEEK", "q", "60"), fmt.Sprintf(refusal, "this reply"))
+	require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "REPLY", "all"), fmt.Sprintf(refusal, "this reply"))
+
+	require.Len(t, decode(t, holder.Do("EXEC")), 70)
+	require.Len(t, decode(t, c.Do("QPEEK", "q", "60")), 60)
+	require.Len(t, decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", "q", "REPLY", "all")).([]any)[1], 60)
+	require.Equal(t, "0", c.Info("stats", "evicted_clients"))
+}
+
+func TestClientNoEvict(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	exempt, other := srv.Dial(t), srv.Dial(t)
+	require.Equal(t, "-ERR syntax error\r\n", exempt.Do("CLIENT", "NO-EVICT", "maybe"))
+	require.Equal(t, ok, exempt.Do("CLIENT", "NO-EVICT", "on"))
+	require.Contains(t, exempt.Do("CLIENT", "INFO"), " flags=e ")
+	require.Equal(t, ok, exempt.Do("ACL", "SETUSER", "worker", "on", ">secret", "~*", "+@all", "-@admin"))
+	require.Equal(t, ok, other.Do("AUTH", "worker", "secret"))
+	servertest.Replied(t, "-NOPERM...", other.Do("CLIENT", "NO-EVICT", "on"))
+
+	require.Equal(t, ok, exempt.Do("CLIENT", "SETNAME", strings.Repeat("x", 2*megabyte)))
+	require.Equal(t, ok, other.Do("CLIENT", "SETNAME", strings.Repeat("x", megabyte)))
+	require.Equal(t, ok, exempt.Do("CONFIG", "SET", "maxmemory-clients", "1mb"))
+	other.Closed()
+	require.Equal(t, pong, exempt.Do("PING"))
+}
+
+// A refusal for a limit names its directive.
+func TestRefusalsNameTheirDirective(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--http-port", "any", "--max-job-size", "200kb", "--max-arguments", "16", "--maxmemory-clients", "512kb")
+	c, word := srv.Dial(t), strings.Repeat("x", 200<<10)
+	require.Regexp(t, `^-ERR command of \d+ bytes exceeds the limit of \d+ .*max-job-size and max-arguments`, c.Do("RPUSH", "q", word, word))
+	request := func(body string) string {
+		response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/v1/queues/q/jobs", srv.Broker.HTTPPort), "text/plain", strings.NewReader(body))
+		require.NoError(t, err)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		return fmt.Sprint(response.StatusCode, " ", string(text))
+	}
+	require.Regexp(t, `^503 .*OOM.*maxmemory-clients`, request(word))
+	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory-clients", "auto"))
+	require.Regexp(t, `^413 .*the request exceeds 204800 bytes.*max-job-size`, request(word+"x"))
+}
+
+// Each of these would take minutes if its cost grew with the product of its arguments and the data.
+func TestCostGrowsWithTheResult(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c := srv.Dial(t)
+	require.Equal(t, ":30000\r\n", c.Do(numbered("", 30_000, "RPUSH", "full")...))
+	require.Len(t, decode(t, c.Do(numbered("empty", 60_000, "GETJOB", "COUNT", "30000", "FROM", "full")...)), 30_000)
+
+	servertest.Each(c, numbered("k", 20_000), func(name string) []string { return []string{"RPUSH", name, "x"} })
+	for _, pattern := range []string{strings.Repeat("*", 4*megabyte-10) + "k77", "[" + strings.Repeat("k", 4*megabyte-10) + "]77"} {
+		require.Equal(t, bulks("k77"), c.Do("KEYS", pattern))
+		require.Contains(t, c.Do("SCAN", "0", "COUNT", "1000000", "MATCH", pattern), bulks("k77"))
+		srv.Dial(t).Do("PSUBSCRIBE", pattern)
+	}
+	require.NotContains(t, servertest.Each(c, make([]int, 20_000), func(int) []string { return []string{"PUBLISH", "other", "x"} }), ":1\r\n")
+	require.Equal(t, ":2\r\n", c.Do("PUBLISH", "k77", "x"))
+}
