@@ -90,3 +90,16 @@ func TestCostGrowsWithTheResult(t *testing.T) {
 	require.NotContains(t, servertest.Each(c, make([]int, 20_000), func(int) []string { return []string{"PUBLISH", "other", "x"} }), ":1\r\n")
 	require.Equal(t, ":2\r\n", c.Do("PUBLISH", "k77", "x"))
 }
+
+// The places of consumers in waiting lists are memory of clients, so they cannot make the node refuse jobs.
+func TestWaitersTakeNoMemoryOfJobs(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--maxmemory", "8mb")
+	c := srv.Dial(t)
+	for i := range 90 {
+		sendOnly(srv.Dial(t), numbered("q", 1000, "GETJOB", "FROM")...)
+		blockedClients(t, c, i+1)
+	}
+	require.Less(t, infoNumber(t, c, "memory", "used_memory"), megabyte)
+	c.Job("other", "body")
+}

@@ -123,7 +123,7 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 // The ticket is nil if the claim of w is taken, here or elsewhere: then w need not wait for further queues. Block
 // refuses with ErrTooManyQueues or ErrNoMemory.
 func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects) (*Ticket, error) {
-	if !s.mayBlock(name) {
+	if !s.mayName(name) {
 		return nil, ErrNoMemory
 	}
 	q, err := s.intern(name)

@@ -19,7 +19,7 @@ type Waiter interface {
 	Wake()
 }
 
-// Ticket is the place of a waiter in the line of one queue.
+// Ticket is the place of a waiter in the line of one queue. Used does not count it: it is memory of a client.
 type Ticket struct {
 	waiter     Waiter
 	how        Taking
@@ -29,9 +29,6 @@ type Ticket struct {
 
 // Move returns what the waiter wants to move, or nil.
 func (t *Ticket) Move() *Move { return t.how.Move }
-
-// ticketCost is what Used counts for a ticket, with its place in the list of its consumer.
-const ticketCost = 96
 
 // waitList is the line of waiting consumers of a queue: first come, first served.
 type waitList struct {
@@ -75,14 +72,12 @@ func (s *jobTable) wait(q *queue, w Waiter, how Taking) *Ticket {
 		s.waited = q
 	}
 	q.waiters.push(t)
-	s.account(&s.usage.Other, ticketCost)
 	return t
 }
 
 // leave takes a ticket out of the line of its queue.
 func (s *jobTable) leave(q *queue, t *Ticket) {
 	q.waiters.remove(t)
-	s.account(&s.usage.Other, -ticketCost)
 	if q.waiters.first != nil {
 		return
 	}

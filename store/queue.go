@@ -92,14 +92,6 @@ func (s *jobTable) mayName(name []byte) bool {
 	return s.mayGrow(s.usage.Queues) || s.lookup(name) != nil
 }
 
-// mayBlock is mayName for a consumer that needs a ticket unless it gets a job at once.
-func (s *jobTable) mayBlock(name []byte) bool {
-	if s.mayGrow(s.usage.Other) {
-		return s.mayName(name)
-	}
-	return s.Len(name) > 0 && s.PauseState(name)&PauseOut == 0
-}
-
 // hasQueue reports whether this node has a queue, or keys of its finished jobs.
 func (s *jobTable) hasQueue(name []byte) bool {
 	return s.lookup(name) != nil || s.keys.nextKept(string(name), ID{}) != nil

@@ -21,7 +21,6 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 			r.s.endKey(&id, true)
 		}
 	}
-	consumer := &testWaiter{}
 	for what, grow := range map[string]func(r *testShard, i int){
 		"keys":                  keep("q"),
 		"keys of a long queue":  keep(strings.Repeat("q", 1000)),
@@ -34,7 +33,6 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 		"orphan acks": func(r *testShard, _ int) { r.s.Ack(r.now, new(r.id("q", false)), &r.fx) },
 		"watches":     func(r *testShard, _ int) { r.s.Watch(r.now, new(r.id("q", false)), &r.fx) },
 		"demand":      func(r *testShard, i int) { r.s.noteDemand(string(name(i, 24)), need{node: 1}) },
-		"tickets":     func(r *testShard, _ int) { _, _ = r.s.Block(r.now, []byte("q"), Taking{}, consumer, &r.fx) },
 		"claims": func(r *testShard, i int) {
 			sp := r.spec("q", strings.Repeat("b", 200))
 			sp.Unique = name(i, 12)
@@ -78,9 +76,6 @@ func TestExceededMemoryStopsGrowth(t *testing.T) {
 		"GETJOB of new queues": func(r *testShard, name []byte) error {
 			r.fetch(string(name), 1)
 			return errorOf(r.s.Block(r.now, name, Taking{}, &testWaiter{}, &r.fx))
-		},
-		"GETJOB of one queue": func(r *testShard, _ []byte) error {
-			return errorOf(r.s.Block(r.now, []byte("empty"), Taking{}, &testWaiter{}, &r.fx))
 		},
 		"ACKJOB": func(r *testShard, _ []byte) error {
 			return errorOf(r.s.AckDelivery(r.now, new(r.id("q", false)), 0, &r.fx))

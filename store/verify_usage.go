@@ -4,7 +4,6 @@ package store
 func (s *Shard) recountUsage() (u Usage) {
 	for _, q := range s.names {
 		u.Queues += queueCost(len(q.name))
-		u.Other += ticketCost * int64(q.waiters.len)
 	}
 	for _, o := range s.keys.byID {
 		u.Keys += o.cost()
