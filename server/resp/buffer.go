@@ -61,6 +61,9 @@ func (d *Decoder) bufferSize(have int) int {
 		need = d.state.pos + d.state.bulkSize + 2
 		if need > size && (full || size < pipelineBuffer) {
 			size = max(2*size, min(need+minBuffer, max(pipelineBuffer, growthFactor*have)))
+			if d.state.bulkSize > need/2 { // few arguments follow a job, and the caller has reserved only this; see Demand
+				size = min(size, max(need+minBuffer, pipelineBuffer))
+			}
 		}
 	case full:
 		size *= 2

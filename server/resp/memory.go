@@ -18,7 +18,7 @@ func (d *Decoder) Demand() int {
 		return 0
 	}
 	if s := &d.state; s.inBulk && s.tooLarge == nil {
-		return max(size, s.pos+s.bulkSize+minBuffer)
+		return max(size, s.pos+s.bulkSize+len("\r\n")+minBuffer)
 	}
 	return size
 }
