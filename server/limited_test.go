@@ -405,3 +405,16 @@ func TestWaitJobAfterRightsWereLost(t *testing.T) {
 	require.Equal(t, ok+":1\r\n", root.Do("ACL", "SETUSER", "mailer", "resetkeys")+root.Do("ACKJOB", id))
 	require.Contains(t, c.Raw(), "-NOPERM")
 }
+
+func TestInfoCountsOnlyQueuesOfTheUser(t *testing.T) {
+	t.Parallel()
+	l := newLimited(t)
+	c := l.mailer(0)
+	c.Job("mail", "x")
+	for _, f := range [][3]string{
+		{"jobs", "registered_jobs", "1"}, {"queues", "registered_queues", "1"}, {"stats", "jobs_queued", "1"}, {"stats", "jobs_dead", "0"},
+		{"stats", "total_jobs_died", "0"}, {"keyspace", "db0", "keys=1,expires=0,avg_ttl=0"},
+	} {
+		require.Equal(t, f[2], c.Info(f[0], f[1]), f[1])
+	}
+}

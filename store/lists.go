@@ -157,14 +157,20 @@ func (s *jobTable) List(name []byte, side Side, from, n int, yield func(*Job) bo
 // last reports whether the jobs at that end of a list are delivered last.
 func (q *queue) last(side Side) bool { return side == q.list.tail || q.list.tail == 0 && side == Right }
 
-// Remove deletes the job at a position of a list, which counts from the given end. The position must exist.
-func (s *Shard) Remove(now int64, name []byte, side Side, at int, fx *Effects) {
+// Remove deletes the job at a position of a list, which counts from the given end. The position must exist. total is how
+// many jobs the command deletes. Only a very large one is paced: a steady stream of small ones must not fall behind.
+func (s *Shard) Remove(now int64, name []byte, side Side, at, total int, fx *Effects) {
 	q := s.lookup(name)
 	if q.last(side) {
 		at = q.jobs.Len() - 1 - at
 	}
 	h, _ := q.jobs.GetAt(at)
-	s.purgeJob(now, h, q, fx)
+	if total > paceBurst {
+		s.purgeJob(now, h, q, fx)
+		return
+	}
+	s.countEvent(q, EventPurged)
+	s.discard(now, h, fx)
 }
 
 // RemovalSize returns the size of the record that Remove usually writes for a job with so many holders.

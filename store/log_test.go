@@ -221,7 +221,7 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 		side, at, pushed := Side(1+l.rnd.IntN(2)), l.rnd.IntN(3), false
 		l.s.List(name, side, at, 1, func(j *Job) bool { pushed = len(j.Body) == 1; return true })
 		if pushed {
-			l.s.Remove(l.now, name, side, at, &l.fx)
+			l.s.Remove(l.now, name, side, at, 1, &l.fx)
 		}
 	case 19:
 		switch l.rnd.IntN(20) {

@@ -43,7 +43,7 @@ func TestPushWithoutCopies(t *testing.T) {
 	m := newMesh(t, 3)
 	a := m.nodes[0]
 	a.push("q")
-	a.apply(func(s *Shard) { s.Remove(m.now, []byte("q"), Left, 0, &a.fx) })
+	a.apply(func(s *Shard) { s.Remove(m.now, []byte("q"), Left, 0, 1, &a.fx) })
 	require.Empty(t, a.s.adders)
 	m.pass(10_000)
 	require.Zero(t, m.jobCount())
@@ -55,4 +55,31 @@ func TestPushWithoutCopies(t *testing.T) {
 	m.pass(100)
 	require.Empty(t, a.s.adders)
 	require.Equal(t, 1, a.s.Len([]byte("q")), "other commands may have seen the element, so it stays")
+}
+
+// Deleting many jobs at once does not send all their messages at once.
+func TestMassDeletionIsPaced(t *testing.T) {
+	t.Parallel()
+	const jobs = paceBurst + 5000
+	m := newMesh(t, 2)
+	a := m.nodes[0]
+	m.partition([]int{0}, []int{1})
+	var fx Effects
+	for range jobs {
+		_, err := a.s.Add(m.now, m.spec("q", "", 2, 1, 300), &fx)
+		require.NoError(t, err)
+	}
+	fx.Outbox.Reset()
+	for range jobs {
+		a.s.Remove(m.now, []byte("q"), Left, 0, jobs, &fx)
+	}
+	require.Len(t, fx.Outbox.Mail, paceBurst)
+	sent := paceBurst
+	for now := m.now; now < m.now+500; now++ {
+		fx.Outbox.Reset()
+		a.s.Tick(now, jobs, &fx)
+		require.LessOrEqual(t, len(fx.Outbox.Mail), 1000/paceStep)
+		sent += len(fx.Outbox.Mail)
+	}
+	require.Equal(t, jobs, sent)
 }

@@ -41,6 +41,7 @@ type protocol struct {
 	repair        repair
 	claims        claims
 	calm          calm
+	ackPace       pace // of the acknowledgements that no consumer has sent just now
 	watches       watches
 	purges        named[Purging] // that other nodes have asked for, by queue and classes
 	catchUp       catchUp

@@ -32,9 +32,17 @@ func (s *protocol) acknowledgeMoved(now int64, h uint32, j *slot, successor ID, 
 
 // discard ends a job that was deleted. To other holders that is an acknowledgement.
 func (s *protocol) discard(now int64, h uint32, fx *Effects) {
+	if s.markDiscarded(now, h, fx) {
+		s.collect(now, h, fx)
+	}
+}
+
+// markDiscarded is markAcked for a job that was deleted.
+func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
+	j := s.slots.get(h)
 	s.noteDeleted(now, h, fx)
-	s.freeKey(&s.slots.get(h).id, fx)
-	s.acknowledge(now, h, s.slots.get(h), fx)
+	s.freeKey(&j.id, fx)
+	return s.markAcked(now, h, j, ID{}, fx)
 }
 
 // noteDeleted notes that a job ends because it was deleted.
@@ -111,6 +119,15 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 		}
 		c.tries = min(c.tries+1, 10)
 	})
+}
+
+// collectInTurn is collect for jobs of which there may be very many at once; see pace.go.
+func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
+	if at := s.ackPace.turn(now); at > now {
+		s.reschedule(h, func() { s.slots.copies(h).actAt = at })
+		return
+	}
+	s.collect(now, h, fx)
 }
 
 // onSetAck is called when a node says that a job is acknowledged, or was moved: then the message has the job with its

@@ -123,7 +123,10 @@ func oldestInOrder(q *queue, matches func(h uint32) bool) uint32 {
 	return 0
 }
 
+// purgeJob deletes one of possibly very many jobs.
 func (s *Shard) purgeJob(now int64, h uint32, q *queue, fx *Effects) {
 	s.countEvent(q, EventPurged)
-	s.discard(now, h, fx)
+	if s.markDiscarded(now, h, fx) {
+		s.collectInTurn(now, h, fx)
+	}
 }

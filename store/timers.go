@@ -42,7 +42,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 	if c != nil && c.actAt != 0 && c.actAt <= now {
 		switch {
 		case j.state == Acked:
-			s.collect(now, h, fx)
+			s.collectInTurn(now, h, fx)
 		case c.flags&flagSpreading != 0:
 			s.retryCopies(now, h, fx)
 		case c.flags&flagMoved != 0:

@@ -26,8 +26,8 @@ var sections = []section{
 	{"server", "Server", false, infoServer},
 	{"clients", "Clients", false, infoClients},
 	{"memory", "Memory", false, infoMemory},
-	{"jobs", "Jobs", false, func(s *session.Session, p func(string, any)) { p("registered_jobs", s.Node.Jobs()) }},
-	{"queues", "Queues", false, func(s *session.Session, p func(string, any)) { p("registered_queues", s.Node.Queues()) }},
+	{"jobs", "Jobs", false, func(s *session.Session, p func(string, any)) { p("registered_jobs", visibleJobs(s)) }},
+	{"queues", "Queues", false, func(s *session.Session, p func(string, any)) { p("registered_queues", visibleQueues(s)) }},
 	{"persistence", "Persistence", false, infoPersistence},
 	{"stats", "Stats", false, infoStats},
 	{"cluster", "Cluster", false, infoCluster},
@@ -122,11 +122,22 @@ func infoMemory(s *session.Session, p func(string, any)) {
 	p("maxmemory", s.Config.Get().MaxMemory)
 	p("maxmemory_policy", s.Config.Get().MaxMemoryPolicy)
 	p("memory_level", s.Node.MemoryLevel())
+	infoUsedMemory(s.Node.MemoryParts(), p)
 	infoClientMemory(s, p)
 	p("go_heap_bytes", heap)
 	p("go_goroutines", runtime.NumGoroutine())
 	p("go_maxprocs", runtime.GOMAXPROCS(0))
 	p("go_gc_cycles", cycles)
+}
+
+// infoUsedMemory shows the parts of used_memory.
+func infoUsedMemory(used node.MemoryParts, p func(string, any)) {
+	p("used_memory_jobs", used.Jobs)
+	p("used_memory_queues", used.Queues)
+	p("used_memory_keys", used.Keys)
+	p("used_memory_schedules", used.Schedules)
+	p("used_memory_settings", used.Settings)
+	p("used_memory_other", used.Other)
 }
 
 // infoClientMemory shows what clients hold. It is not a part of used_memory.
@@ -155,7 +166,7 @@ func infoStats(s *session.Session, p func(string, any)) {
 	p("pubsub_channels", subscriptions.Channels)
 	p("pubsub_patterns", subscriptions.Patterns)
 	p("latest_fork_usec", 0)
-	counts := s.Node.Counts()
+	counts := visibleCounts(s)
 	p("jobs_queued", counts.Jobs[node.ClassQueued])
 	p("jobs_active", counts.Jobs[node.ClassActive])
 	p("jobs_delayed", counts.Jobs[node.ClassDelayed])
@@ -178,7 +189,9 @@ func infoCPU(_ *session.Session, p func(string, any)) {
 func infoKeyspace(s *session.Session, p func(string, any)) {
 	lists, databases := map[int]int{}, s.Config.Get().Databases
 	s.Node.ScanLists(0, -1, func(full string) bool {
-		lists[session.DatabaseOf(full, databases)]++
+		if s.User().Queue(full) {
+			lists[session.DatabaseOf(full, databases)]++
+		}
 		return true
 	})
 	for _, db := range slices.Sorted(maps.Keys(lists)) {

@@ -148,7 +148,7 @@ func (n *Node) remove(name []byte, count int, position func(i int) (store.Side, 
 		err = n.apply(sh, reservation{(end - from) * size, aof.Urgent}, nil, func(s *store.Shard, now int64, fx *store.Effects) {
 			for i := from; i < end; i++ {
 				side, at := position(i)
-				s.Remove(now, name, side, at, fx)
+				s.Remove(now, name, side, at, count, fx)
 			}
 		})
 	}

@@ -17,6 +17,8 @@
 //	pushes.go         what clients get without a command for it: MONITOR, and messages of channels
 //	subscriptions.go  SUBSCRIBE and UNSUBSCRIBE
 //	rights.go         which user may run which command
+//	job_rights.go     which user may use the id of a job
+//	memory.go         what the client holds, and refusals for maxmemory-clients
 //	errors.go         error replies
 //	buffers.go        memory for large replies
 package session
