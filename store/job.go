@@ -37,7 +37,7 @@ type Spec struct {
 	Repl       uint16      // the number of nodes that should hold the job
 	Sync       uint16      // the number of nodes that must hold it before the producer gets its answer; up to Repl
 	MaxLen     int         // refuse the job if so many are queued already; 0: no limit
-	Side       Side        // push the job to this end of the list; 0: it is delivered last
+	Side       Side        // for Push: the end of the list; 0 for Add
 	Attributes *Attributes // nil: the job has none
 	Unique     []byte      // its key; empty: none. See keys.go
 	For        uint32      // seconds for which the key stays taken at least

@@ -27,7 +27,7 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 			s.RefuseList(err)
 			return
 		}
-		s.Push(&node.Push{Queue: args[1], Bodies: args[2:], Side: side, Existing: existing, Retry: defaultRetry})
+		s.Push(&node.Push{Spec: node.Spec{Queue: args[1], Side: side, Retry: defaultRetry}, Bodies: args[2:], Existing: existing})
 	}
 }
 

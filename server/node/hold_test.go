@@ -19,7 +19,7 @@ import (
 
 func push(n *Node, list string, count, size int) error {
 	bodies := slices.Repeat([][]byte{bytes.Repeat([]byte("x"), size)}, count)
-	_, _, err := n.Push(&Push{Queue: []byte(list), Bodies: bodies, Side: Right, Retry: 300}, &LogPos{})
+	_, _, err := n.Push(&Push{Spec: Spec{Queue: []byte(list), Side: Right, Retry: 300}, Bodies: bodies}, &LogPos{})
 	return err
 }
 

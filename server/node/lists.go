@@ -20,12 +20,11 @@ var ErrMemory = errors.New("node: no memory for the elements")
 
 // Push has the options of Node.Push.
 type Push struct {
-	Queue    []byte
+	// Spec describes all elements, without their bodies. It needs a Side, and has no key and no delay. Push completes it as
+	// Add does, with the id of the last element. Its Adder is told about each element whose copies the producer must wait for.
+	store.Spec
 	Bodies   [][]byte
-	Side     store.Side  // the end of the list
-	Existing bool        // add nothing if no job is queued
-	Retry    uint32      // seconds, as in store.Spec
-	Adder    store.Adder // is told about each job whose copies the producer must wait for
+	Existing bool // add nothing if no job is queued
 }
 
 // Growth is what pushes add to the memory and to the log.
@@ -59,8 +58,9 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 	if n.AddGrowth(&g, p.Queue, p.Bodies); n.hold == nil && !n.HasMemory(g) {
 		return 0, 0, ErrMemory
 	}
-	spec := store.Spec{Queue: p.Queue, Side: p.Side, Retry: p.Retry, TTL: store.Forever, Adder: p.Adder}
-	if err := n.plan(&spec, false, false); err != nil {
+	spec := &p.Spec
+	spec.TTL = store.Forever
+	if err := n.plan(spec, false, false); err != nil {
 		return 0, 0, err
 	}
 	spec.External = false // a node that leaves hands the elements over later, like its other jobs
@@ -71,7 +71,7 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 	}
 	for i, body := range p.Bodies {
 		spec.ID, spec.Body = n.newID(hash, spec.TTL, spec.Retry == 0), body
-		specs[i] = spec
+		specs[i] = *spec
 	}
 	var refused error
 	err = n.apply(n.byHash(hash), reservation{g.logged, aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {

@@ -28,7 +28,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 		spec.Sync = uint16(1 + mix(a, 31)%uint64(spec.Repl))
 	}
 	if chance(w.lists, a, 36) && spec.Retry > 0 {
-		spec.Side, spec.TTL = store.Side(1+mix(a, 37)%2), store.Forever
+		spec.Side, spec.TTL, spec.Delay = store.Side(1+mix(a, 37)%2), store.Forever, 0
 	}
 	if chance(5, a, 32) {
 		spec.MaxLen = 50
@@ -38,7 +38,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 		spec.Attributes = drawAttributes(a, j.atMostOnce)
 		j.maxTries = int(spec.Attributes.MaxTries)
 	}
-	if chance(w.uniques, a, 39) {
+	if chance(w.uniques, a, 39) && spec.Side == 0 {
 		c.drawKey(j, spec, a)
 		j.keyWait = step.For // until its ADDJOB gets a reply
 	}
@@ -48,7 +48,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 	spec.Body = []byte(j.body)
 	add := &pendingAdd{c: c, p: p, j: j, life: p.boot}
 	spec.Adder = add
-	id, waits, err := p.node.Add(spec, chance(w.asyncs, a, 34), &add.pos)
+	id, waits, err := addOrPush(p.node, spec, chance(w.asyncs, a, 34), &add.pos)
 	spec.Adder = nil // it would keep the node in memory after its process has ended
 	if err != nil {
 		j.refused = true
@@ -66,6 +66,17 @@ func (c *clients) addJob(p *proc, step *Step) {
 		return
 	}
 	p.in(step.For, add.giveUp)
+}
+
+// addOrPush is ADDJOB, or LPUSH or RPUSH if the job has a side.
+func addOrPush(n *node.Node, spec *store.Spec, async bool, pos *node.LogPos) (id store.ID, waits bool, err error) {
+	if spec.Side == 0 {
+		return n.Add(spec, async, pos)
+	}
+	push := &node.Push{Spec: *spec, Bodies: [][]byte{spec.Body}}
+	_, waiting, err := n.Push(push, pos)
+	*spec = push.Spec
+	return spec.ID, waiting > 0, err
 }
 
 // pendingAdd is an ADDJOB without a reply yet.
