@@ -112,3 +112,18 @@ func TestTokens(t *testing.T) {
 	require.Equal(t, ":1\r\n", other.Do("WORKING", second))
 	require.Equal(t, ":1\r\n", other.Do("ACKJOB", second))
 }
+
+// WITHTRIES counts failures of any job, also for a consumer that waits.
+func TestWithTries(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, w := srv.Dial(t), srv.Dial(t)
+	id := c.Job("q", "x")
+	c.Do("GETJOB", "FROM", "q")
+	c.Do("NACK", id)
+	require.Equal(t, []any{[]any{"q", id, "x", "tries", int64(1)}}, servertest.Decode(t, c.Do("GETJOB", "WITHTRIES", "FROM", "q")))
+	w.Send("GETJOB WITHTRIES WITHCOUNTERS FROM q\r\n")
+	eventually(t, "it waits", func() bool { return c.Info("clients", "blocked_clients") == "1" })
+	c.Do("NACK", id, "FREE")
+	require.Equal(t, []any{[]any{"q", id, "x", "nacks", int64(1), "additional-deliveries", int64(0), "tries", int64(1)}}, servertest.Decode(t, w.Raw()))
+}

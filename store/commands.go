@@ -279,6 +279,12 @@ func (s *Shard) Dequeue(now int64, id *ID, fx *Effects) bool {
 // not an at-most-once job: that was not delivered yet, and would be lost. Working never brings a delivery forward. It
 // refuses with ErrNoJob or ErrTooLate.
 func (s *Shard) Working(now int64, id *ID, fx *Effects) (retry uint32, err error) {
+	return s.WorkingOn(now, id, 0, fx)
+}
+
+// WorkingOn is Working for the delivery with a token, or 0. ErrTooLate keeps a broken consumer from holding a job that it
+// does not have. The token of the latest delivery proves that it has the job, so it may go on until the TTL ends.
+func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry uint32, err error) {
 	h := s.index.find(id)
 	if h == 0 {
 		return 0, ErrNoJob
@@ -288,7 +294,9 @@ func (s *Shard) Working(now int64, id *ID, fx *Effects) (retry uint32, err error
 		return 0, ErrNoJob
 	}
 	begun := j.ctime/1e6 + int64(s.jobView(h).Delay)*1000
-	if life := j.etime - begun; life > 0 && now-begun > life/2 {
+	latest, hasToken := s.tokens[*id]
+	proven := hasToken && token >= latest.value
+	if life := j.etime - begun; life > 0 && now-begun > life/2 && !proven {
 		return 0, ErrTooLate
 	}
 	if j.retry == 0 {

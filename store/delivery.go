@@ -137,6 +137,9 @@ func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effect
 func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	h := s.takeNext(q, how.Side, fx)
 	j := s.slots.get(h)
+	if how.Tries && s.slots.attributes(h) == nil {
+		s.addAttributes(h).tries = j.nacks // of the earlier failures, only these are known
+	}
 	s.reschedule(h, func() {
 		j.state, j.qtime = Active, 0
 		j.flags |= flagDelivered

@@ -29,6 +29,7 @@ func (d Side) String() string {
 type Taking struct {
 	Side  Side // the end of the list from which it takes; 0: the end from which the consumers of the list take
 	Token bool // it wants a token
+	Tries bool // it wants to know how many deliveries have failed, so the job gets attributes, which count them
 
 	// These are for consumers that wait.
 	More      int   // how many jobs it takes besides the first one, if they are queued

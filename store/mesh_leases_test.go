@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -199,4 +200,72 @@ func TestEnqueueRespectsLease(t *testing.T) {
 	require.Equal(t, []string{"b"}, n.fetch("q", 1))
 	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, &Message{Kind: MsgEnqueue, ID: id}, &n.fx) })
 	require.Empty(t, n.fetch("q", 1))
+}
+
+// With the token of the latest delivery, a consumer keeps its job beyond half of the TTL, at each holder.
+func TestWorkingWithATokenIsNeverTooLate(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	sp := m.spec("q", "long", 2, 1, 1000)
+	sp.TTL = 100
+	id, _ := m.nodes[0].add(sp)
+	m.pass(60_000)
+	working := func(n *meshNode, token int64) (err error) {
+		n.apply(func(s *Shard) { _, err = s.WorkingOn(m.now, &id, token, &n.fx) })
+		return err
+	}
+	require.ErrorIs(t, working(m.nodes[0], m.now), ErrTooLate, "no delivery has this token")
+	token := m.nodes[0].takeAs("q", Taking{Token: true}).Token
+	m.pass(39_000)
+	for _, n := range m.nodes {
+		require.NoError(t, working(n, token))
+		require.ErrorIs(t, working(n, 0), ErrTooLate)
+	}
+	m.pass(2000)
+	require.ErrorIs(t, working(m.nodes[0], token), ErrNoJob)
+}
+
+// takeAs delivers the next job of a queue.
+func (n *meshNode) takeAs(queue string, how Taking) (job Job) {
+	n.apply(func(s *Shard) {
+		got, err := s.Fetch(n.mesh.now, []byte(queue), how, 1, &n.fx, func(j *Job) bool {
+			job = *j
+			return true
+		})
+		require.NoError(n.t, err)
+		require.Equal(n.t, 1, got)
+	})
+	return job
+}
+
+// Only a delivery that has failed is a try, and the other holders know of it.
+func TestTriesCountFailedDeliveries(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "job", 3, 1, 10))
+	tries := func() (*meshNode, uint16) {
+		i := slices.IndexFunc(m.nodes, func(n *meshNode) bool { return n.alive && n.s.Len([]byte("q")) > 0 })
+		require.GreaterOrEqual(t, i, 0)
+		return m.nodes[i], m.nodes[i].takeAs("q", Taking{Token: true, Tries: true}).Attributes.Tries
+	}
+	m.pass(100)
+	m.fail(0)
+	m.pass(15_000)
+	n, failed := tries()
+	require.Zero(t, failed, "the takeover is no try")
+	for want, end := range []func(s *Shard){
+		func(s *Shard) { s.Nack(m.now, &id, &Refusal{Delay: -1, Free: true}, &n.fx) },
+		func(s *Shard) { s.Nack(m.now, &id, nil, &n.fx) },
+		func(*Shard) {}, // the lease runs out
+	} {
+		n.apply(end)
+		m.pass(15_000)
+		n, failed = tries()
+		require.EqualValues(t, want, failed)
+	}
+	m.pass(15_000)
+	m.fail(slices.Index(m.nodes, n))
+	m.pass(15_000)
+	_, failed = tries()
+	require.EqualValues(t, 3, failed)
 }

@@ -107,7 +107,7 @@ var Commands = []Command{
 		"PAUSE queue NONE|IN|OUT|ALL|STATE [BCAST]",
 	}},
 	{Name: "getjob", Arity: -2, Flags: Write | Fast, ACL: ACL{"consume", 2}, Usage: []string{
-		"GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [HELD] FROM queue [queue ...]",
+		"GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]",
 	}},
 	{Name: "fastack", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 4}},
 	{Name: "bury", Arity: -2, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 7}, Usage: []string{

@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [HELD] FROM queue [queue ...]
+// GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]
 func getJob(s *session.Session, args [][]byte) {
 	req, err := parseGetJob(args, s.Config.Get())
 	if err != nil {
@@ -29,6 +29,8 @@ func parseGetJob(args [][]byte, cfg *config.Config) (req session.GetJob, err err
 			req.Counters = true
 		case session.Is(word, "WITHTOKEN"):
 			req.Token = true
+		case session.Is(word, "WITHTRIES"):
+			req.Tries = true
 		case session.Is(word, "HELD"):
 			req.Held = true
 		case session.Is(word, "TIMEOUT") && more:

@@ -43,7 +43,7 @@ func qPeek(s *session.Session, args [][]byte) {
 	head := len(s.Reply.B) - from
 	got := 0
 	s.Node.Peek(args[1], count, newest, func(j *node.Job) bool {
-		session.WriteJob(&s.Reply, s.ShownName(j.Queue), j, false, false)
+		session.WriteJob(&s.Reply, s.ShownName(j.Queue), j, session.Extras{})
 		got++
 		return len(s.Reply.B) < limit
 	})

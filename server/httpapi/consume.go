@@ -6,7 +6,9 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -19,6 +21,7 @@ type deliveredJob struct {
 	Nacks *int64 `json:"nacks,omitempty"`
 	Extra *int64 `json:"additionalDeliveries,omitempty"`
 	Token int64  `json:"token,omitempty"`
+	Tries *int64 `json:"tries,omitempty"`
 }
 
 func newDeliveredJob(v any) (d deliveredJob, ok bool) {
@@ -41,23 +44,31 @@ func newDeliveredJob(v any) (d deliveredJob, ok bool) {
 			d.Extra = &value
 		case "token":
 			d.Token = value
+		case "tries":
+			d.Tries = &value
 		}
 	}
 	return d, true
 }
 
+// getOptions returns the options of GETJOB that boolean parameters ask for.
+func getOptions(p map[string]string) (options []string, held bool, err error) {
+	for _, name := range []string{"withcounters", "withtoken", "withtries", "held"} {
+		on, err := boolParameter(p, name, false)
+		if err != nil {
+			return nil, false, err
+		}
+		if on {
+			options = append(options, strings.ToUpper(name))
+		}
+	}
+	return options, slices.Contains(options, "HELD"), nil
+}
+
 // get handles POST /v1/queues/{q}/jobs:get.
 func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 	p := parameters(r)
-	counters, err := boolParameter(p, "withcounters", false)
-	token := false
-	if err == nil {
-		token, err = boolParameter(p, "withtoken", false)
-	}
-	held := false
-	if err == nil {
-		held, err = boolParameter(p, "held", false)
-	}
+	options, held, err := getOptions(p)
 	wait := time.Duration(0)
 	if value, given := p["wait"]; given && err == nil {
 		wait, err = parseDuration(value, waitMax)
@@ -73,15 +84,7 @@ func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 	if count, given := p["count"]; given {
 		cmd = append(cmd, newCommand("COUNT", count)...)
 	}
-	if counters {
-		cmd = append(cmd, newCommand("WITHCOUNTERS")...)
-	}
-	if token {
-		cmd = append(cmd, newCommand("WITHTOKEN")...)
-	}
-	if held {
-		cmd = append(cmd, newCommand("HELD")...)
-	}
+	cmd = append(cmd, newCommand(options...)...)
 	_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, 1<<10)) // net/http notices a closed connection only after the body was read
 	extendDeadlines(w, wait)
 	a, err := g.call(r, append(cmd, newCommand("FROM", r.PathValue("queue"))...))

@@ -135,7 +135,7 @@ func (n *Node) onDelivery(id *store.ID, d Delivery, reason []byte, logged *LogPo
 func (n *Node) Working(id *store.ID, d Delivery, logged *LogPos) (retry uint32, err error) {
 	var refused error
 	err = n.onDelivery(id, d, nil, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		retry, refused = s.Working(now, id, fx)
+		retry, refused = s.WorkingOn(now, id, d.Token, fx)
 	})
 	return retry, cmp.Or(err, refused)
 }

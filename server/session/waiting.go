@@ -12,14 +12,22 @@ import (
 
 // GetJob has the options of GETJOB.
 type GetJob struct {
-	Queues   [][]byte
-	Count    int
-	Timeout  int64 // milliseconds; 0: none
-	NoHang   bool
+	Queues  [][]byte
+	Count   int
+	Timeout int64 // milliseconds; 0: none
+	NoHang  bool
+	Extras
+}
+
+// Extras are the options of GETJOB that concern each job in its reply.
+type Extras struct {
 	Counters bool // with nacks and additional deliveries
 	Token    bool // with a token
+	Tries    bool // with the number of failed deliveries
 	Held     bool // the jobs return when the connection ends
 }
+
+func (e Extras) taking() node.Taking { return node.Taking{Token: e.Token || e.Held, Tries: e.Tries} }
 
 // Get replies with available jobs, or waits for one.
 func (s *Session) Get(req *GetJob) {
@@ -40,7 +48,7 @@ func (s *Session) Get(req *GetJob) {
 	case s.Node.Leaving() || s.stopped:
 		s.Reply.Error(string(ErrLeaving))
 	default:
-		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.counters, w.token, w.held = req.Counters, req.Token, req.Held })
+		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
 }
 
@@ -54,9 +62,9 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	}
 	s.Reply.Array(req.Count)
 	head := len(s.Reply.B) - from
-	got, err = s.Node.Fetch(req.Queues, node.Taking{Token: req.Token || req.Held}, req.Count, &s.Logged, func(j *node.Job) bool {
+	got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, func(j *node.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, start: s.sentBytes + uint64(len(s.Reply.B))}
-		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Counters, req.Token)
+		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
 		s.sent = append(s.sent, d)
 		s.Deliveries.Add(&d.id, d.turn)
@@ -120,9 +128,7 @@ type waiter struct {
 	wake     func()      // does not change
 	ticket   *node.Ticket
 	until    int64 // when the GETJOB times out, in milliseconds; 0 means never
-	counters bool
-	token    bool
-	held     bool
+	extras   Extras
 	database string // as in Session
 	pop      *Pop   // nil for GETJOB
 	silent   bool   // CLIENT REPLY suppresses the reply to this command
@@ -151,7 +157,7 @@ func (w *waiter) Deliver(j *node.Job) {
 		w.reply.Bulk(j.Body)
 	} else {
 		w.reply.Array(1)
-		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.counters, w.token)
+		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.extras)
 	}
 	d.end = uint64(len(w.reply.B))
 	w.jobs, w.jobToken = append(w.jobs, d), j.Token
@@ -186,7 +192,7 @@ func (w *waiter) reset() {
 	w.claimed.Store(false)
 	w.done.Store(false)
 	w.ticket, w.until, w.logged = nil, 0, node.LogPos{}
-	w.counters, w.token, w.held, w.pop = false, false, false, nil
+	w.extras, w.pop = Extras{}, nil
 }
 
 // forget empties the reply, and frees it if it is large.
@@ -222,7 +228,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	if set(w); timeout > 0 {
 		w.until = s.Node.Now() + timeout
 	}
-	how := node.Taking{Token: w.token || w.held}
+	how := w.extras.taking()
 	if w.pop != nil {
 		how = w.pop.taking(s.ReplyLimit())
 	}
@@ -300,7 +306,7 @@ func (s *Session) addDelivered(w *waiter) {
 		d.start, d.end = s.sentBytes+uint64(from)+d.start, s.sentBytes+uint64(from)+d.end
 		s.sent = append(s.sent, d)
 		s.Deliveries.Add(&d.id, d.turn)
-		if w.held {
+		if w.extras.Held {
 			s.held = append(s.held, heldJob{d.id, w.jobToken})
 		}
 	}
@@ -312,27 +318,34 @@ func (s *Session) addDelivered(w *waiter) {
 }
 
 // WriteJob writes a job in the format of GETJOB and QPEEK.
-func WriteJob(r *resp.Reply, queue string, j *node.Job, counters, token bool) {
+func WriteJob(r *resp.Reply, queue string, j *node.Job, with Extras) {
 	fields := 3
-	if counters {
+	if with.Counters {
 		fields += 4
 	}
-	if token {
+	if with.Token {
+		fields += 2
+	}
+	if with.Tries {
 		fields += 2
 	}
 	r.Array(fields)
 	r.BulkString(queue)
 	WriteID(r, &j.ID)
 	r.Bulk(j.Body)
-	if counters {
+	if with.Counters {
 		r.BulkString("nacks")
 		r.Int(int64(j.Nacks))
 		r.BulkString("additional-deliveries")
 		r.Int(int64(j.Extra))
 	}
-	if token {
+	if with.Token {
 		r.BulkString("token")
 		r.Int(j.Token)
+	}
+	if with.Tries {
+		r.BulkString("tries")
+		r.Int(int64(j.Attributes.Tries))
 	}
 }
 
