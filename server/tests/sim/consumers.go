@@ -22,13 +22,14 @@ func (c *clients) getJob(p *proc, queues [][]byte, count int, timeout int64) {
 		from = queues[:1]
 	}
 	token := mix(c.s.o.Seed, uint64(c.s.now), 1)%2 == 0
-	_, err := p.node.Fetch(from, node.Taking{Side: side, Token: token}, count, &pos, take)
+	tries := mix(c.s.o.Seed, uint64(c.s.now), 2)%4 == 0
+	_, err := p.node.Fetch(from, node.Taking{Side: side, Token: token, Tries: tries}, count, &pos, take)
 	switch {
 	case len(jobs) > 0:
 		c.reply(p, jobs, pos)
 	case err == nil && !p.leaving && timeout > 100:
 		w := &waiter{c: c, p: p, life: p.boot}
-		ticket, err := p.node.Block(queues, node.Taking{Token: token}, w)
+		ticket, err := p.node.Block(queues, node.Taking{Token: token, Tries: tries}, w)
 		if err != nil {
 			return
 		}
