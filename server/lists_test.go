@@ -148,13 +148,47 @@ func TestListCommandsAfterARefusal(t *testing.T) {
 	c := servertest.Start(t, "--client-output-buffer-limit", "normal 64kb 0 0").Dial(t)
 	c.Do("RPUSH", "q", strings.Repeat("x", 40_000), strings.Repeat("y", 40_000))
 	c.Do("PAUSE", "paused", "in")
-	for first, refusal := range map[string]string{"LRANGE q 0 -1": "client-output-buffer-limit", "RPUSH paused x": "PAUSED"} {
+	for first, refusal := range map[string]string{"LRANGE q 0 -1": "client-output-buffer-limit", "ADDJOB paused x 0": "PAUSED"} {
 		replies := transact(t, c, first, "DEL q", "PING").([]any)
 		require.Contains(t, replies[0], refusal)
 		require.Contains(t, replies[1], "not executed")
 		require.Equal(t, "PONG", replies[2])
 	}
 	require.Equal(t, int64(2), transact(t, c, "LPOP q 1 2", "LLEN q").([]any)[1], "after an error of Redis, EXEC goes on")
+}
+
+// A program moves an element by hand. If the other list cannot take it, it stays where it is.
+func TestExecWhosePushWouldBeRefused(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--max-queues", "2", "--max-queue-name", "16").Dial(t)
+	c.Do("RPUSH", "working", "x")
+	c.Do("PAUSE", "db1:paused", "in")
+	for target, refusal := range map[string]string{"paused": "PAUSED", "third": "max-queues", strings.Repeat("n", 16): "max-queue-name"} {
+		replies := transact(t, c, "LREM working 1 x", "SELECT 1", "LPUSH "+target+" x", "SELECT 0").([]any)
+		require.Contains(t, replies[0], refusal)
+		require.Contains(t, replies[2], refusal)
+		require.Equal(t, ":1\r\n", c.Do("LLEN", "working"))
+	}
+}
+
+// An EXEC whose replies outgrow maxmemory-clients stops before it removes what its client will not get.
+func TestExecWithLargeReplies(t *testing.T) {
+	t.Parallel()
+	const elements = 40
+	c := servertest.Start(t, "--maxmemory-clients", "16mb").Dial(t)
+	var commands []string
+	for range elements {
+		c.Do("RPUSH", "q", strings.Repeat("x", 1<<20))
+		commands = append(commands, "LINDEX q 0", "LTRIM q 1 -1")
+	}
+	got := 0
+	for _, reply := range transact(t, c, commands...).([]any) {
+		if element, _ := reply.(string); len(element) == 1<<20 {
+			got++
+		}
+	}
+	require.Less(t, got, elements)
+	require.Equal(t, fmt.Sprintf(":%d\r\n", elements-got), c.Do("LLEN", "q"))
 }
 
 // A push that memory has no room for adds nothing, and neither does the EXEC that has it.

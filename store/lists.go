@@ -139,6 +139,18 @@ func (s *Shard) Push(now int64, specs []Spec, existing bool, fx *Effects) (lengt
 	return length, waiting, nil
 }
 
+// PreparePush returns why a push to a list would be refused. If it would not, the queue exists from now on.
+func (s *Shard) PreparePush(now int64, name []byte) error {
+	q, err := s.intern(name)
+	if err != nil {
+		return err
+	}
+	if s.makeLive(q, now); q.pause&PauseIn != 0 {
+		return ErrPaused
+	}
+	return nil
+}
+
 // undoPush removes the first elements of a push that has failed. Nobody has seen them.
 func (s *Shard) undoPush(now int64, added []Spec, fx *Effects) {
 	for i := range added {

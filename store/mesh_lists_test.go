@@ -83,3 +83,33 @@ func TestMassDeletionIsPaced(t *testing.T) {
 	}
 	require.Equal(t, jobs, sent)
 }
+
+// A purge for all nodes spares the jobs that are added after it in the same millisecond, also in front of others.
+func TestPurgeSparesTheRestOfItsMillisecond(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a, name := m.nodes[0], []byte("q")
+	a.apply(func(s *Shard) { s.PurgeElsewhere(m.now, name, Purgeable, m.now, &a.fx) })
+	purged := m.now*1e6 + 999_999
+	for _, side := range []Side{Right, Left, Left} {
+		sp := m.spec("q", "later", 3, 1, 300)
+		sp.Side, sp.TTL = side, Forever
+		a.apply(func(s *Shard) {
+			_, _, err := s.Push(m.now, []Spec{*sp}, false, &a.fx)
+			require.NoError(t, err)
+			require.Greater(t, s.slots.get(s.index.find(&sp.ID)).added(), purged)
+		})
+	}
+}
+
+// A producer does not wait for nodes that cannot be reached any more.
+func TestPushWhenPeersFail(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a := m.nodes[0]
+	a.push("q")
+	m.fail(1, 2)
+	m.pass(2000)
+	require.Empty(t, a.s.adders)
+	require.Equal(t, 1, a.s.Len([]byte("q")))
+}

@@ -327,6 +327,9 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 		return
 	}
 	holders, confirmed := s.holders(h), s.confirmed(h)
+	if j.state != WaitRepl && s.view.Reachable.Or(confirmed).Len() < int(c.sync) { // a new push would not wait either
+		s.notifyAdder(h, ErrRefused, fx)
+	}
 	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
 	more, awaited := 1, s.awaited(h)
 	if !awaited {

@@ -27,7 +27,12 @@ func (s *Shard) PurgeLater(now int64, m *Message, emptyAt int64) {
 		p.CreatedUntil = min(s.Newest(min(now, m.Left), false), m.Left*1e6+999_999) // the end of that millisecond
 	}
 	s.purges.Set(key, p)
+	s.createAfter(min(now, m.Left))
 }
+
+// createAfter makes all further jobs younger than a purge. Its time is a whole millisecond, so other nodes would delete the
+// jobs that are added in the rest of it.
+func (s *jobTable) createAfter(ms int64) { s.lastCtime = max(s.lastCtime, (ms+1)*1e6) }
 
 // NextPurge returns the length of the name of the queue that ContinuePurges purges next. ok is false if there is none.
 func (s *Shard) NextPurge() (nameLen int, ok bool) {

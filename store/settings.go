@@ -131,6 +131,7 @@ func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
 // PurgeElsewhere tells the other nodes to purge a queue too: the jobs of some classes that were created up to the time
 // until, in milliseconds. Call NotePurge when this node has done it.
 func (s *Shard) PurgeElsewhere(now int64, name []byte, which Classes, until int64, fx *Effects) {
+	s.createAfter(until)
 	s.sendPurge(now, s.view.Known, name, which, until, fx)
 }
 

@@ -137,6 +137,9 @@ func (s *jobTable) fill(now int64, j *slot, q *queue, spec *Spec) {
 		queue: q.num, bodyLen: uint32(len(spec.Body)), retry: spec.Retry,
 		repl: spec.Repl, state: Active,
 	}
+	if spec.TTL == Forever {
+		j.etime = j.ctime/1e6 + Forever*1000 // see added
+	}
 	if spec.Delay > 0 {
 		j.qtime = now + int64(spec.Delay)*1000
 		j.flags |= flagDelay

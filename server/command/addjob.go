@@ -172,19 +172,12 @@ func checkAddJob(req *addJobArgs, cfg *config.Config, copies int) error {
 	case spec.Delay >= spec.TTL:
 		return session.Fault("ERR The specified DELAY is greater than TTL. Job refused since would never be delivered")
 	}
-	return cmp.Or(checkJobSize(spec.Body, cfg), checkQueueName(spec.Queue, cfg))
+	return cmp.Or(checkJobSize(spec.Body, cfg), session.CheckQueueName(spec.Queue, cfg))
 }
 
 func checkJobSize(body []byte, cfg *config.Config) error {
 	if int64(len(body)) > cfg.MaxJobSize {
 		return session.Fault(fmt.Sprintf("ERR job of %d bytes exceeds max-job-size %d", len(body), cfg.MaxJobSize))
-	}
-	return nil
-}
-
-func checkQueueName(name []byte, cfg *config.Config) error {
-	if len(name) > cfg.MaxQueueName {
-		return session.Fault(fmt.Sprintf("ERR queue name of %d bytes exceeds max-queue-name %d", len(name), cfg.MaxQueueName))
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func parseGetJob(args [][]byte, cfg *config.Config) (req session.GetJob, err err
 		case session.Is(word, "FROM") && more:
 			req.Queues = args[i+1:]
 			for _, q := range req.Queues {
-				if err := checkQueueName(q, cfg); err != nil {
+				if err := session.CheckQueueName(q, cfg); err != nil {
 					return req, err
 				}
 			}

@@ -17,7 +17,7 @@ import (
 func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
 		cfg := s.Config.Get()
-		err := checkQueueName(args[1], cfg)
+		err := session.CheckQueueName(args[1], cfg)
 		for _, body := range args[2:] {
 			if err == nil {
 				err = checkJobSize(body, cfg)

@@ -57,7 +57,7 @@ func take(s *session.Session, p *session.Pop) {
 func validNames(s *session.Session, lists [][]byte) bool {
 	cfg := s.Config.Get()
 	for _, name := range lists {
-		if err := checkQueueName(name, cfg); err != nil {
+		if err := session.CheckQueueName(name, cfg); err != nil {
 			s.RefuseList(err)
 			return false
 		}

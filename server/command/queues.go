@@ -153,7 +153,7 @@ var events = [...]struct {
 // PAUSE queue option [option ...]. The options replace the current state. The option state only shows it.
 func pause(s *session.Session, args [][]byte) {
 	name := args[1]
-	if err := checkQueueName(name, s.Config.Get()); err != nil {
+	if err := session.CheckQueueName(name, s.Config.Get()); err != nil {
 		s.Fail(err)
 		return
 	}

@@ -80,6 +80,18 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 	return length, waiting, cmp.Or(err, refused)
 }
 
+// PreparePush returns why a push or a move to a list would be refused, apart from memory and the log. It needs a Hold. copies
+// says that the elements are new, and need copies.
+func (n *Node) PreparePush(name []byte, copies bool) (refused error) {
+	if copies {
+		if err := n.plan(&store.Spec{}, false, false); err != nil {
+			return err
+		}
+	}
+	_ = n.apply(n.byQueue(name), reservation{}, nil, func(s *store.Shard, now int64, _ *store.Effects) { refused = s.PreparePush(now, name) })
+	return refused
+}
+
 // List calls yield with up to count jobs of a list, from position from on, counted from side, until yield returns
 // false. yield runs under the shard's lock.
 func (n *Node) List(name []byte, side store.Side, from, count int, yield func(*store.Job) bool) {

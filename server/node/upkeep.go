@@ -24,6 +24,9 @@ const (
 // dropIdleQueues removes queues that nobody has used for a while.
 func (n *Node) dropIdleQueues() {
 	limit := [...]int64{idleLimit, idleLimitLow, idleLimitFull}[n.MemoryLevel()]
+	if memoryLevel(n.queues.taken.Load(), n.queues.max.Load()) == 2 { // nearly max-queues
+		limit = idleLimitFull
+	}
 	for i := range n.shards {
 		_ = n.apply(&n.shards[i], forJobs(sweepBatch), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			s.Sweep(now, limit, sweepBatch, fx)

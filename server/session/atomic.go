@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/disqo/disqo/server/catalog"
@@ -17,6 +18,7 @@ const (
 	NoLists      ListUse = iota
 	UsesLists            // it reads or changes the lists that it names, or reads all if it names none
 	PushesToList         // its arguments are a list and new elements
+	MovesToList          // its second argument is a list that gets an element of the first
 )
 
 // Atomically runs do as one step for all other clients. do may use the given lists, or all if there are none. writes says
@@ -74,8 +76,10 @@ type listSpan struct {
 	writes      bool
 	denyOOM     bool // a command is refused when memory is full
 	growth      node.Growth
+	targets     [][]byte // the full names of the lists that get elements
+	largest     int      // the size of the largest reply so far
 
-	err       error // why the hold has not begun
+	err       error // why no list command is executed
 	postponed []postponed
 }
 
@@ -94,10 +98,12 @@ func runsInHold(cmd *Command) bool {
 func (s *Session) findListSpan(t *transaction) listSpan {
 	span, cfg := listSpan{first: -1, last: -1}, s.Config.Get()
 	wide := false // that of the span, if another list command follows
+	database := s.database
 	for i, args := range t.commands() {
 		cmd := s.find(args[0])
 		if cmd.Lists == NoLists {
-			wide = wide || cmd.Name == "select" || span.first >= 0 && runsInHold(cmd)
+			wide = wide || span.first >= 0 && cmd.Name != "select" && runsInHold(cmd)
+			database = s.databaseAfter(database, cmd, args)
 			continue
 		}
 		if span.last = i; span.first < 0 {
@@ -106,11 +112,14 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		names, _ := cmd.queuesIn(args, cfg)
 		if span.wide = span.wide || wide || len(names) == 0; !span.wide {
 			for _, name := range names {
-				span.lists = append(span.lists, s.FullName(name))
+				span.lists = append(span.lists, nameIn(database, name))
 			}
 		}
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		span.denyOOM = span.denyOOM || cmd.Flags&catalog.DenyOOM != 0
+		if cmd.Lists == PushesToList || cmd.Lists == MovesToList {
+			span.targets = append(span.targets, nameIn(database, names[len(names)-1]))
+		}
 		if cmd.Lists == PushesToList {
 			s.Node.AddGrowth(&span.growth, args[1], args[2:])
 		}
@@ -129,8 +138,36 @@ func (s *Session) hasMemoryFor(span *listSpan) bool {
 	return span.growth == node.Growth{} || s.Node.HasMemory(span.growth)
 }
 
+// beginListSpan begins the hold. If a list cannot take its elements, no list command is executed: a program that takes an
+// element from one list and pushes it to another one must not lose it.
 func (s *Session) beginListSpan(span *listSpan) {
 	span.err = s.beginHold(span.lists, span.writes, span.growth)
+	for i := 0; i < len(span.targets) && span.err == nil; i++ {
+		if span.err = CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
+			span.err = s.Node.PreparePush(span.targets[i], span.growth != node.Growth{})
+		}
+	}
+}
+
+// limitRefusals are the beginnings of the errors with which a command about jobs is refused because of a limit.
+var limitRefusals = []string{"-OOM ", "-MISCONF ", "-PAUSED ", "-MAXLEN ", "-NOREPL ", "-ERR the reply would exceed", "-ERR the node has as many queues"}
+
+// runBesideLists runs a command of an EXEC that has list commands.
+func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
+	from := len(s.Reply.B)
+	if amplifiers[cmd.Name] && from > largeReply {
+		// A client that is evicted later would never see what the next commands remove.
+		if err := s.ReserveReply(min(span.largest, int(s.Config.Get().MaxJobSize)+elementHead)); err != nil {
+			s.RefuseList(err)
+			return
+		}
+	}
+	s.run(cmd, args)
+	reply := s.Reply.B[from:]
+	span.largest = max(span.largest, len(reply))
+	if runsInHold(cmd) && slices.ContainsFunc(limitRefusals, func(r string) bool { return bytes.HasPrefix(reply, []byte(r)) }) {
+		s.listRefused = true
+	}
 }
 
 // postponed is a command that is executed at the end of a list span.
@@ -157,7 +194,7 @@ func (s *Session) endListSpan(span *listSpan, limit int) {
 		return
 	}
 	base, end, database := span.postponed[0].at, s.mark(), int(s.Client.Database.Load())
-	bytes, sent, adds := slices.Clone(s.Reply.B[base.bytes:]), slices.Clone(s.sent[base.sent:]), slices.Clone(s.pendingAdds[base.adds:])
+	replies, sent, adds := slices.Clone(s.Reply.B[base.bytes:]), slices.Clone(s.sent[base.sent:]), slices.Clone(s.pendingAdds[base.adds:])
 	s.Reply.B, s.sent, s.pendingAdds = s.Reply.B[:base.bytes], s.sent[:base.sent], s.pendingAdds[:base.adds]
 	for i, p := range span.postponed {
 		if s.SelectDatabase(p.database); len(s.Reply.B) < limit {
@@ -170,7 +207,7 @@ func (s *Session) endListSpan(span *listSpan, limit int) {
 			to = span.postponed[i+1].at
 		}
 		moved := len(s.Reply.B) - from.bytes
-		s.Reply.B = append(s.Reply.B, bytes[from.bytes-base.bytes:to.bytes-base.bytes]...)
+		s.Reply.B = append(s.Reply.B, replies[from.bytes-base.bytes:to.bytes-base.bytes]...)
 		for _, d := range sent[from.sent-base.sent : to.sent-base.sent] {
 			d.start, d.end = d.start+uint64(moved), d.end+uint64(moved)
 			s.sent = append(s.sent, d)

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -39,14 +40,14 @@ func (s *Session) ParseDatabase(arg []byte) (int, error) {
 	return int(n), nil
 }
 
-// followSelect notes which database the next commands of a transaction will use, after a command was queued.
-func (s *Session) followSelect(cmd *Command, args [][]byte) {
-	if cmd.Name != "select" {
-		return
+// databaseAfter returns the prefix of the database that a transaction uses after a command, given the one before it.
+func (s *Session) databaseAfter(database string, cmd *Command, args [][]byte) string {
+	if cmd.Name == "select" {
+		if n, err := s.ParseDatabase(args[1]); err == nil {
+			return databasePrefix(n)
+		}
 	}
-	if n, err := s.ParseDatabase(args[1]); err == nil {
-		s.tx.database = databasePrefix(n)
-	}
+	return database
 }
 
 // ShownName returns the name of a queue as this client knows it.
@@ -77,11 +78,22 @@ func DatabaseOf(full string, databases int) int {
 }
 
 // FullName returns the full name of a queue that the client has named.
-func (s *Session) FullName(name []byte) []byte {
-	if s.database == "" {
+func (s *Session) FullName(name []byte) []byte { return nameIn(s.database, name) }
+
+// nameIn returns the full name of a queue in the database with that prefix.
+func nameIn(database string, name []byte) []byte {
+	if database == "" {
 		return name
 	}
-	return append([]byte(s.database), name...)
+	return append([]byte(database), name...)
+}
+
+// CheckQueueName returns an error if the full name of a queue is too long.
+func CheckQueueName(name []byte, cfg *config.Config) error {
+	if len(name) > cfg.MaxQueueName {
+		return Fault(fmt.Sprintf("ERR queue name of %d bytes exceeds max-queue-name %d", len(name), cfg.MaxQueueName))
+	}
+	return nil
 }
 
 // withFullNames returns the arguments of a command with the full names of queues. In MULTI, these are the names in the
@@ -97,7 +109,7 @@ func (s *Session) withFullNames(cmd *Command, args [][]byte, cfg *config.Config)
 	own := append([][]byte(nil), args...)
 	queues, _ := cmd.queuesIn(own, cfg) // the command itself reports the error
 	for i, name := range queues {
-		queues[i] = append([]byte(database), name...)
+		queues[i] = nameIn(database, name)
 	}
 	return own
 }

@@ -25,7 +25,7 @@ func (s *Session) Execute(args [][]byte) {
 		s.Reply.Error(fault)
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(cmd, args)
-		s.followSelect(cmd, args)
+		s.tx.database = s.databaseAfter(s.tx.database, cmd, args)
 	case s.WaitsForCopies() && cmd.Flags&catalog.Overtakes == 0:
 		s.park(args)
 		return

@@ -141,6 +141,8 @@ func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 		s.Reply.Error(errAfterRefusal)
 	case s.holds() && !runsInHold(cmd):
 		s.postpone(lists, cmd, full)
+	case lists.first >= 0:
+		s.runBesideLists(lists, cmd, full)
 	default:
 		s.run(cmd, full)
 	}
@@ -148,7 +150,7 @@ func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 
 // errAfterRefusal is the reply to the list commands of an EXEC after one was refused for a reason that Redis does not
 // have. Programs do not expect such an error: their LTRIM would delete what their LRANGE has not shown.
-const errAfterRefusal = "ERR not executed: an earlier list command of this EXEC was refused"
+const errAfterRefusal = "ERR not executed: an earlier command of this EXEC was refused"
 
 // errExecFull is the reply to a command of EXEC that was not executed because the whole reply is already too large.
 const errExecFull = "ERR not executed: the replies of this EXEC exceed client-output-buffer-limit; ask for less in one MULTI"
