@@ -281,6 +281,9 @@ func (s *protocol) awaited(h uint32) bool {
 
 // notifyAdder ends the wait of a job's producer, if one waits.
 func (s *protocol) notifyAdder(h uint32, err error, fx *Effects) {
+	if len(s.adders) == 0 {
+		return
+	}
 	if a := s.adders[h]; a != nil {
 		delete(s.adders, h)
 		fx.Added = append(fx.Added, Added{a, err})

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/aof"
@@ -29,7 +28,7 @@ func (n *Node) Add(spec *store.Spec, async bool, logged *LogPos) (id store.ID, w
 	var refused error
 	err = n.apply(n.byHash(spec.ID.Hash()), need, logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { waits, refused = s.Add(now, spec, fx) })
-	return spec.ID, waits, cmp.Or(err, refused)
+	return spec.ID, waits, firstError(err, refused)
 }
 
 // addClaimed adds a job whose key is free.

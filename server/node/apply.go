@@ -140,7 +140,10 @@ func inOrder(sh, second *shard) (low, high *shard) {
 
 // carryOut does the steps 5 and 6 of apply. No shard is locked.
 func (n *Node) carryOut(out *outcome) {
-	n.timers.reschedule(out.nextTimer, n.hasUpkeep())
+	if n.timers.wakeAt.Load() == never && n.hasUpkeep() { // the timers had nothing to wait for
+		out.nextTimer = 0
+	}
+	n.timers.reschedule(out.nextTimer)
 	for _, w := range out.wakes {
 		if planted.Is(planted.LostWake) {
 			continue
@@ -234,9 +237,10 @@ func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
 	if second != nil {
 		out.nextTimer = min(out.nextTimer, n.finish(second))
 	}
-	out.wakes, fx.Wakes = fx.Wakes, nil
-	out.added, fx.Added = fx.Added, nil
-	out.moved, fx.Moved = fx.Moved, nil
+	if len(fx.Wakes)+len(fx.Added)+len(fx.Moved) > 0 {
+		out.wakes, out.added, out.moved = fx.Wakes, fx.Added, fx.Moved
+		fx.Wakes, fx.Added, fx.Moved = nil, nil, nil
+	}
 	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers) > 0 {
 		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers}
 		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers = nil, nil, nil, nil
@@ -283,4 +287,13 @@ func (n *Node) logAndPost(fx *store.Effects, frame *[]byte, j *journal, need res
 		return LogPos{}
 	}
 	return logged
+}
+
+// firstError returns the error of apply, or else the refusal of its change. cmp.Or is too slow for the hot paths, because
+// it compares interfaces.
+func firstError(err, refused error) error {
+	if err != nil {
+		return err
+	}
+	return refused
 }

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-
 	"github.com/disqo/disqo/store"
 )
 
@@ -51,7 +49,7 @@ func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
 		})
 		jobs = jobs[k:]
 	}
-	return acked, cmp.Or(err, refused)
+	return acked, firstError(err, refused)
 }
 
 // FastAck removes a job from all nodes and reports whether it was known here. It tells the other nodes once, and does
@@ -137,7 +135,7 @@ func (n *Node) Working(id *store.ID, d Delivery, logged *LogPos) (retry uint32, 
 	err = n.onDelivery(id, d, nil, logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		retry, refused = s.WorkingOn(now, id, d.Token, fx)
 	})
-	return retry, cmp.Or(err, refused)
+	return retry, firstError(err, refused)
 }
 
 // Nack gives a job back because its consumer failed, and reports whether it did. how may be nil.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 
 	"github.com/disqo/disqo/aof"
@@ -77,7 +76,7 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 	err = n.apply(n.byHash(hash), reservation{g.logged, aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
 	})
-	return length, waiting, cmp.Or(err, refused)
+	return length, waiting, firstError(err, refused)
 }
 
 // PreparePush returns why a push or a move to a list would be refused, apart from memory and the log. It needs a Hold. copies
@@ -181,7 +180,7 @@ func (n *Node) Move(m *store.Move, look func(*store.Job), logged *LogPos) (moved
 	err = n.changeTwo(n.byQueue(m.From), n.byHash(hash), n.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
 		moved, refused = store.MoveJob(now, from, to, m, look, fx)
 	})
-	return moved, cmp.Or(err, refused)
+	return moved, firstError(err, refused)
 }
 
 // serveMover moves a job for a waiter whose turn has come. If the log has no space for that, the waiter gets the error.

@@ -45,7 +45,7 @@ func (n *Node) SetNoEviction(on bool) { n.noEviction.Store(on) }
 
 // MemoryLevel returns the memory level: 0 if there is enough memory, 1 above 75 per cent, 2 above 95 per cent.
 func (n *Node) MemoryLevel() int {
-	if memoryLevel(n.usedAtMost.Load(), n.maxMemory.Load()) == 0 {
+	if limit := n.maxMemory.Load(); limit <= 0 || n.usedAtMost.Load() <= limit/100*lowPercent {
 		return 0
 	}
 	return memoryLevel(n.memory())
@@ -53,8 +53,7 @@ func (n *Node) MemoryLevel() int {
 
 // pressure returns what the shards must know about the memory.
 func (n *Node) pressure() store.Pressure {
-	level := n.MemoryLevel()
-	switch {
+	switch level := n.MemoryLevel(); {
 	case level == 0:
 		return store.MemoryEnough
 	case level == 2 && n.Used() > n.maxMemory.Load():

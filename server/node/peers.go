@@ -248,7 +248,7 @@ func (n *Node) setPeers(list []Peer) {
 		p.links.SetPeers(linked)
 	}
 	n.updateView()
-	n.timers.reschedule(0, false)
+	n.timers.reschedule(0)
 }
 
 // ForgetHolder removes a node that is not a peer from the holders of all jobs. It died before this node joined, so this
@@ -262,7 +262,7 @@ func (n *Node) ForgetHolder(id string) bool {
 	p.mu.Lock()
 	p.removed = append(p.removed, number)
 	p.mu.Unlock()
-	n.timers.reschedule(0, false)
+	n.timers.reschedule(0)
 	return true
 }
 

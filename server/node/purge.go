@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 )
@@ -31,7 +29,7 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 			s.PurgeElsewhere(now, name, classes, now, fx)
 		}
 	})
-	err = cmp.Or(err, refused)
+	err = firstError(err, refused)
 	for done := false; err == nil && !done; {
 		err = n.apply(sh, forJobs(purgeBatch), logged,
 			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })

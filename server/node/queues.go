@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 )
@@ -35,7 +33,7 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 				fetched, refused = s.Fetch(now, q, how, want, fx, deliver)
 			})
 			got += fetched
-			err = cmp.Or(err, refused)
+			err = firstError(err, refused)
 			if err != nil || got >= count || !more || len(queues) == 1 && fetched < perQueue {
 				return got, err
 			}
@@ -69,7 +67,7 @@ func (n *Node) SetPause(name []byte, p store.Pause, bcast bool, logged *LogPos) 
 	var refused error
 	err := n.apply(n.byQueue(name), reservation{changeSize + 2*len(name), aof.Urgent}, logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { refused = s.SetPause(now, name, p, bcast, fx) })
-	return cmp.Or(err, refused)
+	return firstError(err, refused)
 }
 
 // Flush removes all jobs and queues from this node. Waiting consumers are woken without a job. It goes from shard to

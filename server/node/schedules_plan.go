@@ -268,7 +268,7 @@ func (n *Node) noteScheduleDue() {
 		due = min(due, s.running[0].deadline)
 	}
 	s.due.Store(due)
-	n.timers.reschedule(due, false)
+	n.timers.reschedule(due)
 }
 
 // checkScheduleClock plans everything again if somebody has set the system's clock.

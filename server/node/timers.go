@@ -45,10 +45,9 @@ func (t *timers) stop() {
 	t.wg.Wait()
 }
 
-// reschedule says when the next timer of a shard ends. It wakes the goroutine if that is too early for it. It also
-// wakes it if it has nothing to wait for but there are queues, because queues need upkeep.
-func (t *timers) reschedule(at int64, hasQueues bool) {
-	if wakeAt := t.wakeAt.Load(); at >= wakeAt && !(hasQueues && wakeAt == never) {
+// reschedule says when the next timer of a shard ends. It wakes the goroutine if that is too early for it.
+func (t *timers) reschedule(at int64) {
+	if at >= t.wakeAt.Load() || len(t.wake) > 0 {
 		return
 	}
 	select {

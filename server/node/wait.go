@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-
 	"github.com/disqo/disqo/store"
 )
 
@@ -41,7 +39,7 @@ func (n *Node) Block(queues [][]byte, how store.Taking, w Waiter) (*Ticket, erro
 		err := n.apply(sh, forJobs(1), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			t, refused = s.Block(now, q, how, w, fx)
 		})
-		if err = cmp.Or(err, refused); err != nil {
+		if err = firstError(err, refused); err != nil {
 			if n.Unblock(tk); w.Claim() {
 				return nil, err
 			}
