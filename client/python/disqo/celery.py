@@ -4,41 +4,54 @@ It is a transport of kombu. Tasks, results and replies are jobs. Messages to all
 commands and events) go through channels of PUBLISH and SUBSCRIBE.
 """
 
+import functools
+import logging
+import math
 import queue as queues
 import socket
+import time
 import weakref
-from typing import Any, Dict, List, Optional
+from fnmatch import fnmatchcase
+from typing import Any, Dict, List, Optional, Sequence, Union
 from urllib.parse import urlsplit
 from uuid import uuid4
 
 import redis
 from kombu.exceptions import OperationalError
 from kombu.transport import virtual
-from kombu.utils.json import dumps, loads
+from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
+from . import celery_worker
 from .client import Client
-from .consume import Fetcher, Held, Subscription
+from .consume import Fetcher, Subscription
 from .errors import DisqoError
+from .held import Held
 from .inbox import Inbox
 from .leases import Leases
-from .message import options
+from .message import decode, options, priority
 from .node import ANSWER_TIME
 from .nodes import DEFAULT_PORT
+from .options import of_client, warn_of_ignored
+from .routing import Routing
+from .turns import Turns
 from .worker import Job, jobs_of
+
+log = logging.getLogger("disqo")
 
 _ADD_TIME = 5.0  # seconds in which the broker must have the copies of a job
 _KEY = "disqo_key"  # the property of a message that could not be published
 _HEARTBEAT = "worker.heartbeat"  # the routing key of the event that a worker sends every two seconds
 
 
-class Channel(virtual.Channel):  # type: ignore[misc]
+class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     """Sends messages, and gets those of its consumers."""
 
     QoS = Held
     supports_fanout = True
     from_transport_options = virtual.Channel.from_transport_options + (
-        "retry", "highest_first", "held")
+        "retry", "highest_first", "held", "fanout_patterns", "fanout_prefix", "health_check_interval",
+        "priority_steps", "queue_order_strategy", "retry_on_timeout", "socket_timeout", "visibility_timeout")
 
     retry = 60
     """After how many seconds of silence the task of a worker goes to another one."""
@@ -49,13 +62,35 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     held = False
     """Whether a task returns to its queue as soon as its worker is gone, and not only after retry."""
 
+    # These mean what they do in kombu's Redis transport.
+    fanout_patterns = True
+    fanout_prefix: Union[bool, str] = True
+    health_check_interval = 25.0
+    priority_steps: Optional[Sequence[int]] = None
+    queue_order_strategy = "round_robin"
+    retry_on_timeout = False
+    socket_timeout: Optional[float] = None
+    visibility_timeout: Optional[float] = None
+
     def __init__(self, connection: Any, **kwargs: Any) -> None:
         super().__init__(connection, **kwargs)
-        self._client: Client = connection.disqo
-        self._prefix: str = connection.prefix
+        given = connection.client.transport_options
+        if self.visibility_timeout and "retry" not in given:
+            # Long timeouts are set for the sake of long tasks and etas, which do not need them here.
+            self.retry = min(self.retry, math.ceil(float(self.visibility_timeout)))
+        warn_of_ignored(given, self.from_transport_options, self.retry)
+        self._inbox: Inbox = connection.inbox
+        self._fetch_time = float(connection.polling_interval or 1)
+        self._turns = Turns(self._client, self._prefix, self.queue_order_strategy, self._priority)
         self._fetcher: Optional[Fetcher] = None
         self._subscriptions: Dict[str, Subscription] = {}
         self._no_ack: Dict[str, bool] = {}
+
+    def _execute(self, *command: Union[str, int]) -> Any:
+        return self._client.execute(*command, limit=self.socket_timeout or ANSWER_TIME)
+
+    def _priority(self, message: Dict[str, Any]) -> int:
+        return priority(message, self.priority_steps, self.highest_first)
 
     def basic_publish(
             self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
@@ -75,27 +110,47 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             raise
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        words = options(message, self.retry, self.highest_first, key)
+        words = options(message, self.retry, self._priority(message), key)
         reply = self._client.pipeline(
             [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)],
-            limit=_ADD_TIME + ANSWER_TIME, repeat=False)[0]
+            limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=bool(self.retry_on_timeout))[0]
         if isinstance(reply, Exception):
             raise reply
 
     def _put_fanout(self, exchange: str, message: Any, routing_key: str, **kwargs: Any) -> None:
         try:
-            self._client.execute("PUBLISH", self._prefix + exchange, dumps(message))
+            self._execute("PUBLISH", self._fanout_channel(exchange), dumps(message))
         except DisqoError:
             # Celery would repeat a heartbeat until a node is back, and not stop at SIGTERM meanwhile.
             if routing_key != _HEARTBEAT:
                 raise
 
+    def _fanout_channel(self, exchange: str) -> str:
+        return self._prefix + (self.fanout_prefix if isinstance(self.fanout_prefix, str) else "") + exchange
+
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
-        jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held))
-        if not jobs:
-            raise queues.Empty
-        self.qos.hold(jobs[0].delivery)
-        return _message(jobs[0])
+        while True:
+            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held, tries=True))
+            if not jobs:
+                raise queues.Empty
+            # A program that polls sets its own pace. rpc:// requeues a result each time that it looks at it.
+            message = self._hold(jobs[0], queue, tries=0)
+            if message:
+                self.qos.pass_on(jobs[0].delivery)
+                return message
+
+    def _hold(self, job: Job, queue: str, tries: int) -> Optional[Dict[str, Any]]:
+        """Keep a job, and return its message. If it has none, bury it."""
+        self.qos.hold(job.delivery, queue, tries)
+        try:
+            message = decode(job.body)
+            self.Message(message, channel=self)
+        except Exception as e:  # whatever kombu makes of it, every consumer would fail in the same way
+            self.qos.bury(job.delivery, f"{type(e).__name__}: {e}")
+            return None
+        message["properties"]["delivery_tag"] = job.delivery
+        message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
+        return message
 
     def basic_get(self, queue: str, no_ack: bool = False, **kwargs: Any) -> Any:
         """Return a message, or None."""
@@ -105,55 +160,81 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         return message
 
     def _size(self, queue: str) -> int:
-        return int(self._client.execute("QLEN", self._prefix + queue, "CLUSTER"))
+        return int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
 
     def _purge(self, queue: str) -> int:
         """Delete the messages that no worker has."""
-        return int(self._client.execute(
-            "QPURGE", self._prefix + queue, "STATE", "queued", "STATE", "delayed", "bcast"))
-
-    def _lookup(self, exchange: str, routing_key: str, default: Optional[str] = None) -> Any:
-        """Return the queues for a message.
-
-        A worker does not know the queue that a program has bound for replies to its control
-        commands. But kombu always names it after the routing key and the exchange.
-        """
-        if exchange.startswith("reply.") and exchange.endswith(".pidbox"):
-            return [f"{routing_key}.{exchange}"]
-        return super()._lookup(exchange, routing_key, default)
-
-    def _queue_bind(self, *binding: Any) -> None:
-        """kombu calls this for a new binding. It remembers those of this process itself."""
+        return int(self._execute("QPURGE", self._prefix + queue, "STATE", "queued", "STATE", "delayed", "bcast"))
 
     def basic_consume(self, queue: str, no_ack: bool, *args: Any, **kwargs: Any) -> None:
         """Begin to get the messages of a queue."""
+        celery_worker.extend()
+        for exchange, key, _ in self.state.queue_bindings(queue):
+            if self.typeof(exchange).type == "fanout" and queue not in self._subscriptions:
+                self._subscriptions[queue] = Subscription(
+                    self._client, self._fanout_channel(exchange), functools.partial(self._on_broadcast, queue, key),
+                    self.health_check_interval or 0)
         super().basic_consume(queue, no_ack, *args, **kwargs)
         self._no_ack[queue] = no_ack
-        for exchange, _, _ in self.state.queue_bindings(queue):
-            if self.typeof(exchange).type == "fanout":
-                if queue not in self._subscriptions:
-                    self._subscriptions[queue] = Subscription(
-                        self._client, self._prefix + exchange,
-                        lambda text: self.connection.inbox.put((self, queue, loads(text))))
-                return
-        if self._fetcher is None:
-            self._fetcher = Fetcher(self._fetch, self.qos, self._deliver, self._failed)
 
-    def _fetch(self, count: int, seconds: float) -> List[Job]:
-        return jobs_of(self._client.getjob(self._job_queues(), count, seconds, self.held))
+    def _on_broadcast(self, queue: str, pattern: str, body: bytes) -> None:
+        """Pass a message of a fanout exchange to the thread of kombu, if its key matches that of the queue."""
+        try:
+            message = decode(body)
+        except ValueError as e:
+            log.warning("a broadcast for %s is dropped: %s", queue, e)
+            return
+        key = str(message["properties"]["delivery_info"].get("routing_key") or "")
+        filtered = self.fanout_patterns and pattern and key
+        if not filtered or fnmatchcase(key, pattern.replace("#", "*")):
+            self._inbox.put(functools.partial(self._deliver_broadcast, queue, message))
+
+    def _deliver_broadcast(self, queue: str, message: Dict[str, Any]) -> bool:
+        if queue not in self._active_queues:
+            return False
+        celery_worker.broadcast.set(message["properties"]["delivery_tag"])
+        self.connection._callbacks[queue](message)
+        return True
 
     def _job_queues(self) -> List[str]:
-        return [self._prefix + q for q in list(self._active_queues) if q not in self._subscriptions]
+        return [queue for queue in dict.fromkeys(list(self._active_queues)) if queue not in self._subscriptions]
 
-    def _deliver(self, job: Job) -> None:
-        """Pass a job to the thread that waits in drain_events."""
-        queue = job.queue[len(self._prefix):]
-        if self._no_ack.get(queue):
-            self.qos.ack(job.delivery)
-        self.connection.inbox.put((self, queue, _message(job)))
+    def _ask(self) -> None:
+        """Ask for jobs, if the channel may have more and waits for none."""
+        if (self._fetcher and self._fetcher.busy) or not self._job_queues() or not self.qos.can_consume():
+            return
+        if self._fetcher is None:
+            self._fetcher = Fetcher(self._inbox, self._fetch, lambda: self._bind_again(self._job_queues()))
+        self._fetcher.ask(self.qos.batch())
 
-    def _failed(self, error: Exception) -> None:
-        self.connection.inbox.put((self, "", error))
+    def _fetch(self, count: int) -> None:
+        """Get jobs, and pass them to the thread of kombu."""
+        names = [self._prefix + queue for queue in self._turns.order(self._job_queues())]
+        if not names:
+            return
+        count = count if self._turns.allow_batch() else 1
+        for job in jobs_of(self._client.getjob(names, count, self._fetch_time, self.held, tries=True)):
+            queue = job.queue[len(self._prefix):]
+            message = self._hold(job, queue, job.tries)
+            if message and queue in self._active_queues:
+                self._turns.served(queue, message)
+                self._inbox.put(functools.partial(self._deliver, queue, job.delivery, message))
+            elif message:  # the consumer was cancelled meanwhile
+                self.qos.give_back(job.delivery)
+
+    def _deliver(self, queue: str, tag: str, message: Dict[str, Any]) -> bool:
+        if queue not in self._active_queues:
+            self.qos.give_back(tag)
+        if not self.qos.pass_on(tag):
+            return False
+        if self._no_ack[queue]:
+            self.qos.ack(tag)
+        try:
+            self.connection._callbacks[queue](message)
+        except BaseException:
+            self.qos.crashed(tag)
+            raise
+        return True
 
     def basic_cancel(self, consumer_tag: str) -> None:
         """Stop to get the messages of a queue."""
@@ -162,17 +243,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         subscription = self._subscriptions.pop(queue, None)
         if subscription:
             subscription.close()
-        elif self._fetcher and not self._job_queues():
-            self._fetcher.close()
-            self._fetcher = None
+        else:
+            self.qos.give_back_waiting(queue)
 
-
-def _message(job: Job) -> Dict[str, Any]:
-    """Return the message in a job. Its delivery tag names this delivery of the job."""
-    message: Dict[str, Any] = loads(job.body)
-    message["properties"]["delivery_tag"] = job.delivery
-    message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
-    return message
+    def close(self) -> None:
+        """Cancel the consumers, and give back what they have not acknowledged."""
+        if self._fetcher:
+            self._fetcher.close(self._fetch_time + ANSWER_TIME)
+        super().close()
 
 
 class Transport(virtual.Transport):  # type: ignore[misc]
@@ -196,15 +274,12 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def __init__(self, client: Any, **kwargs: Any) -> None:
         super().__init__(client, **kwargs)
-        settings: Dict[str, Any] = {"username": client.userid, "password": client.password}
-        if self.tls or client.ssl:
-            settings["ssl"] = True
-            settings.update(client.ssl if isinstance(client.ssl, dict) else {})
-        self.disqo = _shared_client(_addresses(client), settings)
+        self.disqo = _shared_client(_addresses(client), of_client(client, self.tls))
         self.leases = Leases(self.disqo)
         vhost = (client.virtual_host or "").strip("/")
-        self.prefix = f"{vhost}:" if vhost else ""
+        self.prefix = (f"{vhost}:" if vhost else "") + (client.transport_options.get("global_keyprefix") or "")
         self.inbox = Inbox()
+        self._loop: Any = None
 
     def driver_version(self) -> str:
         """Return the version of the library that connects."""
@@ -212,38 +287,38 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def establish_connection(self) -> Any:
         """Connect to the first node that answers."""
-        self.disqo.execute("PING")
+        self.disqo.execute("PING", limit=self.client.transport_options.get("socket_timeout") or ANSWER_TIME)
         return super().establish_connection()
 
     def close_connection(self, connection: Any) -> None:
         """Close the channels. Other connections of this process may use the client."""
         super().close_connection(connection)
+        if self._loop:
+            self._loop.on_tick.discard(self._ask)
         self.inbox.close()
         self.leases.close()
 
     def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:
         """Wait for a message, and call its consumer."""
-        try:
-            self._handle(*self.inbox.get(timeout=timeout))
-        except queues.Empty:
-            raise socket.timeout() from None
+        end = None if timeout is None else time.monotonic() + timeout
+        while True:
+            self._ask()
+            try:
+                item = self.inbox.get(None if end is None else max(0, end - time.monotonic()))
+            except queues.Empty:
+                raise socket.timeout() from None
+            if item():
+                return
 
     def register_with_event_loop(self, connection: Any, loop: Any) -> None:
         """Let the event loop of a worker call the consumers."""
-        loop.add_reader(self.inbox.fileno(), self._on_readable)
+        self._loop = loop
+        loop.on_tick.add(self._ask)
+        loop.add_reader(self.inbox.fileno(), self.inbox.run_one)
 
-    def _on_readable(self) -> None:
-        for item in self.inbox.get_all():
-            self._handle(*item)
-
-    def _handle(self, channel: Any, queue: str, message: Any) -> None:
-        if isinstance(message, Exception):
-            raise message
-        callback = self._callbacks.get(queue)
-        if callback:
-            callback(message)
-        elif not channel.closed:  # the consumer was cancelled meanwhile
-            channel.qos.give_back(message["properties"]["delivery_tag"])
+    def _ask(self) -> None:
+        for channel in self.channels:
+            channel._ask()
 
 
 class TLSTransport(Transport):

@@ -2,17 +2,26 @@
 
 import logging
 import math
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, Union
 
 import redis
 
-from .errors import DisqoError, Unanswered, Unreachable, code, refusal
+from .errors import DisqoError, Unanswered, Unreachable, code, refusal, temporary
 from .node import ANSWER_TIME, Command, Node, Release
 from .nodes import Nodes
 
 log = logging.getLogger("disqo")
 
 Text = Union[str, bytes]
+
+USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
+SECONDS_MAX = 4294967295  # the longest TTL, 136 years
+_SCAN_STEP = 1000
+
+
+def fields(reply: List[Any]) -> Dict[str, Any]:
+    """Return the fields in a reply of SHOW by their names."""
+    return {name.decode(): value for name, value in zip(reply[::2], reply[1::2])}
 
 
 class Client:
@@ -84,7 +93,7 @@ class Client:
 
         delay: queue the jobs after this time.
         retry: how long a worker may be silent before another one gets its job; 0: never.
-        ttl: how long a job exists, even if nobody has done it. The default is a day.
+        ttl: how long a job exists, even if nobody has done it. The default is a day after the delay.
         priority: 0 for the most urgent jobs. The default is 1024.
         maxtries: after how many failures a job is dead. The default is never.
         backoff: the pause after the first failure, which doubles with each, and the longest one.
@@ -100,6 +109,8 @@ class Client:
         If jobs are refused, the error is an AddError. If the reply is lost, it is Unanswered, and
         the jobs may have been added.
         """
+        if delay and ttl is None:
+            ttl = min(delay + USUAL_TTL, SECONDS_MAX)
         words: List[Union[str, bytes, int]] = []
         for name, seconds in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl)):
             if seconds is not None:
@@ -146,25 +157,49 @@ class Client:
             raise reply
         return reply
 
-    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool) -> Any:
-        """Return the reply to GETJOB, with counters and tokens. It waits for a job.
+    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool, tries: bool = False) -> Any:
+        """Return the reply to GETJOB, with counters and tokens, and with tries if asked. It waits for a job.
 
         A held job returns to its queue when its connection ends. So nothing else uses that
         connection until release() was called for all jobs that came with it.
         """
-        words: List[Union[str, bytes, int]] = ["GETJOB", "COUNT", count, "WITHCOUNTERS", "WITHTOKEN"]
+        words: List[Union[str, bytes, int]] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN"]
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
         words += ["HELD"] if held else []
+        words += ["FROM", *queues]
+        lost: DisqoError
+        for node in self._nodes.in_order():
+            try:
+                if tries:
+                    return self._get_with_tries(node, words, seconds, held)
+                return self._get(node, words, seconds, held)
+            except DisqoError as e:
+                lost = e
+        raise lost
+
+    def _get_with_tries(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
+        if node.counts_tries:
+            try:
+                return self._get(node, ["WITHTRIES", *words], seconds, held)
+            except redis.ResponseError as e:
+                if "syntax error" not in str(e):
+                    raise
+                node.counts_tries = False
+        # Of the counters of version 0.2, only nacks is never higher than the number of failures.
+        return [[*row, b"tries", row[4]] for row in self._get(node, words, seconds, held) or []]
+
+    def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
         kept: List[Release] = []
-        reply = self.pipeline([[*words, "FROM", *queues]], limit=seconds + ANSWER_TIME,
-                              kept=kept if held else None)[0]
+        reply = self._run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
         if held:
-            jobs = [f"{row[1].decode()}:{row[-1]}" for row in reply] if isinstance(reply, list) else []
+            jobs = [f"{row[1].decode()}:{row[8]}" for row in reply] if isinstance(reply, list) else []
             if not jobs:
                 kept[0]()
             # Each job takes one element when it ends. The last one finds the function.
             ends = [*kept, *[None] * (len(jobs) - 1)]
             self._held.update((job, ends) for job in jobs)
+        if temporary(reply):
+            raise Unreachable(f"{node.address}: {reply}") from reply
         if isinstance(reply, Exception):
             raise reply
         return reply
@@ -206,11 +241,50 @@ class Client:
                     raise
         raise lost
 
+    def everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
+        """Run commands at each node, and return its replies, or None if it does not answer.
+
+        Error replies are returned, not raised. It is an error if no node answers.
+        """
+        answers = self._each_node(lambda node: self._run(node, commands, limit))
+        return [*answers, *[None] * (self._nodes.count() - len(answers))]
+
+    def scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
+        """Return the fields of a queue's jobs in these states, up to most from each node that answers."""
+        words = ["COUNT", str(_SCAN_STEP), "REPLY", "all", *[word for state in states for word in ("STATE", state)]]
+
+        def scan_node(node: Node) -> List[Any]:
+            cursor, rows = b"0", []
+            while True:
+                reply = self._run(node, [("JSCAN", cursor, "QUEUE", queue, *words)], ANSWER_TIME)[0]
+                if isinstance(reply, Exception):
+                    raise reply
+                cursor = reply[0]
+                rows += reply[1]
+                if int(cursor) == 0 or len(rows) >= most:
+                    return rows[:most]
+
+        jobs = (fields(row) for rows in self._each_node(scan_node) for row in rows)
+        return list({job["id"]: job for job in jobs}.values())
+
+    def _each_node(self, ask: Callable[[Node], List[Any]]) -> List[List[Any]]:
+        """Return the answers of all nodes that give one."""
+        answers = []
+        lost: DisqoError
+        for node in self._nodes.in_order():
+            try:
+                answers.append(ask(node))
+            except DisqoError as e:
+                lost = e
+        if not answers:
+            raise lost
+        return answers
+
     def tell(
         self, command: str, jobs: Sequence[str], *words: Union[Text, int],
         limit: float = ANSWER_TIME,
     ) -> List[Any]:
-        """Run ACKJOB, NACK, BURY or WORKING for each job, and return the replies, with errors.
+        """Run ACKJOB, NACK, BURY, WORKING or SHOW for each job, and return the replies, with errors.
 
         Nodes pass on an ACKJOB, but the others work only at a node that has the job. So more nodes
         are asked about the jobs that one does not know.
@@ -226,10 +300,8 @@ class Client:
                 lost = e
                 continue
             replies.update(zip(unknown, answers))
-            if command == "ACKJOB":
-                unknown = []
-            nothing = (None, 0) if command != "WORKING" else ()
-            unknown = [j for j in unknown if replies[j] in nothing or code(replies[j]) == "NOJOB"]
+            lost = next(filter(temporary, answers), lost)
+            unknown = [job for job in unknown if not _settled(command, replies[job])]
             if not unknown:
                 break
         else:
@@ -244,9 +316,19 @@ class Client:
         try:
             replies = node.run(commands, limit, kept)
         except DisqoError as e:
-            wait, news = self._nodes.lost(node)
-            if news:
-                log.warning("a node does not answer; it is not used for %.1f s: %s", wait, e)
+            self._avoid(node, e)
             raise
         self._nodes.answered(node)
         return replies
+
+    def _avoid(self, node: Node, error: Exception) -> None:
+        wait, news = self._nodes.lost(node)
+        if news:
+            log.warning("a node does not answer; it is not used for %.1f s: %s", wait, error)
+
+
+def _settled(command: str, reply: Any) -> bool:
+    """Whether it is of no use to ask another node about the job."""
+    if temporary(reply) or code(reply) == "NOJOB":
+        return False
+    return command in ("ACKJOB", "WORKING") or reply not in (None, 0)

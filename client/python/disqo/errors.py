@@ -45,9 +45,24 @@ _BY_CODE = {
 }
 
 
+# redis-py raises these errors as classes of their own, and removes the code from the text.
+_CODES = {"OutOfMemoryError": "OOM", "TryAgainError": "TRYAGAIN", "NoPermissionError": "NOPERM"}
+
+_TEMPORARY = {"OOM", "TRYAGAIN", "MISCONF", "LOADING", "LEAVING"}
+
+
 def code(reply: Any) -> str:
     """Return the class of an error reply, for example NOJOB. It is "" for other replies."""
-    return str(reply).split(" ", 1)[0] if isinstance(reply, Exception) else ""
+    if not isinstance(reply, Exception):
+        return ""
+    return _CODES.get(type(reply).__name__) or str(reply).split(" ", 1)[0]
+
+
+def temporary(reply: Any) -> bool:
+    """Whether a reply is an error that may not happen later, or at another node."""
+    if not isinstance(reply, Exception):
+        return False
+    return isinstance(reply, DisqoError) or code(reply) in _TEMPORARY or "max number of clients" in str(reply)
 
 
 def refusal(reply: Exception, ids: List[Optional[str]]) -> AddError:

@@ -2,9 +2,9 @@
 
 import queue
 import socket
-from typing import Any, Iterator, Optional, Tuple
+from typing import Callable, Optional
 
-Item = Tuple[Any, str, Any]  # the channel, the name of the queue, and a message or an error
+Item = Callable[[], Optional[bool]]  # runs in the thread of kombu, and returns True if a consumer was called
 
 
 class Inbox:
@@ -18,7 +18,15 @@ class Inbox:
     def put(self, item: Item) -> None:
         """Add an item."""
         self._items.put(item)
-        if self._writer:
+        self._ring()
+
+    def wake(self) -> None:
+        """End the wait of the thread of kombu, unless it has something to do anyway."""
+        if self._items.empty():
+            self.put(lambda: None)
+
+    def _ring(self) -> None:
+        if self._writer and not self._items.empty():
             try:
                 self._writer.send(b"x")
             except OSError:
@@ -31,25 +39,26 @@ class Inbox:
     def fileno(self) -> int:
         """Return a file descriptor that is readable when there are items."""
         if self._reader is None:
-            self._reader, self._writer = socket.socketpair()
+            self._reader, writer = socket.socketpair()
             self._reader.setblocking(False)
-            self._writer.setblocking(False)
-            if not self._items.empty():
-                self._writer.send(b"x")
+            writer.setblocking(False)
+            self._writer = writer
+            self._ring()
         return self._reader.fileno()
 
-    def get_all(self) -> Iterator[Item]:
-        """Yield the items that are there."""
-        if self._reader:
-            try:
+    def run_one(self) -> None:
+        """Run the next item, if there is one. The event loop acknowledges tasks and sees signals between two."""
+        try:
+            if self._reader:
                 self._reader.recv(4096)
-            except BlockingIOError:
-                pass  # another call has read it
-        while True:
-            try:
-                yield self._items.get_nowait()
-            except queue.Empty:
-                return
+        except BlockingIOError:
+            pass  # another call has read it
+        try:
+            item = self._items.get_nowait()
+        except queue.Empty:
+            return
+        self._ring()
+        item()
 
     def close(self) -> None:
         """Close the file descriptors."""

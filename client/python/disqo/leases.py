@@ -1,13 +1,14 @@
 """Keeps jobs from other workers while they run."""
 
 import logging
+import math
 import random
 import threading
 import time
 from typing import Callable, Dict, Iterator, List, Optional, Sequence, Set, Union
 
 from .client import Client
-from .errors import DisqoError, code
+from .errors import code, temporary
 from .node import ANSWER_TIME
 
 log = logging.getLogger("disqo")
@@ -37,28 +38,31 @@ class Lease:
         now = time.monotonic()
         self.job = job
         self.lost = lost
-        self.retry: Optional[float] = None  # not known until WORKING has answered
-        self.until = now + _USUAL
+        self.until = now + _USUAL  # RETRY is not known until WORKING has answered
         self.sure_until = now + _SHORTEST
         self.next = now + _FIRST_BEAT
         self.last = False  # the broker does not prolong it any more
+        self.told = False  # lost was called
 
     def repeats(self) -> bool:
         """Whether the job comes again if nobody acknowledges it: its id ends in an odd digit."""
         return self.job.partition(":")[0][-1] in "13579bdf"
 
     def update(self, asked: float, reply: object) -> bool:
-        """Note the reply to WORKING, None for no reply. Return False if the lease is over."""
+        """Note the reply to WORKING, None for no reply. Return False if the job cannot be kept.
+
+        If the lease runs out while no node answers, WORKING is still repeated: the job may not have
+        gone to another worker when a node is back.
+        """
         now = time.monotonic()
         if isinstance(reply, int) and reply > 0:
-            self.retry = float(reply)
-            self.until = self.sure_until = asked + self.retry
-            self.next = asked + self.retry / _BEAT_PARTS
+            self.until = self.sure_until = asked + reply
+            self.next = asked + reply / _BEAT_PARTS
         elif reply == 0 or code(reply) == "NOJOB":
             return False
-        elif code(reply) == "TOOLATE":
+        elif code(reply) == "TOOLATE":  # from a node of version 0.2
             self.next, self.last = self.until, True
-        elif self.retry is not None and now > self.until:
+        elif self.last:
             return False
         else:
             self.next = now + _AGAIN
@@ -77,17 +81,19 @@ class Leases:
         self._changed = threading.Condition()
         self._leases: Dict[str, Lease] = {}
         self._beating: Set[str] = set()
+        self._wakes = math.inf  # when the thread looks at the leases again
         self._closed = False
         self._thread: Optional[threading.Thread] = None
 
     def keep(self, job: str, lost: Callable[[], None]) -> None:
         """Keep a job that was just delivered. lost is called if another worker may get it."""
         with self._changed:
-            self._leases[job] = Lease(job, lost)
+            lease = self._leases[job] = Lease(job, lost)
             if self._thread is None:
                 self._thread = threading.Thread(target=self._run, name="disqo-leases", daemon=True)
                 self._thread.start()
-            self._changed.notify_all()
+            if lease.next < self._wakes:
+                self._changed.notify_all()
 
     def end(self, job: str) -> float:
         """Stop keeping a job, and return the time.monotonic() when its lease is over.
@@ -113,7 +119,7 @@ class Leases:
             reply = self._client.tell(command, [job], *words)[0]
             if not isinstance(reply, Exception):
                 return
-            if not isinstance(reply, DisqoError) or time.monotonic() + wait > until:
+            if not temporary(reply) or time.monotonic() + wait > until:
                 log.error("the broker did not hear %s for job %s, so it comes again: %s",
                           command, job, reply)
                 return
@@ -150,7 +156,8 @@ class Leases:
             replies: List[object] = [None] * len(due)
             ask = [i for i, lease in enumerate(due) if not lease.last]
             if ask:
-                left = min(due[i].sure_until for i in ask) - asked
+                # Leave time to ask another node before the first lease ends, unless that is too late.
+                left = min((due[i].sure_until - asked for i in ask if not due[i].told), default=ANSWER_TIME)
                 answers = self._client.tell(
                     "WORKING", [due[i].job for i in ask], limit=max(_AGAIN, min(left, ANSWER_TIME)))
                 for i, answer in zip(ask, answers):
@@ -166,8 +173,8 @@ class Leases:
                 if due:
                     self._beating = {lease.job for lease in due}
                     return due
-                nexts = [lease.next for lease in self._leases.values()]
-                self._changed.wait(min(nexts) - now if nexts else None)
+                self._wakes = min((lease.next for lease in self._leases.values()), default=math.inf)
+                self._changed.wait(self._wakes - now if self._leases else None)
             return []
 
     def _note(self, due: List[Lease], asked: float, replies: List[object]) -> None:
@@ -175,10 +182,14 @@ class Leases:
         with self._changed:
             self._beating = set()
             for lease, reply in zip(due, replies):
-                if lease.job not in self._leases or lease.update(asked, reply):
+                if lease.job not in self._leases:
                     continue
-                del self._leases[lease.job]
-                if lease.repeats():  # else nobody gets it, whatever the broker says
+                if not lease.update(asked, reply):
+                    del self._leases[lease.job]
+                elif time.monotonic() < lease.until:
+                    continue
+                if lease.repeats() and not lease.told:  # nobody else gets an at-most-once job
+                    lease.told = True
                     lost.append(lease)
             self._changed.notify_all()
         for lease in lost:

@@ -1,47 +1,84 @@
-"""How a message of kombu becomes a job."""
+"""How a message of kombu becomes a job, and back."""
 
+from bisect import bisect
 from datetime import datetime, timezone
-from typing import Any, Dict, List, Union
+from typing import Any, Dict, List, Optional, Sequence, Union
 
-_TTL_MAX = 4294967295  # 136 years
-_TTL_TRANSIENT = 86400  # results and replies that nobody has fetched
-_USUAL_PRIORITY = 1024
+from kombu.utils.json import loads
+
+from .client import SECONDS_MAX, USUAL_TTL
+
+USUAL_PRIORITY = 1024
+_STEP_MAX = 9  # kombu's Redis transport treats higher priorities as this one
 _TRANSIENT = 1  # AMQP's delivery_mode
 _REPEAT_TIME = 60  # seconds in which a message may be published again without being added twice
 
 
-def options(
-    message: Dict[str, Any], retry: int, highest_first: bool, key: str = "",
-) -> List[Union[str, int]]:
+def options(message: Dict[str, Any], retry: int, priority: int, key: str = "") -> List[Union[str, int]]:
     """Return the options of ADDJOB for a message.
 
     The job is queued in the last second before its eta. The worker of Celery waits for the rest.
 
-    Messages with the same key are added once. Transient ones, such as results, do not need that:
-    it does no harm if they come twice.
+    Its expiration is not the job's TTL: a worker must get an expired task to mark it as revoked,
+    and a task that has begun must stay with its worker. Only replies end by their TTL, since the
+    program that waited for them may be gone.
+
+    Messages with the same key are added once. Replies do not need that: it does no harm if they
+    come twice.
     """
-    properties = message["properties"]
-    delay = max(0, int(_seconds_until(message["headers"].get("eta"))))
-    ttl = _TTL_MAX
-    if properties.get("expiration"):
-        ttl = max(1, int(properties["expiration"]) // 1000)
-    elif properties.get("delivery_mode") == _TRANSIENT:
-        ttl = _TTL_TRANSIENT
-    words: List[Union[str, int]] = ["RETRY", retry, "TTL", min(delay + ttl, _TTL_MAX)]
-    if delay:
-        words += ["DELAY", min(delay, _TTL_MAX - 1)]
-    priority = int(properties.get("priority") or 0)
-    if priority:
-        words += ["PRIORITY", _USUAL_PRIORITY + (-priority if highest_first else priority)]
-    if key and properties.get("delivery_mode") != _TRANSIENT:
+    reply = _is_reply(message)
+    words: List[Union[str, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else SECONDS_MAX]
+    delay = 0 if reply else int(_seconds_until(message["headers"].get("eta")))
+    if delay > 0:
+        words += ["DELAY", min(delay, SECONDS_MAX - 1)]
+    if priority != USUAL_PRIORITY:
+        words += ["PRIORITY", priority]
+    if key and not reply:
         words += ["UNIQUE", key, "FOR", _REPEAT_TIME]
     return words
 
 
+def priority(message: Dict[str, Any], steps: Optional[Sequence[int]], highest_first: bool) -> int:
+    """Return the PRIORITY of a message's job. With steps, the priorities from one step up to the next are equal."""
+    try:
+        level = min(max(0, int(message["properties"]["priority"])), USUAL_PRIORITY)
+    except (KeyError, TypeError, ValueError):
+        level = 0
+    if steps:
+        level = steps[bisect(steps, min(level, _STEP_MAX)) - 1]
+    return USUAL_PRIORITY + (-level if highest_first else level)
+
+
+def is_reply_exchange(exchange: str) -> bool:
+    """Whether an exchange carries the replies to control commands."""
+    return exchange.startswith("reply.") and exchange.endswith(".pidbox")
+
+
+def decode(body: bytes) -> Dict[str, Any]:
+    """Return the message in the body of a job. The error is ValueError if it has none."""
+    try:
+        message: Dict[str, Any] = loads(body)
+        message["properties"].setdefault("delivery_info", {}).setdefault("redelivered", False)
+        message["properties"].setdefault("delivery_tag", "")
+    except Exception as e:  # kombu's hooks for typed JSON values can raise anything
+        raise ValueError(f"not a message of kombu: {e!r}") from e
+    return message
+
+
+def _is_reply(message: Dict[str, Any]) -> bool:
+    """Whether it is the reply to a control command, or a transient result of rpc://."""
+    properties = message["properties"]
+    if is_reply_exchange(properties["delivery_info"].get("exchange") or ""):
+        return True
+    is_task = "task" in message["headers"] or "reply_to" in properties
+    return not is_task and "correlation_id" in properties and properties.get("delivery_mode") == _TRANSIENT
+
+
 def _seconds_until(eta: Any) -> float:
-    if not eta:
-        return 0
-    time = datetime.fromisoformat(eta.replace("Z", "+00:00"))
+    try:
+        time = datetime.fromisoformat(eta.replace("Z", "+00:00"))
+    except (AttributeError, TypeError, ValueError):
+        return 0  # there is none, or it is left to the worker
     if time.tzinfo is None:
         time = time.replace(tzinfo=timezone.utc)
     return (time - datetime.now(timezone.utc)).total_seconds()

@@ -1,5 +1,6 @@
 """One node, and the connections to it."""
 
+import sys
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 
@@ -7,7 +8,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from .errors import Unanswered, Unreachable
+from .errors import Unanswered, Unreachable, temporary
 
 Command = Sequence[Union[str, bytes, int]]
 
@@ -29,12 +30,16 @@ class Node:
         settings: Dict[str, Any] = {
             "socket_timeout": ANSWER_TIME, "socket_connect_timeout": ANSWER_TIME, **options,
             "host": host, "port": port, "retry": Retry(NoBackoff(), 0),
+            # The pool counts every connection that it has ever made, also those that failed. With
+            # a limit (100 by default in redis-py 8), a long outage would use it up for good.
+            "max_connections": sys.maxsize,
         }
         self.address = f"{host}:{port}"
         # time.monotonic() when it is asked for the other nodes; 0 if it failed or was never used
         self.list_at = 0.0
         self.failures = 0
         self.not_until = 0.0  # time.monotonic() when it may be used again after a failure
+        self.counts_tries = True  # False while the node is known to be of version 0.2
         self._pool = redis.Redis(**settings).connection_pool
         self._idle: List[Any] = []
         self._open: "weakref.WeakSet[Any]" = weakref.WeakSet()
@@ -96,12 +101,18 @@ class Node:
             connection.disconnect()
         connection = self._pool.make_connection()
         self._open.add(connection)
+        self.counts_tries = True  # the node may have been upgraded
         try:
             connection.connect()
         except redis.AuthenticationError:
             raise
         except _LOST as e:
             raise Unreachable(f"{self.address}: {e}") from e
+        except redis.ResponseError as e:
+            connection.disconnect()
+            if temporary(e):
+                raise Unreachable(f"{self.address}: {e}") from e
+            raise
         return connection
 
     def subscribe(self, channel: Union[str, bytes]) -> Any:
@@ -114,6 +125,11 @@ class Node:
         except _LOST as e:
             pubsub.close()
             raise Unreachable(f"{self.address}: {e}") from e
+        except redis.ResponseError as e:
+            pubsub.close()
+            if temporary(e):
+                raise Unreachable(f"{self.address}: {e}") from e
+            raise
         return pubsub
 
     def close(self) -> None:

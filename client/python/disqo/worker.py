@@ -12,6 +12,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Union
 
 from .client import Client
 from .errors import DisqoError
+from .failures import bury, fail, postpone
 from .leases import Leases, pauses
 
 log = logging.getLogger("disqo")
@@ -19,7 +20,6 @@ log = logging.getLogger("disqo")
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1
 _LAST_TIME = 5.0  # for handlers to end after stop_time
-_REASON_BYTES_MAX = 512
 
 
 @dataclass(eq=False)
@@ -30,7 +30,7 @@ class Job:
     queue: str
     body: bytes
     tries: int
-    """Earlier deliveries that failed or ran out, as far as the node knows."""
+    """Earlier deliveries that failed or ran out. The loss of a node is no such failure."""
     token: int
     """Grows with each delivery, so that a database can refuse what a late worker writes."""
     cancelled: threading.Event = field(default_factory=threading.Event)
@@ -43,10 +43,12 @@ class Job:
 
 
 class Postpone(Exception):
-    """Raise it in a handler to get the job again later. That is no failure."""
+    """Raise it in a handler to get the job again later, after at least a second. That is no failure."""
 
     def __init__(self, seconds: float) -> None:
         super().__init__(f"postponed for {seconds} s")
+        if not math.isfinite(seconds):
+            raise ValueError(f"a job cannot be postponed for {seconds} s")
         self.seconds = seconds
 
 
@@ -55,11 +57,18 @@ class Bury(Exception):
 
 
 def jobs_of(reply: Any) -> List[Job]:
-    """Return the jobs in a reply of Client.getjob."""
+    """Return the jobs in a reply of Client.getjob with tries."""
     return [
-        Job(id.decode(), queue.decode(errors="surrogateescape"), body, nacks + more, token)
-        for queue, id, body, _, nacks, _, more, _, token in reply or []
+        Job(id.decode(), queue.decode(errors="surrogateescape"), body, tries, token)
+        for queue, id, body, *_, token, _, tries in reply or []
     ]
+
+
+def _describe(error: BaseException) -> str:
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:  # a broken __str__ must not keep the job from ending
+        return type(error).__name__
 
 
 def _place(error: BaseException) -> str:
@@ -72,22 +81,23 @@ class Worker:
     """Gets jobs, and calls handle for each in a thread of its own.
 
     The job is done when handle returns. If it raises an error, the job comes again, as its
-    backoff and maxtries say.
+    backoff and maxtries say. Without a backoff, it waits 1, 2, 4 ... up to 300 seconds.
 
-    queues: their names, in order of preference.
+    queues: their names, in order of preference. A backlog in the first one holds up the others.
     handlers: how many jobs run at once.
     stop_time: how many seconds running jobs may take when the worker stops.
     done: is called after each job with the job, its duration in seconds, and its error or None.
     held: whether a job returns to its queue as soon as this process is gone, and not only when its
         retry is over. It also returns if its connection breaks: then its cancelled is set, and
         another worker may have it.
+    round_robin: whether the queues take turns instead.
     """
 
     def __init__(
         self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
         *, handlers: int = 1, stop_time: float = 30,
         done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
-        held: bool = False,
+        held: bool = False, round_robin: bool = False,
     ) -> None:
         if not callable(handle):
             raise TypeError(f"handle must be a function that takes a job, not {handle!r}")
@@ -100,6 +110,7 @@ class Worker:
         self._stop_time = stop_time
         self._done = done
         self._held = held
+        self._round_robin = round_robin
         self._stopping: Optional[float] = None  # since when
         self._free = threading.Semaphore(handlers)
         self._running: Set[Job] = set()
@@ -157,7 +168,11 @@ class Worker:
             time.sleep(min(_PAUSE_STEP, seconds))
 
     def _fetch(self, n: int) -> List[Job]:
-        return jobs_of(self._client.getjob(self._queues, n, _FETCH_TIME, self._held))
+        jobs = jobs_of(self._client.getjob(self._queues, n, _FETCH_TIME, self._held, tries=True))
+        if jobs and self._round_robin:
+            after = self._queues.index(jobs[-1].queue) + 1
+            self._queues = self._queues[after:] + self._queues[:after]
+        return jobs
 
     def _start(self, job: Job) -> None:
         if self._stopping:  # it came when the worker was about to stop
@@ -197,14 +212,14 @@ class Worker:
         elif job in self._late:
             self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):
-            delay = math.ceil(error.seconds)
-            self._leases.finish(job.delivery, "NACK", "DELAY", delay, "FREE")
+            postpone(self._client, self._leases, job.delivery, job.tries, max(1, math.ceil(error.seconds)))
         else:
-            reason = f"{type(error).__name__}: {error}".encode()[:_REASON_BYTES_MAX]
-            command = "BURY" if isinstance(error, Bury) else "NACK"
-            self._leases.finish(job.delivery, command, "REASON", reason)
-            log.error("job %s of %s failed at try %d: %s: %s (%s)", job.id, job.queue,
-                      job.tries + 1, type(error).__name__, error, _place(error))
+            reason = _describe(error)
+            if isinstance(error, Bury):
+                bury(self._leases, job.delivery, reason)
+            else:
+                fail(self._client, self._leases, job.delivery, job.tries, reason)
+            log.error("job %s of %s failed at try %d: %s (%s)", job.id, job.queue, job.tries + 1, reason, _place(error))
 
     def _finish(self) -> None:
         """Wait for running jobs, and give back those that take too long."""

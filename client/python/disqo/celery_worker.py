@@ -1,0 +1,109 @@
+"""What a worker of Celery needs beyond kombu: its delayed tasks are in the broker, and its leases can end.
+
+kombu can be used without Celery, so Celery is imported only in a process that is a worker.
+"""
+
+import logging
+import sys
+import time
+from contextvars import ContextVar
+from typing import Any, Dict, Iterator, List
+from uuid import uuid4
+
+import redis
+
+from .client import Client, fields
+from .errors import DisqoError
+from .message import decode
+
+log = logging.getLogger("disqo")
+
+_LISTED_MAX = 10_000  # tasks of a queue at one node; the worker starts no task while it lists them
+_CLAIM_TIME = 10  # seconds in which all workers have got a control command
+_TIMER_PRIORITY = 6  # what Celery shows for a task with an eta
+
+broadcast: ContextVar[str] = ContextVar("broadcast", default="")
+"""Names the broadcast that is being handled. All workers get the same name."""
+
+_consumers: List[Any] = []  # of the workers in this process
+
+
+def extend() -> None:
+    """Add to the commands of the worker, if this process is one."""
+    control = sys.modules.get("celery.worker.control")
+    if control and control.Panel.data["scheduled"] is control.scheduled:
+        from celery.signals import worker_ready
+
+        control.inspect_command(name="scheduled", alias="dump_schedule")(_scheduled)
+        worker_ready.connect(_on_ready)
+
+
+def _on_ready(sender: Any, **_: Any) -> None:
+    _consumers[:] = [sender]
+
+
+def cancel(tag: str) -> bool:
+    """End the task of a lost lease if Celery is set to do so after a lost connection. Return whether it did."""
+    for consumer in _consumers:
+        if not consumer.app.conf.worker_cancel_long_running_tasks_on_connection_loss:
+            continue
+        for request in tuple(consumer.controller.state.active_requests):
+            if request.message.delivery_tag == tag:
+                try:
+                    request.cancel(consumer.pool)
+                except NotImplementedError:
+                    return False  # threads cannot be ended
+                return True
+    return False
+
+
+def _scheduled(state: Any, **kwargs: Any) -> List[Dict[str, Any]]:
+    """List of currently scheduled ETA/countdown tasks."""
+    tasks: List[Dict[str, Any]] = sys.modules["celery.worker.control"].scheduled(state, **kwargs)
+    consumer = state.consumer.task_consumer
+    transport = consumer.channel.connection if consumer else None
+    if transport is None or transport.driver_name != "disqo":
+        return tasks
+    known = {task["request"]["id"] for task in tasks}
+    for queue in consumer.queues:
+        if _claim(transport.disqo, transport.prefix, queue.name):
+            requests = _delayed(state, transport.disqo, transport.prefix + queue.name)
+            tasks += [{"eta": request.eta.isoformat(), "priority": _TIMER_PRIORITY, "request": request.info()}
+                      for request in requests if request.id not in known]
+    return tasks
+
+
+def _claim(client: Client, prefix: str, queue: str) -> bool:
+    """Whether this worker lists a queue. Of all that were asked, the first does, so each task is shown once."""
+    own = uuid4().hex
+    try:
+        job = client.add(prefix + "_kombu.scheduled", own, ttl=_CLAIM_TIME, unique=(broadcast.get() or own) + queue)
+    except (DisqoError, redis.RedisError):
+        return True  # better twice than not at all
+    shown = client.tell("SHOW", [job])[0]
+    return not isinstance(shown, list) or fields(shown)["body"] == own.encode()
+
+
+def _delayed(state: Any, client: Client, queue: str) -> Iterator[Any]:
+    """Yield a request of Celery for each task that waits for its eta in a queue."""
+    from celery.worker.request import Request
+
+    consumer = state.consumer.task_consumer
+    jobs = client.scan(queue, "active", most=_LISTED_MAX)
+    if len(jobs) >= _LISTED_MAX:
+        log.warning("the list of scheduled tasks of %s may be incomplete: it has %d", queue, len(jobs))
+    for job in sorted(jobs, key=_due):
+        if not job["delay"] or _due(job) <= time.time():
+            continue  # a worker has it
+        try:
+            message = consumer.channel.Message(decode(job["body"]), channel=consumer.channel, accept=consumer.accept)
+            request = Request(message, app=state.app, hostname=state.hostname)
+        except Exception as e:  # for example an unknown task, which Celery reports when it is due
+            log.warning("job %s is left out of the scheduled tasks: %r", job["id"].decode(), e)
+            continue
+        if request.eta:
+            yield request
+
+
+def _due(job: Dict[str, Any]) -> float:
+    return float(job["ctime"] / 1e9 + job["delay"])

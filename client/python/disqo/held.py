@@ -1,0 +1,132 @@
+"""The jobs that a channel of kombu has got and not finished."""
+
+import logging
+import os
+import threading
+from dataclasses import dataclass
+from typing import Any, Dict, Optional
+
+from . import celery_worker
+from .failures import bury, pause
+from .inbox import Inbox
+from .leases import Leases
+
+log = logging.getLogger("disqo")
+
+_CONNECTIONS_MAX = 500  # jobs if there is no prefetch limit, but each may need its connection
+
+
+@dataclass
+class _Entry:
+    queue: str
+    delay: int  # seconds that it waits if it is rejected
+    passed_on: bool = False  # a consumer has got it
+    crashed: bool = False  # that consumer has raised an error
+
+
+class Held:
+    """kombu's quality of service. A tag is the id:token of a delivery."""
+
+    def __init__(self, channel: Any, prefetch_count: int = 0) -> None:
+        self.prefetch_count = prefetch_count  # how many jobs the channel may hold; 0: no limit
+        self._leases: Leases = channel.connection.leases
+        self._inbox: Inbox = channel.connection.inbox
+        self._jobs_max = _CONNECTIONS_MAX if channel.held else 0
+        self._lock = threading.Lock()
+        self._jobs: Dict[str, _Entry] = {}
+        self._process = os.getpid()
+
+    def can_consume(self) -> bool:
+        """Whether the channel may get another job."""
+        limit = self.prefetch_count or self._jobs_max
+        return not limit or len(self._jobs) < limit
+
+    def can_consume_max_estimate(self) -> Optional[int]:
+        """Return how many more jobs the prefetch limit allows, or None if there is none."""
+        return max(0, self.prefetch_count - len(self._jobs)) if self.prefetch_count else None
+
+    def batch(self) -> int:
+        """Return how many jobs to get at once."""
+        if "can_consume" in vars(self):
+            return 1  # Celery has replaced it for worker_disable_prefetch, and must be asked before each job
+        return self.can_consume_max_estimate() or 1
+
+    def hold(self, tag: str, queue: str, tries: int) -> None:
+        """Keep a job that was just delivered.
+
+        If it is rejected, it comes again at once the first time, as with Redis, and then after pauses.
+        """
+        with self._lock:
+            self._jobs[tag] = _Entry(queue, pause(tries - 1) if tries else 0)
+        self._leases.keep(tag, lambda: self._inbox.put(lambda: self._lost(tag)))
+
+    def _lost(self, tag: str) -> None:
+        if tag not in self._jobs:
+            return
+        log.warning("the lease of job %s has ended, so another worker may have it", tag)
+        if celery_worker.cancel(tag):
+            self.give_back(tag)
+
+    def pass_on(self, tag: str) -> bool:
+        """Note that a consumer gets a job. Return False if it was given back meanwhile."""
+        entry = self._jobs.get(tag)
+        if entry:
+            entry.passed_on = True
+        return entry is not None
+
+    def crashed(self, tag: str) -> None:
+        """Note that a consumer has raised an error. The job then counts as failed if the channel closes."""
+        entry = self._jobs.get(tag)
+        if entry:
+            entry.crashed = True
+
+    def append(self, message: Any, tag: str) -> None:
+        """kombu calls this for a message that needs an acknowledgement. The job is held already."""
+
+    def ack(self, tag: str) -> None:
+        """The job is done."""
+        if self._forget(tag):
+            self._leases.finish(tag, "ACKJOB")
+
+    def reject(self, tag: str, requeue: bool = False) -> None:
+        """Queue the job again, or delete it."""
+        entry = self._forget(tag)
+        if entry and requeue:
+            delay = ["DELAY", str(entry.delay)] if entry.delay else []
+            self._leases.finish(tag, "NACK", *delay)
+        elif entry:
+            self._leases.finish(tag, "ACKJOB")
+
+    def bury(self, tag: str, reason: str) -> None:
+        """Make a job dead that no consumer could read."""
+        entry = self._forget(tag)
+        if entry:
+            log.error("job %s of %s is dead: %s", tag, entry.queue, reason)
+            bury(self._leases, tag, reason)
+
+    def _forget(self, tag: str) -> Optional[_Entry]:
+        with self._lock:
+            full = not Held.can_consume(self)
+            entry = self._jobs.pop(tag, None)
+        if full:
+            self._inbox.wake()
+        return entry
+
+    def give_back(self, *tags: str) -> None:
+        """Return jobs to their queues without a failure."""
+        self._leases.give_back([tag for tag in tags if self._forget(tag)])
+
+    def give_back_waiting(self, queue: str) -> None:
+        """Return the jobs of a queue that no consumer has got yet."""
+        self.give_back(*[tag for tag, job in self._jobs.copy().items() if job.queue == queue and not job.passed_on])
+
+    def restore_unacked(self) -> None:
+        """Give all jobs back, unless they belong to the parent of this process."""
+        if os.getpid() != self._process:
+            return
+        for tag, entry in self._jobs.copy().items():
+            if entry.crashed:
+                self.reject(tag, requeue=True)
+        self.give_back(*self._jobs.copy())
+
+    restore_unacked_once = restore_unacked
