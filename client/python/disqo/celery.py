@@ -102,6 +102,9 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         properties = message["properties"]
         key = properties.pop(_KEY, None) or uuid4().hex
         try:
+            if self._is_undeclared_fanout(exchange):
+                self._inplace_augment_message(message, exchange, routing_key)
+                return self._put_fanout(exchange, message, routing_key)
             return super().basic_publish(message, exchange, routing_key, key=key, **kwargs)
         except redis.ResponseError as e:
             raise OperationalError(str(e)) from e  # a refusal, for example because of a PAUSE
@@ -124,6 +127,14 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             # Celery would repeat a heartbeat until a node is back, and not stop at SIGTERM meanwhile.
             if routing_key != _HEARTBEAT:
                 raise
+
+    def _is_undeclared_fanout(self, exchange: str) -> bool:
+        """Celery does not declare the exchange of a Broadcast before it publishes. Its subscribers show its type."""
+        if not exchange or exchange in self.state.exchanges:
+            return False
+        answers = self._client.everywhere([("PUBSUB", "NUMSUB", self._fanout_channel(exchange))])
+        replies = [answer[0] for answer in answers if answer and isinstance(answer[0], list)]
+        return any(count for reply in replies for count in reply[1:])
 
     def _fanout_channel(self, exchange: str) -> str:
         return self._prefix + (self.fanout_prefix if isinstance(self.fanout_prefix, str) else "") + exchange
@@ -163,8 +174,13 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         return int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
 
     def _purge(self, queue: str) -> int:
-        """Delete the messages that no worker has."""
-        return int(self._execute("QPURGE", self._prefix + queue, "STATE", "queued", "STATE", "delayed", "bcast"))
+        """Delete the messages that no worker has.
+
+        bcast also reaches nodes that are away, but neither waits for other nodes nor counts their jobs.
+        """
+        command = ("QPURGE", self._prefix + queue, "STATE", "queued")
+        counts = [answer[0] for answer in self._client.everywhere([command]) if answer and isinstance(answer[0], int)]
+        return sum(counts) + int(self._execute(*command, "STATE", "delayed", "bcast"))
 
     def basic_consume(self, queue: str, no_ack: bool, *args: Any, **kwargs: Any) -> None:
         """Begin to get the messages of a queue."""

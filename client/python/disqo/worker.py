@@ -144,7 +144,7 @@ class Worker:
     def _fetch_all(self) -> None:
         waits = pauses()
         while not self._stopping:
-            if not self._free.acquire(timeout=_FETCH_TIME):
+            if not self._free.acquire(timeout=_FETCH_TIME) or self._stopping:
                 continue
             n = 1  # never more than there are free handlers: the leases of waiting jobs run
             while n < self._handlers and self._free.acquire(blocking=False):

@@ -13,6 +13,7 @@ app.conf.update(
     broker_transport_options={
         "retry": int(os.environ.get("RETRY", "2")), "held": "HELD" in os.environ},
     result_backend="rpc://",
+    worker_cancel_long_running_tasks_on_connection_loss="CANCEL" in os.environ,
     worker_prefetch_multiplier=1,
 )
 

@@ -14,6 +14,7 @@ from typing import Any, Callable, Iterator, List
 
 import pytest
 from broker import Broker, free_port, until
+from celery.exceptions import TaskRevokedError
 
 TESTS = Path(__file__).parent
 
@@ -114,6 +115,31 @@ def test_delay_and_purge(app: App, broker: Broker) -> None:
     tasks.say.apply_async(["later"], countdown=2)
     until(app.notes, "the task runs")
     assert datetime.now() - start >= timedelta(seconds=2)
+
+
+def test_scheduled_and_expired_tasks(app: App) -> None:
+    """Both workers are asked, but each scheduled task is shown once."""
+    tasks = app.tasks
+    expired = tasks.say.apply_async(["expired"], expires=datetime.now(timezone.utc) - timedelta(hours=1))
+    app.work("first")
+    app.work("second")
+    with pytest.raises(TaskRevokedError):
+        expired.get(timeout=20)
+    eta = datetime.now(timezone.utc) + timedelta(days=30)
+    task = tasks.say.apply_async(["later"], eta=eta)
+    replies = tasks.app.control.inspect(["first@test", "second@test"], timeout=20).scheduled()
+    shown, = [entry for entries in replies.values() for entry in entries]
+    assert (shown["eta"], shown["request"]["id"], shown["request"]["args"]) == (eta.isoformat(), task.id, ["later"])
+    assert len(replies) == 2
+
+
+def test_task_is_cancelled_when_its_lease_is_lost(app: App, broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CANCEL", "yes")
+    app.work()
+    app.tasks.endless_at_first.delay()
+    until(app.notes, "the task runs")
+    broker.run("DELJOB", *broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "celery")[1])
+    assert app.tasks.add.delay(1, 2).get(timeout=20) == 3
 
 
 def test_priority(app: App) -> None:

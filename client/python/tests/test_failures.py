@@ -1,0 +1,202 @@
+"""What Client and Worker do when jobs fail, and when nodes are old, busy or away."""
+
+import socket
+import threading
+from contextlib import contextmanager
+from typing import Any, Callable, Dict, Iterator, List
+
+import pytest
+import redis
+from broker import Broker, until
+
+import disqo
+from disqo.consume import Subscription
+from disqo.errors import refusal
+from disqo.failures import pause
+
+DAY = 86400
+
+
+def work(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], object], count: int = 1,
+         **options: Any) -> None:
+    """Run a worker until it has ended so many jobs."""
+    ended = []
+
+    def done(job: disqo.Job, *_: object) -> None:
+        ended.append(job)
+        if len(ended) == count:
+            worker.stop()
+
+    worker = disqo.Worker(client, queues, handle, done=done, **options)
+    worker.run()
+
+
+def raising(error: BaseException) -> Callable[[disqo.Job], None]:
+    def handle(job: disqo.Job) -> None:
+        raise error
+
+    return handle
+
+
+@contextmanager
+def intercepted(monkeypatch: pytest.MonkeyPatch, errors: Dict[str, List[str]]) -> Iterator[None]:
+    """Let a node answer the next commands that have one of these words with the errors for that word."""
+    run = disqo.node.Node.run
+    parser = redis.Connection()._parser
+
+    def refusing(node: Any, commands: Any, *args: Any) -> Any:
+        for word, texts in errors.items():
+            if texts and word in commands[0]:
+                return [parser.parse_error(texts.pop(0))]
+        return run(node, commands, *args)
+
+    monkeypatch.setattr("disqo.node.Node.run", refusing)
+    yield
+    assert not any(errors.values())
+
+
+class Unprintable(BaseException):
+    def __str__(self) -> str:
+        raise RuntimeError("no text")
+
+
+@pytest.mark.parametrize("error", [SystemExit(), Unprintable(), ValueError("\udcff"), disqo.Postpone(-1)])
+def test_job_does_not_come_again_at_once(broker: Broker, error: BaseException) -> None:
+    with disqo.Client(broker.address) as client:
+        job = client.add("q", "x")
+        work(client, "q", raising(error))
+    assert broker.show(job)[b"backing-off"] == 1
+
+
+def test_pauses_grow_unless_the_job_has_a_backoff(broker: Broker) -> None:
+    assert [pause(tries) for tries in (0, 1, 2, 8, 9, 65535)] == [1, 2, 4, 256, 300, 300]
+    with disqo.Client(broker.address) as client:
+        job = client.add("q", "x", backoff=(1000, 1000))
+        work(client, "q", raising(ValueError()))
+    assert broker.show(job)[b"next-requeue-within"] > 800_000
+
+
+def test_delay_and_postponement_do_not_use_up_the_ttl(broker: Broker) -> None:
+    with disqo.Client(broker.address) as client:
+        assert broker.show(client.add("later", "x", delay=30 * DAY))[b"ttl"] > 30.9 * DAY
+        usual = client.add("q", "x", priority=5, maxtries=3, retry=7)
+        deadline = client.add("q", "y", ttl=3600)
+        work(client, "q", raising(disqo.Postpone(2 * DAY)), 2)
+    assert broker.show(usual) is None
+    assert broker.show(deadline)[b"reason"] == b"postponed beyond its TTL"
+    successor = broker.show(broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "q", "STATE", "active")[1][0])
+    assert [successor[name] for name in (b"body", b"delay", b"priority", b"max-tries", b"retry")] == [
+        b"x", 2 * DAY, 5, 3, 7]
+
+
+@pytest.mark.parametrize("round_robin, order", [(False, "aaaccc"), (True, "acacac")])
+def test_turns(broker: Broker, round_robin: bool, order: str) -> None:
+    queues: List[str] = []
+    with disqo.Client(broker.address) as client:
+        for queue in "ac":
+            client.add_many(queue, "xxx")
+        work(client, ["a", "b", "c"], lambda job: queues.append(job.queue), 6, round_robin=round_robin)
+    assert "".join(queues) == order
+
+
+def test_lost_node_uses_up_no_try(cluster: List[Broker]) -> None:
+    tries: List[int] = []
+    cluster[0].run("ADDJOB", "q", "x", 5000, "RETRY", 1, "REPLICATE", 3)
+    cluster[0].kill()
+    with disqo.Client(cluster[1].address) as client:
+        work(client, "q", lambda job: tries.append(job.tries))
+    assert tries == [0]
+
+
+def test_node_of_the_previous_version(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    tries: List[int] = []
+    with disqo.Client(broker.address) as client:
+        job = client.add("q", "x")
+        broker.run("GETJOB", "FROM", "q")
+        broker.run("NACK", job)
+        with intercepted(monkeypatch, {"WITHTRIES": ["ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?"]}):
+            work(client, "q", lambda job: tries.append(job.tries))
+    assert (tries, broker.jobs()) == ([1], 0)
+
+
+def test_temporary_errors_are_waited_out(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    with disqo.Client(broker.address) as client:
+        client.add("q", "x")
+        with intercepted(monkeypatch, {"GETJOB": ["OOM full", "MISCONF disk"], "ACKJOB": ["TRYAGAIN later"]}):
+            work(client, "q", lambda job: None)
+    assert broker.jobs() == 0
+
+
+def test_error_classes_of_newer_redis_py() -> None:
+    """Since version 5, it has a class for OOM, and removes the code from the text."""
+    error = type("OutOfMemoryError", (redis.ResponseError,), {})("maxmemory is used up")
+    assert isinstance(refusal(error, [None]), disqo.OutOfMemory)
+
+
+def test_long_outage_does_not_use_up_the_pool(broker: Broker) -> None:
+    """The limit is the default of redis-py 8."""
+    broker.stop()
+    with disqo.Client(broker.address, max_connections=100) as client:
+        for _ in range(120):
+            with pytest.raises(disqo.Unreachable):
+                client.add("q", "x")
+            with pytest.raises(disqo.Unreachable):
+                client.subscribe("news")
+        broker.start()
+        assert broker.show(client.add("q", "x"))
+        client.subscribe("news").close()
+
+
+def test_job_stays_beyond_half_of_its_ttl(broker: Broker) -> None:
+    cancelled: List[bool] = []
+
+    def handle(job: disqo.Job) -> None:
+        until(lambda: job.cancelled.is_set() or broker.show(job.id)[b"ttl"] <= 1, "the TTL is nearly over")
+        cancelled.append(job.cancelled.is_set() or broker.show(job.id)[b"state"] != b"active")
+
+    with disqo.Client(broker.address) as client:
+        client.add("q", "x", retry=1, ttl=5)
+        work(client, "q", handle)
+    assert cancelled == [False]
+
+
+def test_handler_hears_of_an_outage_and_its_job_is_kept_afterwards(broker: Broker) -> None:
+    def renewals() -> int:
+        return int(broker.run("INFO", "commandstats").get("cmdstat_working", {"calls": 0})["calls"])
+
+    heard = []
+
+    def handle(job: disqo.Job) -> None:
+        until(lambda: renewals() > 1, "the worker knows the lease")
+        broker.stop()
+        told = job.cancelled.wait(20)
+        broker.start()
+        heard.append((told, until(renewals, "the worker asks for the job again") > 0))
+
+    with disqo.Client(broker.address) as client:
+        client.add("q", "x", retry=1)
+        work(client, "q", handle)
+    assert heard == [(True, True)]
+
+
+def test_subscription_leaves_a_frozen_node(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first node confirms the subscription, and then says nothing."""
+    monkeypatch.setattr("disqo.consume._POLL_TIME", 0.02)
+    monkeypatch.setattr("disqo.consume.ANSWER_TIME", 0.1)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = f"127.0.0.1:{server.getsockname()[1]}"
+
+        def serve() -> None:
+            with server.accept()[0] as connection:
+                server.close()
+                for data in iter(lambda: connection.recv(4096), b""):
+                    connection.sendall(b"+OK\r\n" * data.count(b"CLIENT"))
+                    if b"SUBSCRIBE" in data:
+                        connection.sendall(b"*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
+
+        threading.Thread(target=serve, daemon=True).start()
+        options = {"protocol": 2} if redis.VERSION >= (5,) else {}
+        with disqo.Client(address, broker.address, **options) as client:
+            subscription = Subscription(client, "news", print, check=0.1)
+            until(lambda: broker.run("PUBLISH", "news", "x"), "it has subscribed at the other node")
+            subscription.close()
