@@ -17,13 +17,15 @@ _REASON_BYTES_MAX = 512
 
 def pause(tries: int) -> int:
     """Return how many seconds a job without a back-off waits if it fails after so many earlier failures."""
-    return min(1 << min(tries, _PAUSE_MAX.bit_length()), _PAUSE_MAX)
+    return min(1 << min(tries - 1, _PAUSE_MAX.bit_length()), _PAUSE_MAX) if tries else 0
 
 
 def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str) -> None:
     """End a try. The job comes again after its own back-off, or else after a pause."""
-    job = _show(client, delivery)
-    delay = [] if job and job["backoff-base"] else ["DELAY", str(pause(tries))]
+    seconds = pause(tries)
+    job = _show(client, delivery) if seconds else None
+    has_backoff = job and job["backoff-base"]
+    delay = ["DELAY", str(seconds)] if seconds and not has_backoff else []
     leases.finish(delivery, "NACK", *delay, "REASON", _shorten(reason))
 
 
@@ -39,7 +41,7 @@ def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds:
     its producer has set a deadline of less than the default TTL.
     """
     seconds = min(seconds, SECONDS_MAX - 1)
-    job = _show(client, delivery)
+    job = _show(client, delivery) if seconds else None
     if job and job["ttl"] <= seconds + job["retry"] and not _has_deadline(job["id"]):
         try:
             _add_successor(client, job, tries, seconds)

@@ -57,7 +57,7 @@ class Held:
         If it is rejected, it comes again at once the first time, as with Redis, and then after pauses.
         """
         with self._lock:
-            self._jobs[tag] = _Entry(queue, pause(tries - 1) if tries else 0)
+            self._jobs[tag] = _Entry(queue, pause(tries))
         self._leases.keep(tag, lambda: self._inbox.put(lambda: self._lost(tag)))
 
     def _lost(self, tag: str) -> None:

@@ -43,7 +43,7 @@ class Job:
 
 
 class Postpone(Exception):
-    """Raise it in a handler to get the job again later, after at least a second. That is no failure."""
+    """Raise it in a handler to get the job again later. That is no failure."""
 
     def __init__(self, seconds: float) -> None:
         super().__init__(f"postponed for {seconds} s")
@@ -81,7 +81,7 @@ class Worker:
     """Gets jobs, and calls handle for each in a thread of its own.
 
     The job is done when handle returns. If it raises an error, the job comes again, as its
-    backoff and maxtries say. Without a backoff, it waits 1, 2, 4 ... up to 300 seconds.
+    backoff and maxtries say. Without a backoff, it waits 0, 1, 2, 4 ... up to 300 seconds.
 
     queues: their names, in order of preference. A backlog in the first one holds up the others.
     handlers: how many jobs run at once.
@@ -212,7 +212,7 @@ class Worker:
         elif job in self._late:
             self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):
-            postpone(self._client, self._leases, job.delivery, job.tries, max(1, math.ceil(error.seconds)))
+            postpone(self._client, self._leases, job.delivery, job.tries, max(0, math.ceil(error.seconds)))
         else:
             reason = _describe(error)
             if isinstance(error, Bury):

@@ -60,18 +60,20 @@ class Unprintable(BaseException):
         raise RuntimeError("no text")
 
 
-@pytest.mark.parametrize("error", [SystemExit(), Unprintable(), ValueError("\udcff"), disqo.Postpone(-1)])
-def test_job_does_not_come_again_at_once(broker: Broker, error: BaseException) -> None:
+@pytest.mark.parametrize("error", [SystemExit(), Unprintable(), ValueError("\udcff")])
+def test_job_waits_after_its_second_failure(broker: Broker, error: BaseException) -> None:
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x")
-        work(client, "q", raising(error))
+        work(client, "q", raising(error), 2)
     assert broker.show(job)[b"backing-off"] == 1
 
 
 def test_pauses_grow_unless_the_job_has_a_backoff(broker: Broker) -> None:
-    assert [pause(tries) for tries in (0, 1, 2, 8, 9, 65535)] == [1, 2, 4, 256, 300, 300]
+    assert [pause(tries) for tries in (0, 1, 2, 3, 9, 10, 65535)] == [0, 1, 2, 4, 256, 300, 300]
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x", backoff=(1000, 1000))
+        broker.run("GETJOB", "FROM", "q")
+        broker.run("NACK", job, "DELAY", 0)
         work(client, "q", raising(ValueError()))
     assert broker.show(job)[b"next-requeue-within"] > 800_000
 
