@@ -259,7 +259,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         subscription = self._subscriptions.pop(queue, None)
         if subscription:
             subscription.close()
-        else:
+        elif queue:
             self.qos.give_back_waiting(queue)
 
     def close(self) -> None:
