@@ -44,6 +44,15 @@ def until(condition: Callable[[], Any], what: str, seconds: float = 30) -> Any:
     raise AssertionError(f"not within {seconds} s: {what}")
 
 
+def first_command(connection: socket.socket) -> bytes:
+    """Stand in for a node: answer the handshake of newer versions of redis-py, and return what follows."""
+    data = connection.recv(65536)
+    while b"CLIENT" in data or b"HELLO\r\n$1\r\n3" in data:
+        connection.sendall(b"%1\r\n$5\r\nproto\r\n:3\r\n" * data.count(b"HELLO") + b"+OK\r\n" * data.count(b"CLIENT"))
+        data = connection.recv(65536)
+    return data
+
+
 class Broker:
     """One node. It keeps its port and its directory when it starts again."""
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from broker import Broker, free_port, until
+from broker import Broker, first_command, free_port, until
 from celery.exceptions import TaskRevokedError
 
 TESTS = Path(__file__).parent
@@ -230,11 +230,7 @@ def test_worker_stops_while_no_node_answers(app: App, broker: Broker) -> None:
     with socket.create_server(("127.0.0.1", broker.port)) as server:
         def heartbeat_is_lost() -> bool:
             with server.accept()[0] as connection:
-                data = connection.recv(65536)
-                while b"CLIENT" in data:  # newer versions of redis-py begin with it
-                    connection.sendall(b"+OK\r\n" * data.count(b"CLIENT"))
-                    data = connection.recv(65536)
-                return b"PUBLISH" in data
+                return b"PUBLISH" in first_command(connection)
 
         until(heartbeat_is_lost, "the worker sends a heartbeat")
     worker.terminate()

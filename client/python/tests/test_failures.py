@@ -7,7 +7,7 @@ from typing import Any, Callable, Dict, Iterator, List
 
 import pytest
 import redis
-from broker import Broker, until
+from broker import Broker, first_command, until
 
 import disqo
 from disqo.consume import Subscription
@@ -191,14 +191,13 @@ def test_subscription_leaves_a_frozen_node(broker: Broker, monkeypatch: pytest.M
         def serve() -> None:
             with server.accept()[0] as connection:
                 server.close()
-                for data in iter(lambda: connection.recv(4096), b""):
-                    connection.sendall(b"+OK\r\n" * data.count(b"CLIENT"))
-                    if b"SUBSCRIBE" in data:
-                        connection.sendall(b"*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
+                first_command(connection)
+                connection.sendall(b"*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
+                while connection.recv(4096):
+                    pass
 
         threading.Thread(target=serve, daemon=True).start()
-        options = {"protocol": 2} if redis.VERSION >= (5,) else {}
-        with disqo.Client(address, broker.address, **options) as client:
+        with disqo.Client(address, broker.address) as client:
             subscription = Subscription(client, "news", print, check=0.1)
             until(lambda: broker.run("PUBLISH", "news", "x"), "it has subscribed at the other node")
             subscription.close()

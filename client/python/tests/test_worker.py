@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from broker import Broker, free_port, until
+from broker import Broker, first_command, free_port, until
 
 import disqo
 
@@ -145,11 +145,7 @@ def test_lost_reply_adds_no_second_job() -> None:
                     connection = server.accept()[0]
                 except OSError:
                     return
-                data = connection.recv(4096)
-                while data and b"ADDJOB" not in data:
-                    connection.sendall(b"+OK\r\n")
-                    data = connection.recv(4096)
-                got.append(data)
+                got.append(first_command(connection))
                 connection.close()
 
         threading.Thread(target=serve, daemon=True).start()
