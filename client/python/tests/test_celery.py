@@ -139,7 +139,8 @@ def test_task_is_cancelled_when_its_lease_is_lost(app: App, broker: Broker, monk
     app.tasks.endless_at_first.delay()
     until(app.notes, "the task runs")
     broker.run("DELJOB", *broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "celery")[1])
-    assert app.tasks.add.delay(1, 2).get(timeout=20) == 3
+    inspect = app.tasks.app.control.inspect(["w@test"], timeout=20)
+    until(lambda: inspect.active() == {"w@test": []}, "the task is ended")
 
 
 def test_priority(app: App) -> None:
