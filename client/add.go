@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -30,26 +30,39 @@ type addition struct {
 	repeat  bool
 	unique  bool
 	words   []any
+
+	// These decide the TTL if none is given. Times are in seconds.
+	hasTTL                       bool
+	delay, maxTries              int64
+	firstBackoff, longestBackoff int64
 }
 
 // Delay queues the job after this time.
-func Delay(d time.Duration) Option { return seconds("DELAY", d) }
+func Delay(d time.Duration) Option { return func(a *addition) { a.delay = max(0, whole(d)) } }
 
 // Retry is how long a worker may be silent before another one gets the job. 0: the job is delivered at most once.
-func Retry(d time.Duration) Option { return seconds("RETRY", d) }
+func Retry(d time.Duration) Option { return number("RETRY", whole(d)) }
 
-// TTL is how long the job exists, even if nobody has done it. The default is a day.
-func TTL(d time.Duration) Option { return seconds("TTL", d) }
+// TTL is how long the job exists, even if nobody has done it. The default is a day more than the job waits for its
+// Delay and Backoff.
+func TTL(d time.Duration) Option {
+	return func(a *addition) { a.hasTTL, a.words = true, append(a.words, "TTL", whole(d)) }
+}
 
 // Priority is 0 for the most urgent jobs. The default is 1024.
 func Priority(n uint32) Option { return number("PRIORITY", int64(n)) }
 
 // MaxTries is after how many failures the job is dead. The default is never.
-func MaxTries(n int) Option { return number("MAXTRIES", int64(n)) }
+func MaxTries(n int) Option {
+	return func(a *addition) { a.maxTries, a.words = int64(n), append(a.words, "MAXTRIES", n) }
+}
 
 // Backoff is how long the job waits after its first failure. The time doubles with each failure, up to longest.
 func Backoff(first, longest time.Duration) Option {
-	return func(a *addition) { a.words = append(a.words, "BACKOFF", whole(first), whole(longest)) }
+	return func(a *addition) {
+		a.firstBackoff, a.longestBackoff = whole(first), whole(longest)
+		a.words = append(a.words, "BACKOFF", a.firstBackoff, a.longestBackoff)
+	}
 }
 
 // MaxLen refuses the job with ErrMaxLen if the queue has so many jobs.
@@ -86,14 +99,13 @@ func number(name string, n int64) Option {
 	return func(a *addition) { a.words = append(a.words, name, n) }
 }
 
-func seconds(name string, d time.Duration) Option { return number(name, whole(d)) }
-
 // whole returns a time in seconds, rounded up.
 func whole(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }
 
 const (
 	defaultTimeout = 5 * time.Second
-	answerTime     = 5 * time.Second // for a reply, after what the broker may wait
+	usualTTL       = 24 * time.Hour // the broker's default
+	batchMax       = 1000           // jobs in one round trip, which has one time limit
 )
 
 func newAddition(options []Option) *addition {
@@ -101,7 +113,25 @@ func newAddition(options []Option) *addition {
 	for _, o := range options {
 		o(a)
 	}
+	if a.delay > 0 {
+		a.words = append(a.words, "DELAY", a.delay)
+	}
+	if waits := a.delay + a.backoffs(); waits > 0 && !a.hasTTL {
+		a.words = append(a.words, "TTL", min(waits+whole(usualTTL), math.MaxUint32))
+	}
 	return a
+}
+
+// backoffs returns how many seconds the job can wait between its tries. If they have no limit, it is the longest wait.
+func (a *addition) backoffs() (sum int64) {
+	if a.maxTries == 0 {
+		sum = a.longestBackoff
+	}
+	for try, wait := int64(1), a.firstBackoff; wait > 0 && try < min(a.maxTries, math.MaxUint16); try++ {
+		sum += wait
+		wait = min(2*wait, a.longestBackoff)
+	}
+	return sum + sum/10 // the broker varies each wait by a tenth
 }
 
 func (a *addition) command(queue string, body []byte) []any {
@@ -117,20 +147,33 @@ func (c *Client) Add(ctx context.Context, queue string, body []byte, options ...
 	return ids[0], nil
 }
 
-// AddBatch adds several jobs in one round trip. If some were not added, their ids are "", and the error says why the
-// first of them was not.
+// AddBatch adds several jobs, a thousand in each round trip. If some were not added, their ids are "", and the error says
+// why the first of them was not. If it is ErrUnanswered, those may have been added.
 func (c *Client) AddBatch(ctx context.Context, queue string, bodies [][]byte, options ...Option) (ids []string, err error) {
 	a := newAddition(options)
 	ids = make([]string, len(bodies))
 	if a.unique && len(bodies) > 1 {
 		return ids, errOneKey
 	}
-	left := make([]int, len(bodies)) // the jobs for the next node
-	for i := range left {
-		left[i] = i
+	all := make([]int, len(bodies))
+	for i := range all {
+		all[i] = i
 	}
-	var refused error
-	err = c.try(ctx, a.timeout+answerTime, a.repeat, nil, func(ctx context.Context, n *node) error {
+	var first error
+	for part := range slices.Chunk(all, batchMax) {
+		refused, lost := c.addPart(ctx, a, queue, bodies, ids, part)
+		if first = cmp.Or(first, refused); lost != nil {
+			return ids, addError(join(first, lost))
+		}
+	}
+	return ids, addError(first)
+}
+
+// addPart adds the bodies with the indexes in left, and sets their ids. It returns the first refusal of a job, and why
+// no node took the rest.
+func (c *Client) addPart(ctx context.Context, a *addition, queue string, bodies [][]byte, ids []string, left []int) (refused, err error) {
+	var doubt error // ErrUnanswered, once a node may have added a job
+	err = c.try(ctx, a.timeout+c.answerTime, a.repeat, nil, func(ctx context.Context, n *node) error {
 		replies, failed := n.redis.Pipelined(ctx, func(p redis.Pipeliner) error {
 			for _, i := range left {
 				p.Do(ctx, a.command(queue, bodies[i])...)
@@ -148,27 +191,28 @@ func (c *Client) AddBatch(ctx context.Context, queue string, bodies [][]byte, op
 			case err == nil:
 				ids[i] = id
 			case classify(err) == answered:
-				refused = cmp.Or(refused, err)
+				refused = cmp.Or(refused, join(doubt, err))
 			default:
 				if open = append(open, i); lost == nil || classify(err) == unanswered {
 					lost = err
 				}
 			}
 		}
-		left = open
+		if left = open; classify(lost) == unanswered {
+			doubt = ErrUnanswered
+		}
 		return lost
 	})
-	return ids, addError(cmp.Or(err, refused))
+	return refused, err
 }
 
 // addError names the reason of a refusal.
 func addError(err error) error {
-	var reply redis.Error
-	if !errors.As(err, &reply) {
-		return err
+	if err == nil {
+		return nil
 	}
 	for code, named := range map[string]error{"PAUSED": ErrPaused, "MAXLEN": ErrMaxLen, "OOM": ErrMemory, "NOREPL": ErrCopies} {
-		if strings.HasPrefix(reply.Error(), code+" ") {
+		if hasCode(err, code) {
 			return fmt.Errorf("%w: %w", named, err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -15,17 +16,35 @@ type Client struct {
 	// Log gets a line for each node that is lost. nil: the default logger. Change it only before the first use.
 	Log *slog.Logger
 
-	nodes nodes
+	nodes      nodes
+	answerTime time.Duration // for a reply, after what the broker may wait
+	invalid    error         // why the options cannot be used
+	warn       func()        // names the options without effect, once
 }
 
 // New returns a client for the nodes at Addrs. It takes the settings that go-redis has for connections: addresses,
 // password, TLS and so on. It connects when it is first used. Later it also uses the nodes of the cluster that are not
 // in Addrs.
+//
+// With MasterName, each call returns an error. Options that mean nothing to Disqo, such as those for Redis Cluster and
+// for retries, cause a warning at the first use.
 func New(o *redis.UniversalOptions) *Client {
-	c := &Client{}
+	o = cmp.Or(o, &redis.UniversalOptions{})
+	c := &Client{answerTime: cmp.Or(max(0, o.ReadTimeout), usualAnswerTime)}
+	if o.MasterName != "" {
+		c.invalid = errSentinel
+	}
+	unused := unusedOptions(o)
+	c.warn = sync.OnceFunc(func() {
+		if len(unused) > 0 {
+			c.log().Warn("disqo: these options of go-redis have no effect", "options", unused)
+		}
+	})
 	c.nodes.init(o)
 	return c
 }
+
+const usualAnswerTime = 5 * time.Second
 
 // Close ends all connections.
 func (c *Client) Close() error { return c.nodes.close() }
@@ -36,79 +55,24 @@ func (c *Client) log() *slog.Logger { return cmp.Or(c.Log, slog.Default()) }
 var ErrUnanswered = errors.New("disqo: no reply, so it is not known whether the command was executed")
 
 // Do runs any command at one of the nodes. If a node does not reply, Do asks the next one, so the command may run
-// twice.
-func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
-	return c.do(ctx, answerTime, true, args...)
-}
-
-// do runs a command at the first node that answers within limit. Without repeat, it stops when the command may have
-// been executed.
-func (c *Client) do(ctx context.Context, limit time.Duration, repeat bool, args ...any) (reply any, err error) {
-	err = c.try(ctx, limit, repeat, nil, func(ctx context.Context, n *node) error {
+// twice. Each node has ReadTimeout, or 5 seconds, to reply.
+func (c *Client) Do(ctx context.Context, args ...any) (reply any, err error) {
+	err = c.try(ctx, c.answerTime, true, nil, func(ctx context.Context, n *node) error {
 		reply, err = n.redis.Do(ctx, args...).Result()
 		return err
 	})
 	return reply, err
 }
 
-// fetch runs a GETJOB with counters and a token. It returns nil if there is no job. A held job keeps its connection.
-func (c *Client) fetch(ctx context.Context, words []any, held bool) (j *Job, err error) {
-	err = c.try(ctx, fetchTime+answerTime, true, nil, func(ctx context.Context, n *node) error {
-		if held {
-			j, err = n.fetchHeld(ctx, words)
-			return err
-		}
-		reply, err := n.redis.Do(ctx, words...).Result()
-		if j = parseJob(reply); j != nil {
-			j.node = n
-		}
-		return err
-	})
-	return j, err
-}
-
-// fetchHeld is fetch at one node, for a held job.
-func (n *node) fetchHeld(ctx context.Context, words []any) (*Job, error) {
-	conn := n.redis.Conn()
-	reply, err := conn.Do(ctx, words...).Result()
-	j := parseJob(reply)
-	if j == nil {
-		_ = conn.Close()
-		return nil, err
-	}
-	j.node, j.conn = n, conn
-	return j, err
-}
-
-// errElsewhere says that a node has answered, but that another one should be asked, too.
-var errElsewhere = errors.New("disqo: no node that can be reached has the job")
-
-// tell runs a command for a delivered job, and returns its reply. It asks the node that delivered the job first, and then
-// one after another until one has the job. The reply is 0 if none has it.
-func (c *Client) tell(ctx context.Context, j *Job, command string, options ...any) (reply int64, err error) {
-	words := append([]any{command, j.delivery()}, options...)
-	without := 0 // nodes that do not have the job
-	err = c.try(ctx, answerTime, true, j.node, func(ctx context.Context, n *node) error {
-		reply, err = n.redis.Do(ctx, words...).Int64()
-		if none := err == nil && reply == 0 && command != "WORKING" || hasCode(err, "NOJOB"); none && command != "ACKJOB" {
-			without++
-			return errElsewhere
-		}
-		if err == nil && n != j.node && command == "ACKJOB" {
-			reply = 1 // this node tells those that have the job
-		}
-		return err
-	})
-	if without == c.nodes.count() {
-		return 0, nil
-	}
-	return reply, err
-}
-
 // try calls run with one node after another until one answers, or all were tried. The first one may be given. Each has
-// the time limit.
+// the time limit. Without repeat, it stops when the command may have been executed.
 func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, first *node, run func(context.Context, *node) error) error {
+	if c.invalid != nil {
+		return c.invalid
+	}
+	c.warn()
 	var lost error
+	var doubt error // ErrUnanswered, once a node may have executed the command
 	for n := range c.nodes.inOrder(first) {
 		limited, cancel := context.WithTimeout(ctx, limit)
 		err := c.nodes.check(limited, n)
@@ -116,17 +80,20 @@ func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, firs
 			err = run(limited, n)
 		}
 		cancel()
-		switch problem := classify(err); {
-		case errors.Is(err, errElsewhere):
+		if errors.Is(err, errElsewhere) {
 			lost = cmp.Or(lost, err)
+			continue
+		}
+		problem := classify(err)
+		if problem == unanswered {
+			doubt = ErrUnanswered
+		}
+		switch {
 		case problem == answered:
 			c.nodes.answered(ctx, n)
 			return err
 		case ctx.Err() != nil:
-			if lost = context.Cause(ctx); problem == unanswered {
-				lost = errors.Join(ErrUnanswered, lost)
-			}
-			return lost
+			return join(doubt, context.Cause(ctx))
 		default:
 			lost = err
 			c.noteLost(n, err)
@@ -135,7 +102,15 @@ func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, firs
 			}
 		}
 	}
-	return lost
+	return join(doubt, lost)
+}
+
+// join is errors.Join, but returns err itself if earlier is nil, so that callers can compare it.
+func join(earlier, err error) error {
+	if earlier == nil {
+		return err
+	}
+	return errors.Join(earlier, err)
 }
 
 // noteLost says that a node did not answer, so that another one is used.

@@ -120,7 +120,7 @@ func ExampleHandler_errors() {
 		case "not before ten":
 			return client.Postpone(time.Hour) // The job comes again in an hour. That is no failure.
 		}
-		return errors.New("550 mailbox full") // The job comes again, as its Backoff and MaxTries say.
+		return errors.New("550 mailbox full") // The job comes again, after a wait, as its Backoff and MaxTries say.
 	}
 	fmt.Println(handle(context.Background(), &client.Job{}))
 	fmt.Println(handle(context.Background(), &client.Job{Body: []byte("not before ten")}))

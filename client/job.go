@@ -14,7 +14,7 @@ type Job struct {
 	ID    string
 	Queue string
 	Body  []byte
-	Tries int   // earlier deliveries that failed or ran out, as far as the node knows
+	Tries int   // earlier deliveries that failed or whose lease ran out; it may be too low after a fault, but never too high
 	Token int64 // grows with each delivery of the job, so a database can refuse what a late worker writes
 
 	got  time.Time
@@ -32,7 +32,19 @@ func (j *Job) release() {
 // delivery returns how commands name this delivery of the job.
 func (j *Job) delivery() string { return j.ID + ":" + strconv.FormatInt(j.Token, 10) }
 
-// parseJob returns the job in the reply to GETJOB with counters and a token, nil if there is none.
+// tag returns the end of the job's id: its TTL in minutes, made odd if the job has a RETRY, and even if not.
+func (j *Job) tag() uint64 {
+	n, _ := strconv.ParseUint(j.ID[max(0, len(j.ID)-4):], 16, 16)
+	return n
+}
+
+// retries reports whether the job comes again if it is not acknowledged.
+func (j *Job) retries() bool { return j.tag()%2 == 1 }
+
+// ttl returns the TTL with which the job was added, to within two minutes. An id can say at most 45 days.
+func (j *Job) ttl() time.Duration { return time.Duration(j.tag()&^1) * time.Minute }
+
+// parseJob returns the job in the reply to GETJOB with counters, a token and perhaps tries, nil if there is none.
 func parseJob(reply any) *Job {
 	rows, _ := reply.([]any)
 	if len(rows) == 0 {
@@ -47,14 +59,18 @@ func parseJob(reply any) *Job {
 	j.ID, _ = f[1].(string)
 	body, _ := f[2].(string)
 	j.Body = []byte(body)
-	nacks, _ := f[4].(int64)
-	more, _ := f[6].(int64)
-	j.Tries = int(nacks + more)
+	// Without tries, only nacks count: additional deliveries include takeovers, in which no worker had the job.
+	tries, _ := f[4].(int64)
+	if len(f) >= 11 {
+		tries, _ = f[10].(int64)
+	}
+	j.Tries = int(tries)
 	j.Token, _ = f[8].(int64)
 	return j
 }
 
 // Handler does a job. The job is done if the error is nil. Otherwise it comes again, as its BACKOFF and MAXTRIES say.
+// Without a BACKOFF it waits for a second, and twice as long after each further failure, up to five minutes.
 // With [Bury] it is dead at once, and with [Postpone] it comes later, which is no failure. ctx ends when the worker has
 // lost the job, or must stop.
 type Handler func(ctx context.Context, j *Job) error
@@ -66,13 +82,20 @@ var ErrLeaseLost = errors.New("disqo: another worker may have the job")
 var ErrStopped = errors.New("disqo: the worker stops")
 
 // Bury returns an error that makes the job dead: it is kept, but it does not come again by itself.
-func Bury(err error) error { return &buried{err} }
+func Bury(err error) error {
+	if err == nil {
+		err = errors.New("buried")
+	}
+	return &buried{err}
+}
 
 type buried struct{ error }
 
 func (b *buried) Unwrap() error { return b.error }
 
-// Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries.
+// Postpone returns an error that lets the job come again after this time, or a second if that is longer. It uses up none
+// of MaxTries. If the job's TTL would end first, a new job with another id replaces it. A TTL of less than a day is taken
+// as a deadline instead: then the job is dead.
 func Postpone(d time.Duration) error { return postponed(d) }
 
 type postponed time.Duration

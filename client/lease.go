@@ -2,119 +2,98 @@ package client
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // A lease keeps a job from other workers while its handler runs. WORKING answers how long that is. So the first one
-// comes soon, and the next ones after a third of the time.
+// comes soon, and the next ones after a third of the time at the latest.
 type lease struct {
 	c      *Client
 	job    *Job
 	ctx    context.Context // of the handler
 	cancel context.CancelCauseFunc
 
+	// Only one beat runs at a time. These fields are its own until stop has waited for it.
+	retry time.Duration // the length of the lease; usualLease until the broker has said it
+	until time.Time
+	again time.Duration // the pause after the last error
+
 	mu      sync.Mutex
-	timer   *time.Timer
-	known   bool // WORKING has answered how long the lease is
-	until   time.Time
+	timer   *time.Timer // nil: the job has no lease
 	stopped bool
 	beating sync.WaitGroup
 }
 
 const (
-	firstBeat  = 300 * time.Millisecond // RETRY is at least a second
-	usualLease = 300 * time.Second      // what the broker gives if the producer says nothing
-	beatParts  = 3
-	beatAgain  = 200 * time.Millisecond // after an error
+	firstBeat   = 300 * time.Millisecond // RETRY is at least a second
+	usualLease  = 300 * time.Second      // what the broker gives if the producer says nothing
+	beatParts   = 3
+	longestBeat = 5 * time.Second        // only a beat finds out that the job is lost, however long its RETRY is
+	beatAgain   = 100 * time.Millisecond // after an error; it doubles up to a second
 )
 
 func keepLease(ctx context.Context, c *Client, j *Job) *lease {
-	l := &lease{c: c, job: j, until: j.got.Add(usualLease)}
+	l := &lease{c: c, job: j, retry: usualLease, until: j.got.Add(usualLease)}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.after(firstBeat, l.beat)
+	if j.retries() {
+		l.beatAfter(firstBeat)
+	}
 	return l
 }
 
-// beat sends WORKING, and plans the next one.
+// beat sends WORKING, and plans the next one. It goes on after the context of the handler has ended because the worker
+// stops: the handler may still run.
 func (l *lease) beat() {
 	defer l.beating.Done()
 	asked := time.Now()
-	seconds, err := l.renew()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	next := beatAgain
-	switch {
-	case l.stopped:
-		return
-	case err == nil && seconds > 0:
-		retry := time.Duration(seconds) * time.Second
-		l.known, l.until, next = true, asked.Add(retry), retry/beatParts
-	case err == nil && !l.job.retries():
-		return // the job is delivered at most once, so nobody else gets it
-	case err == nil, l.known && time.Now().After(l.until):
-		l.cancel(ErrLeaseLost)
-		return
-	case hasCode(err, "TOOLATE"):
-		l.after(time.Until(l.until), func() {
-			defer l.beating.Done()
-			l.cancel(ErrLeaseLost)
-		})
-		return
-	}
-	l.after(next, l.beat)
-}
-
-// renew sends WORKING. It gives up when the lease is known to be over.
-func (l *lease) renew() (seconds int64, err error) {
-	ctx := l.ctx
-	l.mu.Lock()
-	if l.known {
+	ctx := context.WithoutCancel(l.ctx)
+	// If the lease ran out without a failed beat, this process was suspended, and the job may still be its own.
+	if l.until.After(asked) || l.again > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, l.until)
 		defer cancel()
 	}
-	l.mu.Unlock()
-	return l.c.tell(ctx, l.job, "WORKING")
+	// A node that hangs must leave time to ask another one.
+	seconds, err := l.c.tell(ctx, min(l.c.answerTime, max(l.retry/beatParts, time.Second)), l.job, "WORKING")
+	if hasCode(err, "TOOLATE") && l.until.Equal(l.job.got.Add(usualLease)) {
+		// A node of version 0.2 renews no lease after half of the TTL, so only SHOW says when this one ends.
+		if fields, err := l.c.show(ctx, l.job); err == nil {
+			l.until = l.job.got.Add(time.Duration(fields["retry"]) * time.Second)
+		}
+	}
+	switch left := time.Until(l.until); {
+	case err == nil && seconds > 0:
+		l.retry = time.Duration(seconds) * time.Second
+		l.until, l.again = asked.Add(l.retry), 0
+		l.beatAfter(min(l.retry/beatParts, longestBeat))
+	case err == nil, left <= 0:
+		l.cancel(ErrLeaseLost)
+	default:
+		l.again = min(max(beatAgain, 2*l.again), l.retry/beatParts, time.Second)
+		l.beatAfter(min(l.again, left))
+	}
 }
 
-// after sets the timer. The caller holds l.mu.
-func (l *lease) after(d time.Duration, do func()) {
-	l.beating.Add(1)
-	l.timer = time.AfterFunc(d, do)
+func (l *lease) beatAfter(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.stopped {
+		l.beating.Add(1)
+		l.timer = time.AfterFunc(d, l.beat)
+	}
 }
 
-// stop ends the messages, and waits for the last one: a WORKING after a NACK would take the job out of its queue. It
+// stop ends the beats, and waits for the last one: a WORKING after a NACK would take the job out of its queue. It
 // returns when another worker may get the job.
 func (l *lease) stop() (until time.Time) {
 	l.mu.Lock()
 	l.stopped = true
-	if l.timer.Stop() {
+	if l.timer != nil && l.timer.Stop() {
 		l.beating.Done()
 	}
-	until = l.until
 	l.mu.Unlock()
 	l.beating.Wait()
-	return until
-}
-
-// retries reports whether the job comes again if it is not acknowledged. The last digit of its id says so.
-func (j *Job) retries() bool {
-	return j.ID != "" && strings.ContainsRune("13579bdf", rune(j.ID[len(j.ID)-1]))
-}
-
-func hasCode(err error, code string) bool {
-	var reply redis.Error
-	return errors.As(err, &reply) && strings.HasPrefix(reply.Error(), code+" ")
-}
-
-// isRefusal reports whether the broker has answered with an error that a repetition does not change.
-func isRefusal(err error) bool {
-	return err != nil && !errors.Is(err, redis.Nil) && classify(err) == answered
+	l.cancel(nil) // the context of the worker would keep this one for ever
+	return l.until
 }

@@ -1,18 +1,18 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
 	"math/rand/v2"
 	"net"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
 // nodes are the nodes of a cluster, in the order in which they are tried.
@@ -25,9 +25,11 @@ type nodes struct {
 }
 
 type node struct {
-	addr   string
-	redis  *redis.Client
-	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	addr       string
+	redis      *redis.Client
+	blocking   *redis.Client // for GETJOB; the same as redis, unless the user has limited the pool
+	lacksTries atomic.Bool   // the node has version 0.2, which does not know WITHTRIES
+
 	listAt time.Time // when it is asked for the other nodes again; zero if it failed or was never used
 
 	failures int
@@ -40,20 +42,10 @@ const (
 	newsAgain   = 8                      // after so many failures in a row, the user hears of it again
 	listTimeout = time.Second
 	listAgain   = 10 * time.Second // nodes are added and replaced while a client runs
-
-	connectionsMax = 1 << 16
 )
 
 func (l *nodes) init(o *redis.UniversalOptions) {
-	l.options = *o.Simple()
-	l.options.MaxRetries = -1   // a repeated ADDJOB could add a second job
-	l.options.DialerRetries = 1 // another node is asked instead
-	l.options.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
-	l.options.ContextTimeoutEnabled = true
-	l.options.ReadTimeout = -1   // the context has the limit, since GETJOB waits
-	if l.options.PoolSize == 0 { // each handler of a worker waits with a connection of its own
-		l.options.PoolSize = connectionsMax
-	}
+	l.options = connectionOptions(o)
 	if l.given = slices.Clone(o.Addrs); len(l.given) == 0 {
 		l.given = []string{"127.0.0.1:7711"}
 	}
@@ -69,11 +61,21 @@ func (l *nodes) add(addr string) {
 	}
 	o := l.options
 	o.Addr = addr
-	n := &node{addr: addr, redis: redis.NewClient(&o), dial: o.Dialer}
-	if n.dial == nil {
-		n.dial = redis.NewDialer(&o)
+	n := &node{addr: addr, redis: redis.NewClient(&o)}
+	n.blocking = n.redis
+	if o.PoolSize < connectionsMax || o.MaxActiveConns > 0 {
+		// Handlers that wait for jobs would use up the pool, and no lease could be renewed.
+		o.PoolSize, o.MaxActiveConns, o.MinIdleConns = connectionsMax, 0, 0
+		n.blocking = redis.NewClient(&o)
 	}
 	l.list = append(l.list, n)
+}
+
+func (n *node) close() error {
+	if n.blocking == n.redis {
+		return n.redis.Close()
+	}
+	return errors.Join(n.redis.Close(), n.blocking.Close())
 }
 
 // check connects to a node that did not answer last time. It returns the error if that fails. go-redis would log each
@@ -85,11 +87,14 @@ func (l *nodes) check(ctx context.Context, n *node) error {
 	if works {
 		return nil
 	}
-	c, err := n.dial(ctx, "tcp", n.addr)
-	if err != nil {
-		return &net.OpError{Op: "dial", Err: err}
+	o := n.redis.Options()
+	ctx, cancel := context.WithTimeout(ctx, o.DialTimeout)
+	defer cancel()
+	c, err := o.Dialer(ctx, o.Network, n.addr)
+	if err == nil {
+		_ = c.Close()
 	}
-	return c.Close()
+	return err
 }
 
 // count returns how many nodes are known.
@@ -104,29 +109,33 @@ func (l *nodes) close() error {
 	defer l.mu.Unlock()
 	var errs []error
 	for _, n := range l.list {
-		errs = append(errs, n.redis.Close())
+		errs = append(errs, n.close())
 	}
 	return errors.Join(errs...)
 }
 
-// inOrder returns the nodes that may be used now. If there are none, it returns the one whose turn is next. first comes
-// first if it may be used; it may be nil.
+// inOrder returns all nodes. first, which may be nil, comes first. But nodes that have failed a moment ago come last:
+// they are tried only if no other one answers.
 func (l *nodes) inOrder(first *node) iter.Seq[*node] {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	usable := slices.DeleteFunc(slices.Clone(l.list), func(n *node) bool { return n.notUntil.After(now) })
-	if len(usable) == 0 {
-		usable = []*node{slices.MinFunc(l.list, func(a, b *node) int { return a.notUntil.Compare(b.notUntil) })}
+	rank := func(n *node) time.Duration {
+		switch {
+		case n.notUntil.After(now):
+			return n.notUntil.Sub(now)
+		case n == first:
+			return -1
+		}
+		return 0
 	}
-	if i := slices.Index(usable, first); i > 0 {
-		usable = slices.Insert(slices.Delete(usable, i, i+1), 0, first)
-	}
-	return slices.Values(usable)
+	list := slices.Clone(l.list)
+	slices.SortStableFunc(list, func(a, b *node) int { return cmp.Compare(rank(a), rank(b)) })
+	return slices.Values(list)
 }
 
-// lost notes that a node did not answer, and moves it to the end of the list. It returns for how long the node is not
-// used, and whether that is news.
+// lost notes that a node did not answer, and moves it to the end of the list. It returns for how long the node is
+// avoided, and whether that is news.
 func (l *nodes) lost(n *node) (wait time.Duration, news bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,6 +165,7 @@ func (l *nodes) answered(ctx context.Context, n *node) {
 	if !due {
 		return
 	}
+	n.lacksTries.Store(false) // it may have been upgraded
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
 	defer cancel()
 	reply, err := n.redis.Do(ctx, "HELLO").Slice()
@@ -185,36 +195,8 @@ func (l *nodes) update(named []string) {
 	l.list = slices.DeleteFunc(l.list, func(n *node) bool {
 		gone := n.listAt.IsZero() && !slices.Contains(named, n.addr) && !slices.Contains(l.given, n.addr)
 		if gone {
-			_ = n.redis.Close()
+			_ = n.close()
 		}
 		return gone
 	})
-}
-
-// problem says what an error means for the command.
-type problem int
-
-const (
-	answered   problem = iota // the node has replied, perhaps with an error
-	unsent                    // the command was not executed
-	unanswered                // nobody knows
-)
-
-func classify(err error) problem {
-	var reply redis.Error
-	var op *net.OpError
-	switch {
-	case err == nil:
-		return answered
-	case errors.As(err, &reply):
-		for _, code := range []string{"LEAVING ", "LOADING "} { // another node may take it
-			if strings.HasPrefix(reply.Error(), code) {
-				return unsent
-			}
-		}
-		return answered
-	case errors.As(err, &op) && op.Op == "dial", errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrClosed):
-		return unsent
-	}
-	return unanswered
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,16 +104,17 @@ func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 		}
 		return !knows(1)
 	})
-	tries := make(chan int, 2)
-	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(_ context.Context, j *client.Job) error {
-		if tries <- j.Tries; j.Tries > 0 {
+	var count atomic.Int32
+	runs := make(chan int32, 2)
+	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(context.Context, *client.Job) error {
+		if runs <- count.Add(1); count.Load() > 1 {
 			return nil
 		}
 		nodes[0].Stop(t)
 		return errors.New("busy")
 	}})
-	require.Equal(t, 0, next(t, tries))
-	require.Equal(t, 1, next(t, tries))
+	require.EqualValues(t, 1, next(t, runs))
+	require.EqualValues(t, 2, next(t, runs), "long before its RETRY of five minutes")
 }
 
 func TestWrongPassword(t *testing.T) {

@@ -2,7 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
+	"os"
 	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // How a job can end.
@@ -20,11 +25,11 @@ func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error
 	}
 	for wait := idlePause; ; wait = min(2*wait, longestPause) {
 		err = c.try(ctx, forever, true, nil, func(ctx context.Context, n *node) error {
-			outcome, err = n.wait(ctx, id)
-			return err
+			outcome, err = n.wait(ctx, id, c.answerTime)
+			return passing(err)
 		})
-		if err == nil {
-			return outcome, nil
+		if err == nil || isRefusal(err) {
+			return outcome, err
 		}
 		if !pause(ctx, wait) {
 			return "", context.Cause(ctx)
@@ -34,15 +39,32 @@ func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error
 
 const forever = 1 << 62
 
-// wait waits at one node. Its broker sends one message to the job's channel: at once if the job has ended.
-func (n *node) wait(ctx context.Context, id string) (outcome string, err error) {
-	s := n.redis.Subscribe(ctx, "disqo:job:"+id)
+// wait waits at one node. Its broker sends one message to the job's channel: at once if the job has ended. A node that
+// is silent for answerTime gets a PING, and is given up if it does not answer that either.
+func (n *node) wait(ctx context.Context, id string, answerTime time.Duration) (outcome string, err error) {
+	s := n.redis.Subscribe(ctx)
 	defer func() { _ = s.Close() }()
-	select {
-	case m := <-s.Channel():
-		outcome, _, _ = strings.Cut(m.Payload, " ")
-		return outcome, nil
-	case <-ctx.Done():
-		return "", ctx.Err()
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // go-redis does not interrupt a read
+	// Each step has its own limit, because go-redis connects again within any of them.
+	step := func(do func(context.Context) error) error {
+		ctx, cancel := context.WithTimeout(ctx, answerTime)
+		defer cancel()
+		return do(ctx)
 	}
+	err = step(func(ctx context.Context) error { return s.Subscribe(ctx, "disqo:job:"+id) })
+	for pinged := false; err == nil; {
+		var reply any
+		err = step(func(ctx context.Context) (err error) {
+			reply, err = s.ReceiveTimeout(ctx, answerTime)
+			return err
+		})
+		if m, ok := reply.(*redis.Message); ok {
+			outcome, _, _ = strings.Cut(m.Payload, " ")
+			return outcome, nil
+		}
+		if pinged = !pinged && errors.Is(err, os.ErrDeadlineExceeded); pinged {
+			err = step(func(ctx context.Context) error { return s.Ping(ctx) })
+		}
+	}
+	return "", err
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,8 +18,11 @@ import (
 // Worker gets jobs and calls a function for each.
 type Worker struct {
 	Client *Client
-	Queues []string // in order of preference
+	Queues []string // in order of preference: a queue gets a turn only while those before it are empty
 	Handle Handler
+
+	// RoundRobin lets the queues take turns, so that a backlog in one does not hold up the others.
+	RoundRobin bool
 
 	// Held lets a job return to its queue as soon as the process is gone, and not only when RETRY is over. It also returns if
 	// its connection breaks: then the context of the handler ends, and another worker may have the job.
@@ -30,8 +34,10 @@ type Worker struct {
 	Done     func(*Job, time.Duration, error) // is called after each job, for figures; may be nil
 }
 
+// fetchTime is the longest wait of a GETJOB, and so of a worker that stops. Tests shorten it.
+var fetchTime = 2 * time.Second
+
 const (
-	fetchTime     = 2 * time.Second // the longest wait of a GETJOB, and so of a worker that stops
 	usualStopTime = 30 * time.Second
 	idlePause     = 100 * time.Millisecond // after an error
 	longestPause  = 5 * time.Second
@@ -53,13 +59,23 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 	})()
 	var running sync.WaitGroup
+	var warnShow sync.Once
 	for range max(1, w.Handlers) {
-		h := handler{w: w, log: cmp.Or(w.Log, w.Client.log())}
-		running.Go(func() {
+		h := &handler{w: w, log: cmp.Or(w.Log, w.Client.log()), queues: w.Queues, warnShow: &warnShow}
+		var work func()
+		work = func() {
+			exited := true
+			defer func() {
+				if exited { // runtime.Goexit in the user's function has ended the goroutine
+					running.Go(work)
+				}
+			}()
 			if err := h.run(ctx, handling); err != nil {
 				stop(&refused{err})
 			}
-		})
+			exited = false
+		}
+		running.Go(work)
 	}
 	running.Wait()
 	var r *refused
@@ -74,31 +90,33 @@ type refused struct{ error }
 
 // handler does one job at a time. So no job waits while its lease runs.
 type handler struct {
-	w   *Worker
-	log *slog.Logger
+	w        *Worker
+	log      *slog.Logger
+	queues   []string   // in the order of the next GETJOB
+	warnShow *sync.Once // shared by the handlers of a worker
 }
 
-// run gets and does jobs until ctx ends.
+// run gets and does jobs until ctx ends. The jobs themselves end with handling.
 func (h *handler) run(ctx, handling context.Context) error {
-	words := []any{"GETJOB", "TIMEOUT", fetchTime.Milliseconds(), "WITHCOUNTERS", "WITHTOKEN"}
-	if h.w.Held {
-		words = append(words, "HELD")
-	}
-	words = append(words, "FROM")
-	for _, q := range h.w.Queues {
-		words = append(words, q)
-	}
 	for wait := idlePause; ctx.Err() == nil; {
-		j, err := h.w.Client.fetch(context.WithoutCancel(ctx), words, h.w.Held)
+		j, err := h.w.Client.fetch(ctx, h.queues, h.w.Held)
 		switch {
 		case j != nil && ctx.Err() != nil: // it came when the worker was about to stop
-			h.giveBack(j)
-			j.release()
+			if j.retries() {
+				h.tell(ctx, j, j.got, "NACK", "FREE")
+				j.release()
+			} else {
+				h.do(handling, j) // nobody else would get it
+			}
 		case j != nil:
+			if h.w.RoundRobin {
+				next := slices.Index(h.queues, j.Queue) + 1
+				h.queues = slices.Concat(h.queues[next:], h.queues[:next])
+			}
 			h.do(handling, j)
-			j.release()
 			wait = idlePause
 		case err == nil || errors.Is(err, redis.Nil):
+			wait = idlePause
 		case isRefusal(err):
 			return err
 		default:
@@ -109,74 +127,24 @@ func (h *handler) run(ctx, handling context.Context) error {
 	return nil
 }
 
-// do calls the function for a job, and tells the broker how it ended.
-func (h *handler) do(ctx context.Context, j *Job) {
-	l := keepLease(ctx, h.w.Client, j)
-	err := h.call(l.ctx, j)
-	until := l.stop()
-	took := time.Since(j.got)
-	var bury *buried
-	var later postponed
-	switch {
-	case err == nil:
-		h.tell(j, until, "ACKJOB")
-	case errors.Is(context.Cause(l.ctx), ErrStopped):
-		h.log.Warn("disqo: a job is given back, because the worker stops", "id", j.ID, "queue", j.Queue)
-		h.giveBack(j)
-	case errors.As(err, &later):
-		h.tell(j, until, "NACK", "DELAY", whole(time.Duration(later)), "FREE")
-	default:
-		h.log.Error("disqo: a job failed", "id", j.ID, "queue", j.Queue, "try", j.Tries+1, "error", err)
-		word := "NACK"
-		if errors.As(err, &bury) {
-			word = "BURY"
-		}
-		h.tell(j, until, word, "REASON", reason(err))
-	}
-	if h.w.Done != nil {
-		h.w.Done(j, took, err)
-	}
-}
+var errGoexit = errors.New("the handler called runtime.Goexit")
 
-// call returns a panic of the function as an error.
-func (h *handler) call(ctx context.Context, j *Job) (err error) {
+// do calls the function for a job, and tells the broker how it ended, also if the function does not return.
+func (h *handler) do(ctx context.Context, j *Job) {
+	defer j.release()
+	l := keepLease(ctx, h.w.Client, j)
+	err := errGoexit
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
 			h.log.Error("disqo: a handler panics", "id", j.ID, "panic", p, "stack", string(debug.Stack()))
 		}
-	}()
-	return h.w.Handle(ctx, j)
-}
-
-// tell sends the end of a job to one node after another. If none answers, it repeats that until the lease is over.
-func (h *handler) tell(j *Job, until time.Time, command string, options ...any) {
-	changed, err := h.w.Client.tell(context.Background(), j, command, options...)
-	if err != nil && !isRefusal(err) {
-		ctx, cancel := context.WithDeadline(context.Background(), until)
-		defer cancel()
-		for wait := idlePause; err != nil && !isRefusal(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
-			changed, err = h.w.Client.tell(ctx, j, command, options...)
+		took := time.Since(j.got)
+		command, options := h.outcome(l.ctx, j, err)
+		h.tell(ctx, j, l.stop(), command, options...)
+		if h.w.Done != nil {
+			h.w.Done(j, took, err)
 		}
-	}
-	if err != nil {
-		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
-	} else if changed == 0 {
-		h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", command)
-	}
-}
-
-// giveBack returns a job that was not done. It uses up no try.
-func (h *handler) giveBack(j *Job) {
-	if _, err := h.w.Client.tell(context.Background(), j, "NACK", "FREE"); err != nil {
-		h.log.Warn("disqo: a job could not be given back; it comes again when its RETRY is over", "id", j.ID, "error", err)
-	}
-}
-
-// reasonMax is the longest REASON that the broker takes.
-const reasonMax = 512
-
-func reason(err error) string {
-	text := err.Error()
-	return text[:min(len(text), reasonMax)]
+	}()
+	err = h.w.Handle(l.ctx, j)
 }

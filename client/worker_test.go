@@ -21,9 +21,7 @@ import (
 
 func connect(t *testing.T, addrs ...string) *client.Client {
 	t.Helper()
-	c := client.New(&redis.UniversalOptions{Addrs: addrs})
-	t.Cleanup(func() { require.NoError(t, c.Close()) })
-	return c
+	return connectWith(t, redis.UniversalOptions{Addrs: addrs})
 }
 
 // start runs a worker. The function that it returns stops the worker and waits for it.
@@ -49,7 +47,7 @@ func next[T any](t *testing.T, c <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-c:
-	case <-time.After(20 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("nothing came")
 	}
 	return value

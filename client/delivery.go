@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// fetch gets a job from the first of the queues that has one. It returns nil if none comes within fetchTime. A held job
+// keeps its connection.
+func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job, err error) {
+	limit := fetchTime + c.answerTime
+	err = c.try(ctx, limit, true, nil, func(ctx context.Context, n *node) error {
+		// A worker that stops still reads the reply, because it has to give the job back.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+		defer cancel()
+		j, err = n.fetch(ctx, queues, held, !n.lacksTries.Load())
+		if hasCode(err, "ERR") && strings.Contains(err.Error(), "'WITHTRIES'") {
+			n.lacksTries.Store(true)
+			j, err = n.fetch(ctx, queues, held, false)
+		}
+		return passing(err)
+	})
+	return j, err
+}
+
+// fetch runs one GETJOB.
+func (n *node) fetch(ctx context.Context, queues []string, held, withTries bool) (*Job, error) {
+	words := make([]any, 0, 8+len(queues))
+	words = append(words, "GETJOB", "TIMEOUT", fetchTime.Milliseconds(), "WITHCOUNTERS", "WITHTOKEN")
+	if withTries {
+		words = append(words, "WITHTRIES")
+	}
+	do := n.blocking.Do
+	var conn *redis.Conn
+	if held {
+		conn = n.blocking.Conn()
+		words, do = append(words, "HELD"), conn.Do
+	}
+	words = append(words, "FROM")
+	for _, q := range queues {
+		words = append(words, q)
+	}
+	reply, err := do(ctx, words...).Result()
+	j := parseJob(reply)
+	if j != nil {
+		j.node, j.conn = n, conn
+	} else if held {
+		_ = conn.Close()
+	}
+	return j, err
+}
+
+// errElsewhere says that a node has answered, but that another one should be asked, too.
+var errElsewhere = errors.New("disqo: no node that can be reached has the job")
+
+// tell runs a command for a delivered job, and returns its reply. It asks the node that delivered the job first, and then
+// one after another until one has the job. Each has the time limit. The reply is 0 if none has it.
+func (c *Client) tell(ctx context.Context, limit time.Duration, j *Job, command string, options ...any) (reply int64, err error) {
+	words := append([]any{command, j.delivery()}, options...)
+	without := 0 // nodes that do not have the job
+	err = c.try(ctx, limit, true, j.node, func(ctx context.Context, n *node) error {
+		reply, err = n.redis.Do(ctx, words...).Int64()
+		if none := err == nil && reply == 0 && command != "WORKING" || hasCode(err, "NOJOB"); none && command != "ACKJOB" {
+			without++
+			return errElsewhere
+		}
+		if err == nil && n != j.node && command == "ACKJOB" {
+			reply = 1 // this node tells those that have the job
+		}
+		return passing(err)
+	})
+	switch {
+	case without >= c.nodes.count():
+		return 0, nil
+	case without > 0 && classify(err) != answered:
+		return 0, errElsewhere
+	}
+	return reply, err
+}
+
+// show returns the fields of SHOW FULL that are numbers.
+func (c *Client) show(ctx context.Context, j *Job) (fields map[string]int64, err error) {
+	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
+		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL").Slice()
+		if errors.Is(err, redis.Nil) {
+			return errElsewhere
+		} else if err != nil {
+			return passing(err)
+		}
+		fields = map[string]int64{}
+		for ; len(reply) >= 2; reply = reply[2:] {
+			name, _ := reply[0].(string)
+			if value, ok := reply[1].(int64); ok {
+				fields[name] = value
+			}
+		}
+		return nil
+	})
+	return fields, err
+}

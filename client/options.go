@@ -1,0 +1,76 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+var errSentinel = errors.New("disqo: MasterName is for Redis Sentinel, which Disqo does not have: remove it, and list the nodes in Addrs")
+
+// connectionsMax stands for no limit. Each handler of a worker waits with a connection of its own.
+const connectionsMax = 1 << 16
+
+// connectionOptions returns the options for the connections to each node.
+func connectionOptions(given *redis.UniversalOptions) redis.Options {
+	o := *given.Simple()
+	o.MaxRetries = -1   // a repeated ADDJOB could add a second job
+	o.DialerRetries = 1 // another node is asked instead
+	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+	o.ClientSideCache, o.ClientSideCacheConfig = nil, nil
+	o.ContextTimeoutEnabled = true
+	o.ReadTimeout = -1 // the context has the limit, since GETJOB waits
+	o.PoolSize = cmp.Or(o.PoolSize, connectionsMax)
+	// The pool for pipelines is small, and a pool repeats its last dial error once as many dials have failed as it has
+	// places, even if the node is back.
+	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, -1)
+	o.DialTimeout = cmp.Or(o.DialTimeout, usualAnswerTime) // a TLS handshake has no other limit
+	dial := o.Dialer
+	if dial == nil {
+		dial = redis.NewDialer(new(o))
+	}
+	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, notExecuted{err}
+		}
+		return c, nil
+	}
+	return o
+}
+
+// unusedOptions returns the names of the options that are set, but mean nothing to Disqo.
+func unusedOptions(o *redis.UniversalOptions) (names []string) {
+	notifications := o.MaintNotificationsConfig
+	for name, set := range map[string]bool{
+		"MaxRetries":               o.MaxRetries > 0,
+		"MinRetryBackoff":          o.MinRetryBackoff > 0,
+		"MaxRetryBackoff":          o.MaxRetryBackoff > 0,
+		"DialerRetries":            o.DialerRetries > 1,
+		"DialerRetryTimeout":       o.DialerRetryTimeout > 0,
+		"ReadTimeout":              o.ReadTimeout < 0,
+		"SentinelUsername":         o.SentinelUsername != "",
+		"SentinelPassword":         o.SentinelPassword != "",
+		"IsClusterMode":            o.IsClusterMode,
+		"MaxRedirects":             o.MaxRedirects > 0,
+		"ReadOnly":                 o.ReadOnly,
+		"RouteByLatency":           o.RouteByLatency,
+		"RouteByLatencyTolerance":  o.RouteByLatencyTolerance > 0,
+		"RouteRandomly":            o.RouteRandomly,
+		"FailingTimeoutSeconds":    o.FailingTimeoutSeconds > 0,
+		"AutoPipelineOptions":      o.AutoPipelineOptions != nil,
+		"ClientSideCache":          o.ClientSideCache != nil || o.ClientSideCacheConfig != nil,
+		"MaintNotificationsConfig": notifications != nil && notifications.Mode != maintnotifications.ModeDisabled,
+	} {
+		if set {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

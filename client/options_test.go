@@ -1,0 +1,98 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// With each of these options, a job is added, fails, is done, and can be waited for.
+func TestOptions(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	cert, key := ca.Issue("broker")
+	for name, test := range map[string]struct {
+		options redis.UniversalOptions
+		seen    string // in CLIENT INFO
+	}{
+		"DB":         {redis.UniversalOptions{DB: 3}, " db=3 "},
+		"Protocol":   {redis.UniversalOptions{Protocol: 2}, " resp=2"},
+		"ClientName": {redis.UniversalOptions{ClientName: "mailer"}, " name=mailer "},
+		"Username":   {redis.UniversalOptions{Username: "ann", Password: "s3cret"}, " user=ann "},
+		"TLSConfig":  {redis.UniversalOptions{TLSConfig: ca.Client("worker")}, " user=default "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			srv := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
+				"--user", "ann", "on", ">s3cret", "~q", "allchannels", "+@produce", "+@consume", "+@inspect")
+			o := test.options
+			if o.Addrs = []string{srv.Addr}; o.TLSConfig != nil {
+				o.Addrs[0] = "127.0.0.1:" + srv.Dial(t).Info("server", "tls_port")
+			}
+			c := connectWith(t, o)
+			info, err := c.Do(t.Context(), "CLIENT", "INFO")
+			require.NoError(t, err)
+			require.Contains(t, info, test.seen)
+			id := add(t, c, "q", client.MaxTries(1))
+			require.Equal(t, "q", next(t, ended(t, c, returning(errors.New("busy")))).Queue)
+			outcome, err := c.Wait(t.Context(), id)
+			require.NoError(t, err)
+			require.Equal(t, client.Dead, outcome)
+		})
+	}
+}
+
+// Handlers that wait for jobs leave a small pool to the other commands.
+func TestSmallPool(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, d := connectWith(t, redis.UniversalOptions{Addrs: []string{srv.Addr}, PoolSize: 1, MaxActiveConns: 1}), srv.Dial(t)
+	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 3, Held: true, Handle: returning(nil)})
+	servertest.Until(t, "all handlers wait", patience, func() bool { return d.Info("clients", "blocked_clients") == "3" })
+	add(t, c, "q")
+	servertest.Until(t, "the job is done", patience, func() bool { return d.Info("stats", "total_jobs_acked") == "1" })
+}
+
+func TestReadTimeout(t *testing.T) {
+	t.Parallel()
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{servertest.Start(t).Addr}, ReadTimeout: 50 * time.Millisecond})
+	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 4000, "FROM", "q")
+	require.ErrorIs(t, err, client.ErrUnanswered)
+}
+
+func TestOptionsWithoutEffect(t *testing.T) {
+	t.Parallel()
+	addrs := []string{servertest.Start(t).Addr}
+	c := connectWith(t, redis.UniversalOptions{Addrs: addrs, MaxRetries: 3, RouteRandomly: true})
+	var log servertest.Log
+	c.Log = slog.New(slog.NewTextHandler(&log, nil))
+	add(t, c, "q")
+	add(t, c, "q")
+	require.Equal(t, 1, strings.Count(log.String(), "[MaxRetries RouteRandomly]"))
+
+	c = connectWith(t, redis.UniversalOptions{Addrs: addrs, MasterName: "main"})
+	_, err := c.Add(t.Context(), "q", nil)
+	require.ErrorContains(t, err, "MasterName")
+	w := client.Worker{Client: c, Queues: []string{"q"}, Handle: returning(nil)}
+	require.ErrorContains(t, w.Run(t.Context()), "MasterName")
+}
+
+// If no connection is made, no job can have been added, whatever the error of the Dialer is.
+func TestDialerFails(t *testing.T) {
+	t.Parallel()
+	noTunnel := errors.New("no tunnel")
+	c := connectWith(t, redis.UniversalOptions{Dialer: func(context.Context, string, string) (net.Conn, error) { return nil, noTunnel }})
+	_, err := c.Add(t.Context(), "q", nil)
+	require.ErrorIs(t, err, noTunnel)
+	require.NotErrorIs(t, err, client.ErrUnanswered)
+}

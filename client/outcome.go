@@ -1,0 +1,128 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+const (
+	// A job without a back-off of its own waits for firstBackoff after a failure, and twice as long after each further one.
+	firstBackoff   = time.Second
+	longestBackoff = 300 * time.Second
+
+	reasonMax = 512 // bytes of a REASON
+
+	// elsewhereTime is how long a handler waits for a node that has its job while other nodes work, and may have jobs for it.
+	elsewhereTime = 5 * time.Second
+)
+
+// outcome returns the command that tells the broker how a job ended, with its options. The lease is still being renewed.
+func (h *handler) outcome(ctx context.Context, j *Job, err error) (command string, options []any) {
+	if err == nil {
+		return "ACKJOB", nil
+	}
+	if errors.Is(context.Cause(ctx), ErrStopped) {
+		h.log.Warn("disqo: a job is given back, because the worker stops", "id", j.ID, "queue", j.Queue)
+		return "NACK", []any{"FREE"}
+	}
+	if later, ok := errors.AsType[postponed](err); ok {
+		return h.postpone(ctx, j, max(time.Duration(later), time.Second))
+	}
+	return h.fail(ctx, j, err)
+}
+
+// fail is the outcome of a job that failed.
+func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, options []any) {
+	h.log.Error("disqo: a job failed", "id", j.ID, "queue", j.Queue, "try", j.Tries+1, "error", err)
+	reason := fmt.Sprint(err) // survives an Error method that panics
+	options = []any{"REASON", reason[:min(len(reason), reasonMax)]}
+	if errors.As(err, new(*buried)) {
+		return "BURY", options
+	}
+	if !j.retries() {
+		return "NACK", options
+	}
+	if fields, known := h.show(ctx, j); !known {
+		pause(ctx, firstBackoff) // a DELAY could cut the job's own back-off short
+	} else if fields["backoff-base"] == 0 {
+		options = append(options, "DELAY", whole(min(firstBackoff<<min(j.Tries, 16), longestBackoff)))
+	}
+	return "NACK", options
+}
+
+// postpone is the outcome of a job that shall come again later. No command extends a TTL, so a job that would expire
+// first is replaced by a new one.
+func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration) (command string, options []any) {
+	fields, known := h.show(ctx, j)
+	if !known {
+		fields = map[string]int64{"ttl": whole(j.ttl())}
+	}
+	limited := j.ttl() < usualTTL // the producer has set a deadline
+	switch wait := whole(d); {
+	case !j.retries():
+		return h.fail(ctx, j, errors.New("a job with Retry 0 cannot be postponed"))
+	case limited && known && fields["ttl"] <= wait:
+		return h.fail(ctx, j, Bury(errors.New("postponed beyond its TTL")))
+	case limited, fields["ttl"] > wait+fields["retry"], errors.Is(context.Cause(ctx), ErrLeaseLost):
+		return "NACK", []any{"DELAY", wait, "FREE"}
+	}
+	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.Body, append(sameOptions(fields), Delay(d), Repeat())...)
+	if err != nil {
+		return h.fail(ctx, j, fmt.Errorf("postponed beyond its TTL, but no new job can replace it: %w", err))
+	}
+	h.log.Info("disqo: a job is postponed beyond its TTL, so a new one replaces it", "id", j.ID, "queue", j.Queue, "new", id)
+	return "ACKJOB", nil
+}
+
+// sameOptions returns the options that make a job like the one with these fields of SHOW, with the tries that it has left.
+func sameOptions(fields map[string]int64) (options []Option) {
+	for field, word := range map[string]string{"retry": "RETRY", "priority": "PRIORITY", "repl": "REPLICATE"} {
+		if n, ok := fields[field]; ok {
+			options = append(options, number(word, n))
+		}
+	}
+	if most := fields["max-tries"]; most > 0 {
+		options = append(options, MaxTries(int(max(1, most-fields["tries"]))))
+	}
+	if first := fields["backoff-base"]; first > 0 {
+		options = append(options, Backoff(time.Duration(first)*time.Second, time.Duration(fields["backoff-max"])*time.Second))
+	}
+	return options
+}
+
+// show returns what the broker knows about a job. A user without the right to ask is warned once.
+func (h *handler) show(ctx context.Context, j *Job) (fields map[string]int64, known bool) {
+	fields, err := h.w.Client.show(ctx, j)
+	if isRefusal(err) {
+		h.warnShow.Do(func() {
+			h.log.Warn("disqo: the user needs +show. Without it, a job that fails holds up its handler for a second, "+
+				"and a postponed one can expire", "error", err)
+		})
+	}
+	return fields, err == nil
+}
+
+// tell sends the end of a job to one node after another. If none takes it, tell repeats that until the lease is over or
+// ctx ends.
+func (h *handler) tell(ctx context.Context, j *Job, until time.Time, command string, options ...any) {
+	c := h.w.Client
+	changed, err := c.tell(context.Background(), c.answerTime, j, command, options...)
+	if err != nil && !isRefusal(err) {
+		ctx, cancel := context.WithDeadline(ctx, until)
+		defer cancel()
+		began := time.Now()
+		for wait := idlePause; err != nil && !isRefusal(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
+			changed, err = c.tell(ctx, c.answerTime, j, command, options...)
+			if errors.Is(err, errElsewhere) && time.Since(began) > elsewhereTime {
+				break
+			}
+		}
+	}
+	if err != nil {
+		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
+	} else if changed == 0 && j.retries() {
+		h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", command)
+	}
+}
