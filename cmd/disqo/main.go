@@ -24,7 +24,7 @@ import (
 )
 
 // version is the release. The linker sets it.
-var version = "0.2.0"
+var version = "0.3.0"
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
