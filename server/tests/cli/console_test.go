@@ -26,6 +26,9 @@ var notByTestConsole = map[string]map[string]string{
 		`reset=$(redis-cli -p 7711 ADDJOB mail "password reset" 0 PRIORI`: "TestReadmeMail also checks the output",
 		"redis-cli -p 7711 JSCAN QUEUE mail STATE dead":                   "the same",
 	},
+	"client/README.md": {
+		"go get github.com/disqo/disqo/client": "needs the public repository: .ci/packages runs it with a clone",
+	},
 	"docs/cluster.md": {
 		`echo "DISQO_CLUSTER_SECRET=$(openssl rand -hex 32)" >.env`: "needs Docker: see server/tests/compose",
 		"make build":                           "needs Docker: see server/tests/compose",
@@ -59,6 +62,7 @@ var notByTestConsole = map[string]map[string]string{
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
 	"docs/operations.md":  "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
+	"docs/security.md":    "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
 	"docs/differences.md": `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
 }
 
@@ -192,10 +196,10 @@ func ownNamespace(t *testing.T) []string {
 	return cmd
 }
 
-// documents returns the paths of all pages in the repository.
+// documents returns the paths of all pages of the manual.
 func documents(t *testing.T) []string {
 	t.Helper()
-	pages := []string{"README.md"}
+	pages := []string{"README.md", "client/README.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/*/*.md"} {
 		more, err := filepath.Glob("../../../" + pattern)
 		require.NoError(t, err)

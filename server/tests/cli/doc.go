@@ -1,8 +1,9 @@
 // Package cli tests command line tools such as redis-cli, redis-benchmark, curl and nc with a broker, and runs the
-// commands in README.md and docs as a reader would type them. To run one test:
+// commands and programs of the manual as a reader would type them. To run one test:
 //
 //	go test ./server/tests/cli -run TestReadme -v
 //
-// The tools are in the Debian packages redis-tools, redis-server, beanstalkd, netcat-openbsd, python3-redis, curl and
-// iproute2. A test whose tool is missing is skipped. With DISQO_CI=1, as .ci/run sets it, it fails instead.
+// The tools are in the Debian packages redis-tools, redis-server, beanstalkd, netcat-openbsd, curl, iproute2,
+// python3-redis, ruby-redis, php-redis and node-redis. A test whose tool is missing is skipped. With DISQO_CI=1, as
+// .ci/run sets it, it fails instead.
 package cli

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -35,7 +34,7 @@ func TestPages(t *testing.T) {
 			for server, commands := range blocks {
 				t.Run(page+"/"+title+"/"+server, func(t *testing.T) {
 					t.Parallel()
-					runPage(t, commands, pageFiles(section), pageServers[server](t))
+					runPage(t, commands, pageServers[server](t))
 				})
 			}
 		}
@@ -86,10 +85,9 @@ func startOther(t *testing.T, name string, args ...string) (port string) {
 }
 
 var (
-	shBlock     = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
-	pythonBlock = regexp.MustCompile("(?ms)^```python\n# (\\w+\\.py)\n(.*?)^```$")
-	pagePort    = regexp.MustCompile(`\b(7711|6379|11300)\b|\bbeanstalk '`)
-	pageNames   = map[string]string{"7711": "disqo", "6379": "redis", "11300": "beanstalkd", "beanstalk '": "beanstalkd"}
+	shBlock   = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
+	pagePort  = regexp.MustCompile(`\b(7711|6379|11300)\b|\bbeanstalk '`)
+	pageNames = map[string]string{"7711": "disqo", "6379": "redis", "11300": "beanstalkd", "beanstalk '": "beanstalkd"}
 )
 
 // pageBlocks returns the sh blocks of a page, by server.
@@ -111,28 +109,13 @@ func pageBlocks(text string) (map[string]string, error) {
 	return blocks, nil
 }
 
-// pageFiles returns the python blocks of a page that start with the name of a file.
-func pageFiles(text string) map[string]string {
-	files := make(map[string]string)
-	for _, block := range pythonBlock.FindAllStringSubmatch(text, -1) {
-		files[block[1]] = block[2]
-	}
-	return files
-}
-
-// runPage runs the commands in one shell, in a directory with the files of the page.
-func runPage(t *testing.T, commands string, files map[string]string, port string) {
+// runPage runs the commands in one shell.
+func runPage(t *testing.T, commands string, port string) {
 	t.Helper()
 	servertest.Need(t, "redis-cli")
 	dir := t.TempDir()
 	atPort := func(text string) string {
 		return pagePort.ReplaceAllStringFunc(text, func(p string) string { return replacePort(p, port) })
-	}
-	for name, text := range files {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(atPort(text)), 0o600))
-	}
-	if strings.Contains(commands, "python3 ") {
-		commands = strings.ReplaceAll(commands, "python3 ", python(t)+" -W error -B ")
 	}
 	script, replies := pageScript(atPort(commands))
 	require.NotEmpty(t, replies)
@@ -197,18 +180,6 @@ func (r reply) pattern() string {
 		return "^$"
 	}
 	return "^" + strings.NewReplacer("<id>", jobID, `\.\.\.`, ".*").Replace(regexp.QuoteMeta(r.want)) + "$"
-}
-
-// python returns a Python interpreter with redis-py, preferably that of Debian.
-func python(t *testing.T) string {
-	t.Helper()
-	for _, name := range []string{"/usr/bin/python3", "python3"} {
-		if exec.CommandContext(t.Context(), name, "-c", "import redis").Run() == nil {
-			return name
-		}
-	}
-	servertest.Missing(t, "no python3 with redis-py: apt-get install python3-redis")
-	return ""
 }
 
 func TestPageScript(t *testing.T) {

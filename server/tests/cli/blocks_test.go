@@ -1,0 +1,153 @@
+package cli_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// runners run a code block of their language. TestConsole and TestPages run the blocks with commands.
+var runners = map[string]func(t *testing.T, text string){
+	"conf": runConfiguration,
+	"go":   runGo,
+	"js": func(t *testing.T, text string) {
+		if _, err := os.Stat(nodeModules + "/redis"); err != nil {
+			servertest.Missing(t, "no node-redis: apt-get install node-redis")
+		}
+		dir := t.TempDir()
+		require.NoError(t, os.Symlink(nodeModules, filepath.Join(dir, "node_modules"))) // import ignores NODE_PATH
+		runWorker(t, filepath.Join(dir, "worker.mjs"), text, interpreted(t, "node"))
+	},
+	"php": func(t *testing.T, text string) {
+		dir := t.TempDir()
+		require.NoError(t, os.Mkdir(filepath.Join(dir, "vendor"), 0o700))
+		loader := `<?php spl_autoload_register(fn ($c) => require '` + packages(t) + `/php/src/' . strtr(substr($c, 6), '\\', '/') . '.php');`
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "vendor", "autoload.php"), []byte(loader), 0o600))
+		runWorker(t, filepath.Join(dir, "worker.php"), text, interpreted(t, "php"))
+	},
+	"python": func(t *testing.T, text string) {
+		runWorker(t, filepath.Join(t.TempDir(), "worker.py"), text, interpreted(t, "/usr/bin/python3"))
+	},
+	"ruby": func(t *testing.T, text string) {
+		runWorker(t, filepath.Join(t.TempDir(), "worker.rb"), text, interpreted(t, "ruby"))
+	},
+}
+
+// nodeModules is where Debian installs the libraries of Node.js.
+const nodeModules = "/usr/share/nodejs"
+
+// TestBlocks runs the programs and configurations of the manual. It fails if a page has a code block that no test runs.
+func TestBlocks(t *testing.T) {
+	t.Parallel()
+	for _, page := range documents(t) {
+		text, err := os.ReadFile("../../../" + page)
+		require.NoError(t, err)
+		require.Empty(t, notRun(string(text)), "%s has code blocks that no test runs: see runners", page)
+		for _, block := range codeBlocks(t, page, string(text)) {
+			if run := runners[block.lang]; run != nil {
+				t.Run(page+"/"+block.lang, func(t *testing.T) {
+					t.Parallel()
+					run(t, block.text)
+				})
+			}
+		}
+	}
+}
+
+var anyFence = regexp.MustCompile("(?m)^[ \t>]*(```|~~~).*$")
+
+// notRun returns the first lines of the code blocks that no test runs.
+func notRun(page string) (fences []string) {
+	rest := anyBlock.ReplaceAllStringFunc(page, func(block string) string {
+		lang := anyBlock.FindStringSubmatch(block)[2]
+		if lang != "console" && !shBlock.MatchString(block) && runners[lang] == nil {
+			fences = append(fences, anyFence.FindString(block))
+		}
+		return ""
+	})
+	return append(fences, anyFence.FindAllString(rest, -1)...)
+}
+
+func TestNotRun(t *testing.T) {
+	t.Parallel()
+	const block = "text\n\n%[1]s%[2]s\ncode\n%[1]s\n"
+	for _, lang := range []string{"console", "sh", "go", "conf"} {
+		require.Empty(t, notRun(fmt.Sprintf(block, "```", lang)))
+	}
+	for _, start := range [][2]string{{"```", "rust"}, {"```", ""}, {"```", "c#"}, {"   ```", "sh"}, {"~~~", "go"}, {"> ```", "go"}} {
+		require.Contains(t, notRun(fmt.Sprintf(block, start[0], start[1])), start[0]+start[1])
+	}
+}
+
+// runConfiguration starts a broker with a configuration file, with other ports and certificates.
+func runConfiguration(t *testing.T, text string) {
+	cert, key := servertest.NewAuthority(t).Issue("broker")
+	text = strings.NewReplacer("/etc/disqo/server.pem", cert, "/etc/disqo/server.key", key, "7712", "any").Replace(text)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "disqo.conf")
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	require.Equal(t, 0, servertest.ExecFile(t, file, dir).Terminate(t))
+}
+
+// runGo runs a worker, or a file with tests.
+func runGo(t *testing.T, text string) {
+	if !strings.HasPrefix(text, "package main\n") {
+		file := filepath.Join(t.TempDir(), "manual_test.go")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-v", file).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		require.Contains(t, string(out), "--- PASS")
+		return
+	}
+	runWorker(t, filepath.Join(t.TempDir(), "worker.go"), text, func(file string) []string {
+		program := strings.TrimSuffix(file, ".go")
+		servertest.Build(t, "", program, file)
+		return []string{program}
+	})
+}
+
+func interpreted(t *testing.T, interpreter string) func(file string) []string {
+	return func(file string) []string { return []string{servertest.Need(t, interpreter), file} }
+}
+
+// packages returns the directory of the client packages.
+func packages(t *testing.T) string {
+	dir, err := filepath.Abs("../../../client")
+	require.NoError(t, err)
+	return dir
+}
+
+// runWorker saves a program as file, and runs it with the command that prepare returns. It must print the job "to ann"
+// of the queue mail, acknowledge it, and end on SIGTERM.
+func runWorker(t *testing.T, file, text string, prepare func(file string) []string) {
+	p := servertest.Exec(t)
+	c := p.Dial(t)
+	if !strings.Contains(text, "to ann") { // the program adds no job itself
+		c.Job("mail", "to ann")
+	}
+	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(text, "127.0.0.1:7711", p.Addr)), 0o600))
+	words := prepare(file)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
+	defer cancel()
+	var out strings.Builder
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = filepath.Dir(file), &out, os.Stderr, time.Second
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+packages(t)+"/python", "PYTHONDONTWRITEBYTECODE=1", "RUBYLIB="+packages(t)+"/ruby/lib",
+		"NODE_PATH="+nodeModules)
+	require.NoError(t, cmd.Start())
+	servertest.Until(t, "the job is done", waitTimeout, func() bool { return c.Info("stats", "total_jobs_acked") == "1" })
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, cmd.Wait())
+	require.Equal(t, "mail to ann\n", out.String())
+}
