@@ -281,6 +281,9 @@ func (s *protocol) awaited(h uint32) bool {
 
 // notifyAdder ends the wait of a job's producer, if one waits.
 func (s *protocol) notifyAdder(h uint32, err error, fx *Effects) {
+	if len(s.adders) == 0 {
+		return
+	}
 	if a := s.adders[h]; a != nil {
 		delete(s.adders, h)
 		fx.Added = append(fx.Added, Added{a, err})
@@ -327,6 +330,9 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 		return
 	}
 	holders, confirmed := s.holders(h), s.confirmed(h)
+	if j.state != WaitRepl && s.view.Reachable.Or(confirmed).Len() < int(c.sync) { // a new push would not wait either
+		s.notifyAdder(h, ErrRefused, fx)
+	}
 	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
 	more, awaited := 1, s.awaited(h)
 	if !awaited {
