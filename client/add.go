@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -210,6 +211,9 @@ func (c *Client) addPart(ctx context.Context, a *addition, queue string, bodies 
 func addError(err error) error {
 	if err == nil {
 		return nil
+	}
+	if hasCode(err, "NOREPL") && strings.Contains(err.Error(), "out of memory") { // Disque's reply for a full node
+		return fmt.Errorf("%w: %w: %w", ErrMemory, ErrCopies, err)
 	}
 	for code, named := range map[string]error{"PAUSED": ErrPaused, "MAXLEN": ErrMaxLen, "OOM": ErrMemory, "NOREPL": ErrCopies} {
 		if hasCode(err, code) {

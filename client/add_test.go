@@ -9,6 +9,7 @@ import (
 
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/disqotest"
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // Without a TTL, a job lives a day longer than it has to wait.
@@ -37,6 +38,13 @@ func TestBatchPartlyRefused(t *testing.T) {
 	require.NotErrorIs(t, err, client.ErrUnanswered)
 	require.Equal(t, 1500, slices.Index(ids, ""))
 	require.Equal(t, make([]string, 1000), ids[1500:])
+}
+
+func TestFullNode(t *testing.T) {
+	t.Parallel()
+	c := connect(t, servertest.Start(t, "--maxmemory", "8mb").Addr)
+	_, err := c.AddBatch(t.Context(), "q", slices.Repeat([][]byte{make([]byte, 10_000)}, 1000))
+	require.ErrorIs(t, err, client.ErrMemory)
 }
 
 // The error says that a job may exist, even if the node that was tried last could not be reached at all.

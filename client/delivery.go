@@ -57,29 +57,37 @@ func (n *node) fetch(ctx context.Context, queues []string, held, withTries bool)
 // errElsewhere says that a node has answered, but that another one should be asked, too.
 var errElsewhere = errors.New("disqo: no node that can be reached has the job")
 
-// tell runs a command for a delivered job, and returns its reply. It asks the node that delivered the job first, and then
-// one after another until one has the job. Each has the time limit. The reply is 0 if none has it.
-func (c *Client) tell(ctx context.Context, limit time.Duration, j *Job, command string, options ...any) (reply int64, err error) {
+// answer is a node's reply to a command for a delivered job.
+type answer struct {
+	value int64
+	node  *node
+	asked time.Time
+}
+
+// tell runs a command for a delivered job. It asks the node first, and then one after another until one has the job.
+// Each has the time limit. The value of the answer is 0 if none has it.
+func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, command string, options ...any) (a answer, err error) {
 	words := append([]any{command, j.delivery()}, options...)
 	without := 0 // nodes that do not have the job
-	err = c.try(ctx, limit, true, j.node, func(ctx context.Context, n *node) error {
-		reply, err = n.redis.Do(ctx, words...).Int64()
-		if none := err == nil && reply == 0 && command != "WORKING" || hasCode(err, "NOJOB"); none && command != "ACKJOB" {
+	err = c.try(ctx, limit, true, first, func(ctx context.Context, n *node) error {
+		a = answer{node: n, asked: time.Now()}
+		a.value, err = n.redis.Do(ctx, words...).Int64()
+		if none := err == nil && a.value == 0 && command != "WORKING" || hasCode(err, "NOJOB"); none && command != "ACKJOB" {
 			without++
 			return errElsewhere
 		}
 		if err == nil && n != j.node && command == "ACKJOB" {
-			reply = 1 // this node tells those that have the job
+			a.value = 1 // this node tells those that have the job
 		}
 		return passing(err)
 	})
 	switch {
 	case without >= c.nodes.count():
-		return 0, nil
+		return answer{}, nil
 	case without > 0 && classify(err) != answered:
-		return 0, errElsewhere
+		return answer{}, errElsewhere
 	}
-	return reply, err
+	return a, err
 }
 
 // show returns the fields of SHOW FULL that are numbers.

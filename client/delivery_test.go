@@ -2,11 +2,13 @@ package client_test
 
 import (
 	"context"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/client"
@@ -105,6 +107,31 @@ func TestLeaseAfterStopTime(t *testing.T) {
 	}}
 	require.NoError(t, w.Run(running))
 	require.Equal(t, "1", srv.Dial(t).Info("stats", "total_jobs_acked"))
+}
+
+// The node that delivered a job answers no WORKING. The lease is renewed at another node from then on.
+func TestLeaseAtAnotherNode(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2)
+	beats := make(chan string, 100)
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{nodes[0].Addr}, Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return failingConn{conn, func(request []byte) bool {
+			beat := strings.Contains(string(request), "WORKING")
+			if beat {
+				beats <- addr
+			}
+			return beat && addr == nodes[0].Addr
+		}}, err
+	}})
+	add(t, c, "q", client.Retry(2*time.Second), client.Sync(2))
+	ended(t, c, func(context.Context, *client.Job) error {
+		<-t.Context().Done()
+		return nil
+	})
+	for _, i := range []int{0, 1, 1, 1} {
+		require.Equal(t, nodes[i].Addr, next(t, beats))
+	}
 }
 
 func TestOrderOfQueues(t *testing.T) {

@@ -15,6 +15,7 @@ type lease struct {
 	cancel context.CancelCauseFunc
 
 	// Only one beat runs at a time. These fields are its own until stop has waited for it.
+	node  *node         // that renewed the lease last; the one that delivered the job may hang
 	retry time.Duration // the length of the lease; usualLease until the broker has said it
 	until time.Time
 	again time.Duration // the pause after the last error
@@ -34,7 +35,7 @@ const (
 )
 
 func keepLease(ctx context.Context, c *Client, j *Job) *lease {
-	l := &lease{c: c, job: j, retry: usualLease, until: j.got.Add(usualLease)}
+	l := &lease{c: c, job: j, node: j.node, retry: usualLease, until: j.got.Add(usualLease)}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	if j.retries() {
 		l.beatAfter(firstBeat)
@@ -46,16 +47,15 @@ func keepLease(ctx context.Context, c *Client, j *Job) *lease {
 // stops: the handler may still run.
 func (l *lease) beat() {
 	defer l.beating.Done()
-	asked := time.Now()
 	ctx := context.WithoutCancel(l.ctx)
 	// If the lease ran out without a failed beat, this process was suspended, and the job may still be its own.
-	if l.until.After(asked) || l.again > 0 {
+	if l.until.After(time.Now()) || l.again > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, l.until)
 		defer cancel()
 	}
 	// A node that hangs must leave time to ask another one.
-	seconds, err := l.c.tell(ctx, min(l.c.answerTime, max(l.retry/beatParts, time.Second)), l.job, "WORKING")
+	a, err := l.c.tell(ctx, l.node, min(l.c.answerTime, max(l.retry/beatParts, time.Second)), l.job, "WORKING")
 	if hasCode(err, "TOOLATE") && l.until.Equal(l.job.got.Add(usualLease)) {
 		// A node of version 0.2 renews no lease after half of the TTL, so only SHOW says when this one ends.
 		if fields, err := l.c.show(ctx, l.job); err == nil {
@@ -63,9 +63,9 @@ func (l *lease) beat() {
 		}
 	}
 	switch left := time.Until(l.until); {
-	case err == nil && seconds > 0:
-		l.retry = time.Duration(seconds) * time.Second
-		l.until, l.again = asked.Add(l.retry), 0
+	case err == nil && a.value > 0:
+		l.retry = time.Duration(a.value) * time.Second
+		l.node, l.until, l.again = a.node, a.asked.Add(l.retry), 0
 		l.beatAfter(min(l.retry/beatParts, longestBeat))
 	case err == nil, left <= 0:
 		l.cancel(ErrLeaseLost)
@@ -85,8 +85,8 @@ func (l *lease) beatAfter(d time.Duration) {
 }
 
 // stop ends the beats, and waits for the last one: a WORKING after a NACK would take the job out of its queue. It
-// returns when another worker may get the job.
-func (l *lease) stop() (until time.Time) {
+// returns the node to ask first, and when another worker may get the job.
+func (l *lease) stop() (first *node, until time.Time) {
 	l.mu.Lock()
 	l.stopped = true
 	if l.timer != nil && l.timer.Stop() {
@@ -95,5 +95,5 @@ func (l *lease) stop() (until time.Time) {
 	l.mu.Unlock()
 	l.beating.Wait()
 	l.cancel(nil) // the context of the worker would keep this one for ever
-	return l.until
+	return l.node, l.until
 }

@@ -106,15 +106,15 @@ func (h *handler) show(ctx context.Context, j *Job) (fields map[string]int64, kn
 
 // tell sends the end of a job to one node after another. If none takes it, tell repeats that until the lease is over or
 // ctx ends.
-func (h *handler) tell(ctx context.Context, j *Job, until time.Time, command string, options ...any) {
+func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time, command string, options ...any) {
 	c := h.w.Client
-	changed, err := c.tell(context.Background(), c.answerTime, j, command, options...)
+	changed, err := c.tell(context.Background(), first, c.answerTime, j, command, options...)
 	if err != nil && !isRefusal(err) {
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		began := time.Now()
 		for wait := idlePause; err != nil && !isRefusal(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
-			changed, err = c.tell(ctx, c.answerTime, j, command, options...)
+			changed, err = c.tell(ctx, first, c.answerTime, j, command, options...)
 			if errors.Is(err, errElsewhere) && time.Since(began) > elsewhereTime {
 				break
 			}
@@ -122,7 +122,7 @@ func (h *handler) tell(ctx context.Context, j *Job, until time.Time, command str
 	}
 	if err != nil {
 		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
-	} else if changed == 0 && j.retries() {
+	} else if changed.value == 0 && j.retries() {
 		h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", command)
 	}
 }

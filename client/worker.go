@@ -103,7 +103,7 @@ func (h *handler) run(ctx, handling context.Context) error {
 		switch {
 		case j != nil && ctx.Err() != nil: // it came when the worker was about to stop
 			if j.retries() {
-				h.tell(ctx, j, j.got, "NACK", "FREE")
+				h.tell(ctx, j, j.node, j.got, "NACK", "FREE")
 				j.release()
 			} else {
 				h.do(handling, j) // nobody else would get it
@@ -141,7 +141,8 @@ func (h *handler) do(ctx context.Context, j *Job) {
 		}
 		took := time.Since(j.got)
 		command, options := h.outcome(l.ctx, j, err)
-		h.tell(ctx, j, l.stop(), command, options...)
+		first, until := l.stop()
+		h.tell(ctx, j, first, until, command, options...)
 		if h.w.Done != nil {
 			h.w.Done(j, took, err)
 		}
