@@ -65,8 +65,8 @@ func TestLeaseUntilTTL(t *testing.T) {
 		}
 		return ""
 	})
-	id := add(t, c, "q", client.Retry(2*time.Second))
-	b.Advance(23 * time.Hour)
+	id := add(t, c, "q", client.Retry(2*time.Second), client.TTL(10*time.Minute))
+	b.Advance(8 * time.Minute)
 	causes := make(chan error, 10)
 	ended(t, c, func(ctx context.Context, _ *client.Job) error {
 		<-ctx.Done()
@@ -78,7 +78,7 @@ func TestLeaseUntilTTL(t *testing.T) {
 	}
 	require.Empty(t, causes)
 	require.Subset(t, show(t, c, id), map[string]any{"state": "active", "additional-deliveries": int64(0)})
-	b.Advance(time.Hour)
+	b.Advance(2 * time.Minute)
 	require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
 }
 

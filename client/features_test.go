@@ -52,7 +52,7 @@ func TestSchedule(t *testing.T) {
 	t.Parallel()
 	b := disqotest.Start(t)
 	c := b.Client(t)
-	require.NoError(t, c.Schedule(t.Context(), "nightly", "@every 24h", "reports", []byte("run"), client.Retry(time.Hour), client.CatchUp()))
+	require.NoError(t, c.Schedule(t.Context(), "nightly", "@every 1h", "reports", []byte("run"), client.Retry(time.Minute), client.CatchUp()))
 	got := make(chan string, 2)
 	start(t, client.Worker{
 		Client: c, Queues: []string{"reports"},
@@ -60,7 +60,7 @@ func TestSchedule(t *testing.T) {
 		Done:   func(j *client.Job, _ time.Duration, _ error) { got <- string(j.Body) },
 	})
 	for range 2 {
-		b.Advance(24 * time.Hour)
+		b.Advance(time.Hour)
 		require.Equal(t, "run", next(t, got))
 	}
 	require.NoError(t, c.Unschedule(t.Context(), "nightly"))

@@ -70,7 +70,7 @@ func parseJob(reply any) *Job {
 }
 
 // Handler does a job. The job is done if the error is nil. Otherwise it comes again, as its BACKOFF and MAXTRIES say.
-// Without a BACKOFF it waits for a second, and twice as long after each further failure, up to five minutes.
+// Without a BACKOFF it waits for 0, 1, 2, 4 ... and at most 300 seconds.
 // With [Bury] it is dead at once, and with [Postpone] it comes later, which is no failure. ctx ends when the worker has
 // lost the job, or must stop.
 type Handler func(ctx context.Context, j *Job) error
@@ -93,9 +93,9 @@ type buried struct{ error }
 
 func (b *buried) Unwrap() error { return b.error }
 
-// Postpone returns an error that lets the job come again after this time, or a second if that is longer. It uses up none
-// of MaxTries. If the job's TTL would end first, a new job with another id replaces it. A TTL of less than a day is taken
-// as a deadline instead: then the job is dead.
+// Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries. Each handler can
+// postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, a new job with another id
+// replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
 func Postpone(d time.Duration) error { return postponed(d) }
 
 type postponed time.Duration

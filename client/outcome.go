@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// A job without a back-off of its own waits for firstBackoff after a failure, and twice as long after each further one.
+	// A job without a back-off of its own comes again at once after its first failure, waits for firstBackoff after the
+	// second, and twice as long after each further one.
 	firstBackoff   = time.Second
 	longestBackoff = 300 * time.Second
 
@@ -28,6 +29,10 @@ func (h *handler) outcome(ctx context.Context, j *Job, err error) (command strin
 		return "NACK", []any{"FREE"}
 	}
 	if later, ok := errors.AsType[postponed](err); ok {
+		if later <= 0 && time.Since(h.postponedAt) >= time.Second { // more often, the job would spin
+			h.postponedAt = time.Now()
+			return "NACK", []any{"FREE"}
+		}
 		return h.postpone(ctx, j, max(time.Duration(later), time.Second))
 	}
 	return h.fail(ctx, j, err)
@@ -41,13 +46,13 @@ func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, 
 	if errors.As(err, new(*buried)) {
 		return "BURY", options
 	}
-	if !j.retries() {
+	if j.Tries == 0 {
 		return "NACK", options
 	}
 	if fields, known := h.show(ctx, j); !known {
 		pause(ctx, firstBackoff) // a DELAY could cut the job's own back-off short
 	} else if fields["backoff-base"] == 0 {
-		options = append(options, "DELAY", whole(min(firstBackoff<<min(j.Tries, 16), longestBackoff)))
+		options = append(options, "DELAY", whole(min(firstBackoff<<min(j.Tries-1, 16), longestBackoff)))
 	}
 	return "NACK", options
 }

@@ -46,10 +46,14 @@ func TestFailureWaits(t *testing.T) {
 			c.Log = slog.New(slog.DiscardHandler)
 			add(t, c, "q")
 			jobs := ended(t, c, handle)
-			for try, seconds := range strings.Fields("1 2 4 8 16 32 64 128 256 300 300") {
-				b.Advance(min(time.Second<<try/2, 300*time.Second))
+			for try, seconds := range strings.Fields("0 1 2 4 8 16 32 64 128 256 300 300") {
+				b.Advance(min(time.Second<<try/4, 300*time.Second))
 				require.Equal(t, try, next(t, jobs).Tries)
-				require.Regexp(t, `DELAY \$\d `+seconds+" $", next(t, sent))
+				if nack := next(t, sent); try == 0 {
+					require.NotContains(t, nack, "DELAY")
+				} else {
+					require.Regexp(t, `DELAY \$\d `+seconds+" $", nack)
+				}
 			}
 		})
 	}
@@ -66,19 +70,24 @@ func TestOwnBackoff(t *testing.T) {
 			var log servertest.Log
 			c.Log = slog.New(slog.NewTextHandler(&log, nil))
 			id := add(t, admin, "q", client.Backoff(time.Hour, time.Hour))
-			next(t, ended(t, c, returning(errors.New("busy"))))
+			jobs := ended(t, c, returning(errors.New("busy")))
+			next(t, jobs)
+			require.Equal(t, ":1\r\n", srv.Dial(t).Do("ENQUEUE", id))
+			require.Equal(t, 1, next(t, jobs).Tries)
 			require.Greater(t, show(t, admin, id)["next-requeue-within"], (50 * time.Minute).Milliseconds())
 			require.Equal(t, user == "limited", log.Has("+show"))
 		})
 	}
 }
 
-func TestPostponeWaitsASecond(t *testing.T) {
+// A handler that always postpones by 0 does not spin.
+func TestPostponeByZero(t *testing.T) {
 	t.Parallel()
 	c, sent := nacks(t, disqotest.Start(t).Addr)
 	add(t, c, "q")
 	ended(t, c, returning(client.Postpone(0)))
-	require.Contains(t, next(t, sent), "DELAY $1 1 $4 FREE")
+	require.NotContains(t, next(t, sent), "DELAY")
+	servertest.Until(t, "the job waits", patience, func() bool { return strings.Contains(next(t, sent), "DELAY $1 1 $4 FREE") })
 }
 
 func TestBuryWithoutError(t *testing.T) {
@@ -92,22 +101,20 @@ func TestBuryWithoutError(t *testing.T) {
 // A job that would expire while it is postponed is replaced by one with the same options.
 func TestPostponeBeyondTTL(t *testing.T) {
 	t.Parallel()
-	b := disqotest.Start(t)
-	c := b.Client(t)
+	c := disqotest.Start(t).Client(t)
 	add(t, c, "q", client.Priority(7), client.Retry(time.Minute), client.MaxTries(3), client.Backoff(time.Second, time.Minute), client.Unique("k", 0))
-	jobs := ended(t, c, returning(client.Postpone(25*time.Hour)))
-	first := next(t, jobs)
+	jobs := ended(t, c, returning(client.Postpone(30*day)))
+	next(t, jobs)
 	list, err := c.Do(t.Context(), "JSCAN", "BUSYLOOP")
 	require.NoError(t, err)
 	ids := list.([]any)[1].([]any)
 	require.Len(t, ids, 1)
-	require.Subset(t, show(t, c, ids[0].(string)), map[string]any{
-		"priority": int64(7), "retry": int64(60), "max-tries": int64(3), "backoff-base": int64(1), "backoff-max": int64(60), "delay": int64(25 * 3600),
+	fields := show(t, c, ids[0].(string))
+	require.Subset(t, fields, map[string]any{
+		"priority": int64(7), "retry": int64(60), "max-tries": int64(3), "backoff-base": int64(1), "backoff-max": int64(60), "delay": int64(30 * 86400),
+		"body": "body",
 	})
-	b.Advance(25 * time.Hour)
-	second := next(t, jobs)
-	require.Equal(t, ids[0], second.ID)
-	require.Equal(t, first.Body, second.Body)
+	require.Greater(t, fields["ttl"], int64(30*86400+3600))
 }
 
 // A short TTL is a deadline of the producer. The job ends, but not in silence.

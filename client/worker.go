@@ -94,6 +94,8 @@ type handler struct {
 	log      *slog.Logger
 	queues   []string   // in the order of the next GETJOB
 	warnShow *sync.Once // shared by the handlers of a worker
+
+	postponedAt time.Time // when it last gave a job back with Postpone(0)
 }
 
 // run gets and does jobs until ctx ends. The jobs themselves end with handling.

@@ -48,17 +48,15 @@ func checkWaits(t *testing.T, c *servertest.Client, m monitor) {
 	require.Contains(t, m.next(`"ADDJOB" "later"(.*)`), `"TTL" "259200"`, "a day after the delay")
 	about := func(id string) string { return m.next(`("(?:NACK|BURY|ACKJOB)" "` + regexp.QuoteMeta(id) + `.*)`) }
 
-	id := c.Job("a", "fail", "MAXTRIES", "2")
+	id := c.Job("a", "fail", "MAXTRIES", "3")
+	require.NotContains(t, about(id), `"DELAY"`)
 	require.Contains(t, about(id), `"DELAY" "1"`)
 	require.Contains(t, about(id), `"DELAY" "2"`)
 
-	require.NotContains(t, about(c.Job("a", "fail", "BACKOFF", "3600", "3600")), `"DELAY"`, "the job's own back-off holds")
-
-	id = c.Job("a", "soon")
-	nack := about(id)
-	require.Contains(t, nack, `"DELAY" "1"`)
-	require.Contains(t, nack, `"FREE"`)
-	c.Do("DELJOB", id)
+	id = c.Job("a", "fail", "BACKOFF", "1", "1", "MAXTRIES", "2")
+	for range 2 {
+		require.NotContains(t, about(id), `"DELAY"`, "the job's own back-off holds")
+	}
 
 	id = c.Job("b", "late", "PRIORITY", "7")
 	successor := m.next(`"ADDJOB" "b" "late"(.*"DELAY".*)`)

@@ -30,6 +30,18 @@ last after 0 failures
 func TestClientPackages(t *testing.T) {
 	t.Parallel()
 	root := sources(t, latest)
+	require.NoError(t, os.CopyFS(filepath.Join(root, "program"), os.DirFS("testdata/programs/go")))
+	runPrograms(t, root, "./program")
+}
+
+// Programs that were written for the released packages do the same with today's.
+func TestReleasedPrograms(t *testing.T) {
+	t.Parallel()
+	runPrograms(t, checkout, "./server/tests/released/testdata/programs/go")
+}
+
+// runPrograms runs the programs with the packages of the sources in root. goProgram is a directory in them.
+func runPrograms(t *testing.T, root, goProgram string) {
 	check := func(name string, program func(t *testing.T, addr string) string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -43,9 +55,8 @@ func TestClientPackages(t *testing.T) {
 		})
 	}
 	check("go", func(t *testing.T, addr string) string {
-		require.NoError(t, os.CopyFS(filepath.Join(root, "program"), os.DirFS("testdata/programs/go")))
 		program := filepath.Join(t.TempDir(), "program")
-		servertest.Build(t, root, program, "./program")
+		servertest.Build(t, root, program, goProgram)
 		return output(t, nil, program, addr)
 	})
 	for _, l := range languages {

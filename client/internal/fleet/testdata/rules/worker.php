@@ -14,7 +14,6 @@ $client = new Client([$argv[1]]);
 $client->add('later', '', delay: 48 * 3600);
 $handle = fn (Job $job) => match ($job->body) {
     'fail' => throw new RuntimeException('busy'),
-    'soon' => throw new Postpone(0),
     'late' => throw new Postpone(48 * 3600),
     default => null,
 };

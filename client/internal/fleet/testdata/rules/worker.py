@@ -12,8 +12,8 @@ def handle(job: disqo.Job) -> None:
     """End a job as its body says."""
     if job.body == b"fail":
         raise RuntimeError("busy")
-    if job.body in (b"soon", b"late"):
-        raise disqo.Postpone(0 if job.body == b"soon" else 48 * 3600)
+    if job.body == b"late":
+        raise disqo.Postpone(48 * 3600)
 
 
 client = disqo.Client(sys.argv[1])

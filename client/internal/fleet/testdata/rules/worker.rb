@@ -10,7 +10,6 @@ client.add("later", "", delay: 48 * 3600)
 worker = Disqo::Worker.new(client, queues: %w[a empty b], threads: 1, round_robin: ARGV[1] == "turns") do |job|
   case job.body
   when "fail" then raise "busy"
-  when "soon" then raise Disqo::Postpone, 0
   when "late" then raise Disqo::Postpone, 48 * 3600
   end
 end

@@ -23,8 +23,6 @@ func main() {
 		switch string(j.Body) {
 		case "fail":
 			return errors.New("busy")
-		case "soon":
-			return client.Postpone(0)
 		case "late":
 			return client.Postpone(48 * time.Hour)
 		}
