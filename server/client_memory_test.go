@@ -116,7 +116,7 @@ func TestClientMemoryIsCounted(t *testing.T) {
 // Clients that send and fetch large jobs at the same time need more than the limit. They wait for each other.
 func TestLargeTransfersAreNotEvicted(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--maxmemory-clients", "32mb", "--max-job-size", "1mb")
+	srv := servertest.Start(t, "--maxmemory-clients", "32mb", "--max-job-size", "1mb", "--appendonly", "no")
 	body := strings.Repeat("x", megabyte)
 	commands := []byte(bulks("ADDJOB", "q", body, "0") + bulks("GETJOB", "FROM", "q"))
 	var clients sync.WaitGroup

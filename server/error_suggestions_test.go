@@ -62,7 +62,7 @@ func TestErrorsShowUsage(t *testing.T) {
 	t.Parallel()
 	const (
 		addJob = ", try ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [ASYNC]"
-		getJob = ", try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [HELD] FROM queue [queue ...]"
+		getJob = ", try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]"
 		client = "ERR Syntax error, try CLIENT (LIST | KILL ip:port | GETNAME | SETNAME connection-name): "
 	)
 	c := servertest.Start(t).Dial(t)

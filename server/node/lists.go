@@ -34,7 +34,7 @@ type Growth struct {
 
 // AddGrowth adds what a push of these elements needs.
 func (n *Node) AddGrowth(g *Growth, queue []byte, bodies [][]byte) {
-	record := (&store.Spec{Queue: queue, Repl: uint16(n.DefaultCopies())}).PutSize() + aof.RecordOverhead
+	record := store.ElementSize(queue, n.DefaultCopies()) + aof.RecordOverhead
 	for _, body := range bodies {
 		g.memory += store.ElementCost(len(body))
 		g.logged += record + len(body)

@@ -132,13 +132,14 @@ func TestLargeRepliesAllocateNothing(t *testing.T) {
 	s, _, _, _ := newJobCycle(newSession(t), "queue")
 	add, get := words("ADDJOB large body 0"), words("GETJOB COUNT 16 FROM large")
 	add[2] = make([]byte, 10<<10)
-	// The mean must stay below one. With the race detector, a sync.Pool drops every fourth buffer by chance, and the
-	// node's own goroutines count too. Few runs do not even that out.
+	// The mean must stay below one. With the race detector, a sync.Pool drops every fourth buffer by chance. Few
+	// runs do not even that out.
 	const runs = 400
 	for range 16 * (runs + 2) {
 		s.Execute(add)
 		s.Sent(len(s.Reply.B), session.BusyBytes)
 	}
+	require.NoError(t, s.Node.Close()) // what its timers allocate would count too
 	large, kept := 0, 0
 	require.Zero(t, testing.AllocsPerRun(runs, func() {
 		s.Execute(get)
