@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require "minitest/mock"
 require_relative "helper"
 
 class ClientTest < DisqoTest
@@ -116,6 +115,41 @@ class ClientTest < DisqoTest
     assert_predicate status, :success?
     c.add("q", "parent")
     assert_equal 3, b.jobs
+  end
+
+  def test_a_delay_does_not_shorten_the_life_of_a_job
+    b = broker
+    assert_operator b.show(client(b.url).add("q", "", delay: 200_000))["ttl"], :>, 280_000
+  end
+
+  # The node that comes back is the one whose pause ends last.
+  def test_a_client_comes_back_after_a_long_outage
+    gone, b = Array.new(2) { broker }
+    c = client("#{gone.url},#{b.url}")
+    c.add("q", "a")
+    [gone, b].each { |node| node.stop("KILL") }
+    300.times do |n|
+      Disqo::Timing.stub(:now, Disqo::Timing.now + (n * 60)) { assert_raises(Disqo::Unreachable) { c.add("q", "b") } }
+    end
+    [[b, gone], [gone, b]].each do |back, other|
+      other.stop("KILL")
+      back.start
+      assert_predicate Process.wait2(fork { exit!(c.add("q", "child").start_with?("D-")) }).last, :success?
+      assert back.show(c.add("q", "c"))
+    end
+  end
+
+  def test_a_full_node_is_passed_over
+    b = broker
+    full = proxy(b) { |words| "OOM full" if words.first == "ADDJOB" }
+    assert b.show(client("#{full.url},#{b.url}").add("q", ""))
+    assert_equal "OOM", assert_raises(Disqo::Refused) { client(full.url).add("q", "") }.code
+  end
+
+  def test_a_lost_reply_is_not_reported_as_not_executed
+    gone = broker.tap(&:stop)
+    c = client("disqo://127.0.0.1:#{port_that_loses_replies(broker)},#{gone.url}")
+    assert_raises(Disqo::Unanswered) { c.add("q", "", repeat: true) }
   end
 
   def test_wrong_arguments

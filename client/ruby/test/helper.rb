@@ -1,9 +1,11 @@
 # frozen_string_literal: true
 
 require "minitest/autorun"
+require "minitest/mock"
 require "stringio"
 require "disqo"
 require_relative "broker"
+require_relative "proxy"
 
 # Starts brokers and workers, and ends them after the test.
 class DisqoTest < Minitest::Test
@@ -44,6 +46,21 @@ class DisqoTest < Minitest::Test
     end
     @ends << stop
     stop
+  end
+
+  # Runs a worker with one thread until it has ended so many jobs. Returns their errors.
+  def run_jobs(count, through: @client, queues: ["q"], **options, &block)
+    errors = []
+    worker = nil
+    done = ->(_, _, error) { worker.stop if (errors << error).size == count }
+    worker = Disqo::Worker.new(through, queues: queues, threads: 1, done: done, **options, &block)
+    @ends << -> { worker.stop }
+    assert Thread.new { worker.run(signals: []) }.join(Broker::LIMIT), "only #{errors.size} jobs have ended"
+    errors
+  end
+
+  def proxy(broker, &block)
+    Proxy.new(broker, &block).tap { |proxy| @ends << -> { proxy.close } }
   end
 
   def wait(...) = Broker.wait(...)

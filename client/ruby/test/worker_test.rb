@@ -42,6 +42,24 @@ class WorkerTest < DisqoTest
     go_on << true
   end
 
+  def test_round_robin_gives_equal_turns_beside_empty_queues
+    c = client(broker.url)
+    %w[a b].each { |queue| c.add_all(queue, [queue] * 3) }
+    order = []
+    run_jobs(6, through: c, queues: %i[empty void a b], round_robin: true) { |job| order << job.body }
+    assert_equal %w[a b a b a b], order
+  end
+
+  def test_a_forked_child_does_not_keep_the_worker_from_stopping
+    c = client(broker.url)
+    c.add("q", "")
+    errors = run_jobs(1, through: c) do
+      child = fork { sleep }
+      @ends << -> { Process.kill("KILL", child) && Process.wait(child) }
+    end
+    assert_equal [nil], errors
+  end
+
   def test_a_job_longer_than_its_retry_runs_once
     b = broker
     c = client(b.url)

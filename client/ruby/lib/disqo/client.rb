@@ -15,6 +15,7 @@ module Disqo
     # Takes the address of one or more nodes, with commas between them: disqo://user:password@host:7711,host:7711. User,
     # password and TLS (disqos://) are those of the first one. The other options are those of Redis.new.
     def initialize(url = ENV.fetch("DISQO_URL", "disqo://127.0.0.1:7711"), logger: Logger.new($stderr), **redis)
+      @url = url
       @nodes = Nodes.new(url, redis)
       @logger = logger
     end
@@ -24,6 +25,8 @@ module Disqo
     #   client.add("mail", body, delay: 60, retry: 30, ttl: 3600, priority: 10, maxtries: 5, backoff: [1, 600])
     #
     # The others are maxlen, replicate, sync, and async: true. The timeout is how long the broker tries to get copies.
+    #
+    # Without a ttl, the job exists for a day after its delay.
     #
     # With unique: key, nothing is added while the queue has a job with this key, and the id is that of this job. The
     # key stays taken for the time unique_for, even if the job is done by then.
@@ -35,20 +38,22 @@ module Disqo
 
     # Adds several jobs in one round trip, and returns their ids.
     def add_all(queue, bodies, timeout: 5, unique: nil, unique_for: nil, repeat: !unique.nil?, **options)
-      raise ArgumentError, "the timeout must be positive" unless timeout.positive?
-      raise ArgumentError, "no name of a queue: #{queue.inspect}" if queue.to_s.empty?
-
-      wrong = bodies.find { |body| !body.is_a?(String) }
-      raise ArgumentError, "a body is a String, not #{wrong.inspect}: use JSON.generate or the like" if wrong
       raise ArgumentError, "unique is for one job: use add for each" if unique && bodies.size > 1
-      return [] if bodies.empty?
 
-      words = options.flat_map { |name, value| option(name, value) } + key(unique, unique_for)
-      commands = bodies.map { |body| ["ADDJOB", queue.to_s, body, (timeout * 1000).ceil, *words] }
-      ids = run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat)
-      refused = ids.grep(Refused).first or return ids
-      refused.ids = ids.map { |id| id unless id.is_a?(Refused) }
-      raise refused
+      options = options.merge(unique: unique, unique_for: unique_for)
+      ids = add_each(bodies.map { |body| [queue, body, options] }, timeout: timeout, repeat: repeat)
+      error = ids.grep(Unanswered).first || ids.grep(Error).first or return ids
+      error.ids = ids.map { |id| id unless id.is_a?(Error) } if error.is_a?(Refused)
+      raise error
+    end
+
+    # Adds different jobs in one round trip. Each is an array of queue, body and options. Returns for each job its id,
+    # or the Error that add would raise.
+    def add_each(jobs, timeout: 5, repeat: false)
+      raise ArgumentError, "the timeout must be positive" unless timeout.positive?
+
+      commands = jobs.map { |queue, body, options| addjob(queue, body, timeout, **options.to_h) }
+      run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat)
     end
 
     # Runs any command that does not wait. If a node does not reply, the next one is asked, so it may run twice.
@@ -59,7 +64,7 @@ module Disqo
     # A held job returns to its queue when its connection ends. So nothing else uses that connection until release.
     def get(*queues, timeout: 2, held: false)
       job = nil
-      words = ["GETJOB", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", *("HELD" if held)]
+      words = ["GETJOB", "WITHTRIES", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", *("HELD" if held)]
       replies = run([[*words, "FROM", *queues]], limit: timeout + ANSWER_LIMIT, repeat: true) do |(rows), connection|
         job = Job.new(connection, *rows.first) if rows.is_a?(Array)
         held && job
@@ -70,15 +75,32 @@ module Disqo
     # Call it once at the end of a held job.
     def release(job) = job.node.release(job.connection)
 
-    # Runs ACKJOB, NACK, BURY or WORKING for a job, at the node that delivered it. If that is gone, others are asked.
+    # Runs ACKJOB, NACK, BURY or WORKING for a job, at the node that delivered it. If that is gone or has lost the job,
+    # others are asked.
     def tell(job, command, *options)
       words = [command, job.delivery, *options]
       raise Unreachable, "#{job.node.address} was lost" unless @nodes.usable.include?(job.node)
 
-      value(ask(job.node, [words], ANSWER_LIMIT).first)
+      reply = ask(job.node, [words], ANSWER_LIMIT).first
     rescue Unreachable, Unanswered
       command == "ACKJOB" ? call(*words) : ask_holders(words)
+    else
+      unknown_job?(reply) ? ask_holders(words) : value(reply)
     end
+
+    # Returns the fields of SHOW FULL for a job, or nil if no node shows it.
+    def show(job)
+      @nodes.usable.partition { |node| node == job.node }.flatten.each do |node|
+        reply = ask(node, [["SHOW", job.id, "FULL"]], ANSWER_LIMIT).first
+        return reply.is_a?(Hash) ? reply : reply.each_slice(2).to_h if reply.is_a?(Enumerable)
+      rescue Error
+        next
+      end
+      nil
+    end
+
+    # Whether the client was made with this address.
+    def url?(url) = url == @url
 
     def close = @nodes.close
 
@@ -86,6 +108,17 @@ module Disqo
     def inspect = "#<#{self.class} #{@nodes.usable.map(&:address)}>"
 
     private
+
+    def addjob(queue, body, timeout, unique: nil, unique_for: nil, **options)
+      raise ArgumentError, "no name of a queue: #{queue.inspect}" if queue.to_s.empty?
+      unless body.is_a?(String)
+        raise ArgumentError, "a body is a String, not #{body.inspect}: use JSON.generate or the like"
+      end
+
+      options[:ttl] ||= [options[:delay] + Timing::USUAL_TTL, Timing::TTL_MAX].min if options[:delay]
+      words = options.flat_map { |name, value| option(name, value) }
+      ["ADDJOB", queue.to_s, body, (timeout * 1000).ceil, *words, *key(unique, unique_for)]
+    end
 
     def option(name, value)
       case value
@@ -101,32 +134,55 @@ module Disqo
       [*(["UNIQUE", name.to_s] if name), *(["FOR", time.ceil] if time)]
     end
 
-    def value(reply) = reply.is_a?(Refused) ? raise(reply) : reply
+    def value(reply) = reply.is_a?(Error) ? raise(reply) : reply
 
-    # Sends the commands to one node after another until one answers, or all were tried.
+    def unknown_job?(reply) = reply.is_a?(Refused) && reply.code == "NOJOB"
+
+    # Sends the commands to one node after another. Each node gets those that no earlier one has taken. Returns for each
+    # command its reply or its Error.
     def run(commands, limit:, repeat:, &block)
-      last = nil
-      @nodes.usable.each do |node|
-        return ask(node, commands, limit, certain: !repeat, &block)
-      rescue Unreachable, Unanswered => e
-        last = e
-        raise if e.is_a?(Unanswered) && !repeat
+      results = Array.new(commands.size)
+      pending = commands.each_index.to_a
+      @nodes.ranked.each do |node|
+        break if pending.empty?
+
+        replies = attempt(node, pending.map { |i| commands[i] }, limit, certain: !repeat, &block)
+        pending.zip(replies) { |i, reply| results[i] = reply unless says_less?(reply, results[i]) }
+        pending = pending.select.with_index { |_, n| try_next?(replies[n], repeat) }
       end
-      raise last
+      results
     end
 
-    # Only nodes that hold a job can change it, except with ACKJOB. The others answer 0 or NOJOB.
+    def attempt(node, commands, limit, certain:, &block)
+      ask(node, commands, limit, certain: certain, &block)
+    rescue Error => e
+      Array.new(commands.size, e)
+    end
+
+    # A later error must not hide that the command may have been executed, or why a node refused it.
+    def says_less?(reply, earlier)
+      earlier.is_a?(Unanswered) ? reply.is_a?(Error) : earlier.is_a?(Refused) && reply.is_a?(Unreachable)
+    end
+
+    def try_next?(reply, repeat)
+      case reply
+      when Unreachable then true
+      when Unanswered then repeat
+      when Refused then reply.elsewhere? || reply.busy?
+      end
+    end
+
+    # Only nodes that hold a job can change it, except with ACKJOB. The others answer NOJOB to WORKING, and else 0.
     def ask_holders(words)
-      nodes = @nodes.usable
-      replies = nodes.map do |node|
-        reply = ask(node, [words], ANSWER_LIMIT).first
-        return value(reply) unless [0, "NOJOB"].include?(reply.is_a?(Refused) ? reply.code : reply)
+      replies = @nodes.ranked.map do |node|
+        reply = attempt(node, [words], ANSWER_LIMIT, certain: false).first
+        return reply if reply.is_a?(Integer) && (reply.positive? || words.first == "WORKING")
 
         reply
-      rescue Unreachable, Unanswered
-        nil
       end
-      return value(replies.first) if replies.all? && nodes.size == @nodes.size
+      refusal = replies.grep(Refused).find { |reply| !unknown_job?(reply) }
+      raise refusal if refusal
+      return value(replies.first) if replies.all? { |reply| reply.is_a?(Integer) || unknown_job?(reply) }
 
       raise Unreachable, "no node that can be reached knows job #{words[1]}"
     end

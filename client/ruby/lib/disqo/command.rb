@@ -20,13 +20,16 @@ module Disqo
     def run
       require file
       require "disqo"
-      require "active_job/queue_adapters/disqo_adapter"
+      require_relative "application"
       $stdout.sync = true
       logger = Logger.new($stdout)
-      queues = @queues.empty? ? ["default"] : @queues
+      application = Application.new(logger)
+      queues = application.queues(@queues)
+      worker = Worker.new(application.client, queues: queues, logger: logger, **@settings) do |job|
+        ActiveJob::QueueAdapters::DisqoAdapter.perform(job)
+      end
       logger.info("disqo-worker #{VERSION}: #{@settings[:threads]} threads, queues: #{queues.join(' ')}")
-      adapter = ActiveJob::QueueAdapters::DisqoAdapter
-      Worker.new(Client.new(logger: logger), queues: queues, **@settings) { |job| adapter.perform(job) }.run
+      worker.run
     end
 
     private
@@ -43,6 +46,7 @@ module Disqo
         o.version = VERSION
         o.on("-r", "--require PATH", "a Rails application, or a file with jobs (.)") { |path| @path = path }
         o.on("-q", "--queue NAME,...", Array, "queues in order of preference (default)") { |names| @queues += names }
+        o.on("--round-robin", "the queues take turns instead") { @settings[:round_robin] = true }
         o.on("-t", "--threads N", /\A[1-9]\d*\z/, "how many jobs run at once (5)") { |n| @settings[:threads] = n.to_i }
         o.on("-s", "--stop-time SECONDS", Float, "how long running jobs may take after SIGTERM (25)") do |seconds|
           @settings[:stop_time] = seconds

@@ -1,6 +1,8 @@
 # frozen_string_literal: true
 
+require "openssl"
 require "redis"
+require "socket"
 require_relative "errors"
 require_relative "timing"
 
@@ -12,7 +14,9 @@ module Disqo
   class Connection
     CONNECT_TIMEOUT = 2
     FRESH = 0.1 # seconds after its last use in which a connection is usually not checked
-    BROKEN = [Redis::BaseError, SystemCallError, IOError, OpenSSL::SSL::SSLError].freeze
+    # Since redis 6, some errors of the gem redis-client pass through untranslated.
+    BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
+              *(RedisClient::Error if defined?(RedisClient::Error))].freeze
 
     attr_reader :node, :limit, :runs # how often run was called
 
@@ -21,20 +25,16 @@ module Disqo
       @node = node
       @limit = limit
       @runs = 0
-      @redis = Redis.new(connect_timeout: CONNECT_TIMEOUT, **node.options, url: node.url.to_s, reconnect_attempts: 0,
-                         read_timeout: limit, write_timeout: limit)
-      exchange([["PING"]])
-    rescue *BROKEN => e
-      # A wrong password is a CannotConnectError since redis 5.
-      raise Refused, e.message if e.is_a?(Redis::CommandError) || e.message.start_with?("WRONGPASS")
-
-      raise Unreachable, "#{node.address} cannot be reached: #{e.message}"
+      @old_broker = false
+      @redis = Redis.new(connect_timeout: CONNECT_TIMEOUT, protocol: 2, **node.options, url: node.url.to_s,
+                         reconnect_attempts: 0, read_timeout: limit, write_timeout: limit)
+      greet
     end
 
     # Sends the commands at once, and returns their replies. An error that the broker answered is a Refused among them.
     def run(commands)
       @runs += 1
-      exchange(commands)
+      commands.first.first(2) == %w[GETJOB WITHTRIES] ? get(commands.first) : exchange(commands)
     rescue *BROKEN => e
       close
       raise Unanswered, "#{node.address} did not reply, so the command may have been executed: #{e.message}"
@@ -59,6 +59,32 @@ module Disqo
     end
 
     private
+
+    # A node that turns a connection away answers with an error, and closes it. Other errors of PING, such as NOPERM,
+    # say nothing about the commands that follow.
+    def greet
+      reply = exchange([["PING"]]).first
+      reject(reply) if reply.is_a?(Refused) && reply.message.start_with?("DENIED", "ERR max number of clients")
+    rescue *BROKEN => e
+      reject(Refused.new(e.message)) # the gems differ in the class of error for a failed AUTH
+    end
+
+    def reject(error)
+      close
+      raise error if error.permanent?
+
+      raise Unreachable, "#{node.address} cannot be reached: #{error.message}"
+    end
+
+    # Disqo 0.2 does not know WITHTRIES. Its upgrade ends this connection, so the next one asks again.
+    def get(words)
+      unless @old_broker
+        replies = exchange([words])
+        @old_broker = replies.first.is_a?(Refused) && replies.first.message.include?("syntax error: 'WITHTRIES'")
+        return replies unless @old_broker
+      end
+      exchange([["GETJOB", *words.drop(2)]])
+    end
 
     def exchange(commands)
       replies = replies(commands).map { |reply| reply.is_a?(StandardError) ? Refused.new(reply.message) : reply }

@@ -17,17 +17,29 @@ module Disqo
     def code = message[/\A\S+/]
 
     # Whether another node, or this one later, may take the command.
-    def elsewhere? = %w[LEAVING LOADING MISCONF].include?(code)
+    def elsewhere? = %w[LEAVING LOADING MISCONF].include?(code) || crowded?
+
+    # Whether the node works, but has no room for the command now.
+    def busy? = %w[OOM TRYAGAIN].include?(code) || (code == "NOREPL" && message.include?("out of memory"))
+
+    # Whether the command or the user's rights are wrong, so that repeating it does not help.
+    def permanent? = %w[ERR BADID WRONGPASS NOAUTH NOPERM DENIED].include?(code) && !crowded?
+
+    private
+
+    def crowded? = message.start_with?("ERR max number of clients")
   end
 
   # A handler raises Bury to make its job dead: the job is kept, but it does not come again by itself.
   class Bury < StandardError; end
 
-  # A handler raises Postpone to get its job again after so many seconds. That is no failure.
+  # A handler raises Postpone to get its job again after so many seconds, at least one. That is no failure.
   class Postpone < StandardError
     attr_reader :seconds
 
     def initialize(seconds)
+      raise ArgumentError, "no number of seconds: #{seconds.inspect}" unless seconds.is_a?(Numeric) && seconds.finite?
+
       super("postponed for #{seconds} s")
       @seconds = seconds
     end

@@ -1,21 +1,33 @@
 # frozen_string_literal: true
 
+require_relative "timing"
+
 module Disqo
   # Job is a job that a worker has got. Its tries are the earlier deliveries that failed, as far as the node knows. Its
   # token grows with each delivery, so that a database can refuse what a late worker writes.
   class Job
     attr_reader :id, :queue, :body, :tries, :token, :connection
 
+    # The worker that runs the job.
+    attr_writer :worker
+
+    # When the lease ends unless it is renewed, by the clock of Timing.
+    attr_writer :lease_ends
+
     # Takes the connection that delivered the job, and an element of GETJOB's reply: queue, id, body, "nacks", n,
-    # "additional-deliveries", n, "token", n.
-    def initialize(connection, queue, id, body, _, nacks, _, more, _, token)
+    # "additional-deliveries", n, "token", n, "tries", n. Disqo 0.2 sends no tries. Its additional deliveries include
+    # jobs that no consumer has had, so only its nacks count.
+    def initialize(connection, queue, id, body, _, nacks, _, _, _, token, _ = nil, tries = nacks)
       @connection = connection
       @token = token
       @queue = queue.force_encoding(Encoding::UTF_8)
       @id = id
       @body = body.force_encoding(Encoding::UTF_8) # whatever the locale of this process is
-      @tries = nacks + more
-      @lost = false
+      @tries = tries
+      @taken = false
+      @reported_lost = false
+      @lease_ends = Float::INFINITY
+      @worker = nil
     end
 
     def node = connection.node
@@ -23,10 +35,24 @@ module Disqo
     # How commands name this delivery.
     def delivery = "#{id}:#{token}"
 
-    # Whether another worker may have the job by now. A long handler can ask this, and end early.
-    def lost? = @lost
+    # Whether another worker may have the job by now. A long handler can ask this, and end early. It becomes false again
+    # if the lease is renewed after an outage.
+    def lost?
+      lost = @taken || (retries? && Timing.now > @lease_ends)
+      @reported_lost ||= lost
+      lost
+    end
 
-    def lose = @lost = true
+    # Whether lost? has ever answered true, so that the handler may have left its work unfinished.
+    def reported_lost? = @reported_lost
+
+    # Whether the broker has said that this delivery is over.
+    def taken? = @taken
+
+    def lose = @taken = true
+
+    # Whether the worker is stopping. A long handler can ask this, and save its progress.
+    def stopping? = !@worker.nil? && @worker.stopping?
 
     # Whether the job comes again if it is not acknowledged. The last digit of its id says so.
     def retries? = id[-1].hex.odd?

@@ -39,7 +39,8 @@ module Disqo
 
     def close
       @mutex.synchronize do
-        @idle.each_value { |connections| connections.each(&:close) }
+        # Closing a TLS connection of the parent process would end it there too.
+        @idle.each { |(pid, _), connections| connections.each(&:close) if pid == Process.pid }
         @idle.clear
       end
     end

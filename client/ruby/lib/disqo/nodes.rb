@@ -43,6 +43,15 @@ module Disqo
       end
     end
 
+    # All nodes: first those that may be used now, then the others as a last resort, because one may be back.
+    def ranked
+      @mutex.synchronize do
+        now = Timing.now
+        usable, paused = @states.partition { |s| s.not_before <= now }
+        (usable + paused.sort_by(&:not_before)).map(&:node)
+      end
+    end
+
     # Notes that a node did not answer, and moves it to the end. Returns whether that is news.
     def lost(node)
       @mutex.synchronize do

@@ -4,6 +4,8 @@ module Disqo
   # Times in seconds, for the parts of this package.
   module Timing
     FIRST_PAUSE = 0.1
+    TTL_MAX = (2**32) - 1 # the most that the broker takes for TTL, RETRY and DELAY
+    USUAL_TTL = 86_400    # what the broker gives if the producer says nothing
 
     module_function
 

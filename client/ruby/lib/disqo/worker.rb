@@ -1,40 +1,48 @@
 # frozen_string_literal: true
 
-require "io/wait"
 require_relative "client"
 require_relative "lease"
+require_relative "settlement"
 
 module Disqo
   # Worker gets jobs, and calls a block for each. The job is done when the block returns. If it raises an error, the job
-  # comes again, as its BACKOFF and MAXTRIES say; with Bury it is dead at once.
+  # comes again after a back-off, until its MAXTRIES are used up; with Bury it is dead at once.
   #
-  # Each thread gets one job at a time. So no job waits here while its lease runs, and the first queue always comes
-  # first.
+  # Each thread gets one job at a time. So no job waits here while its lease runs.
   class Worker
     LONGEST_PAUSE = 5 # seconds after an error
     LAST_WAIT = 5     # seconds for handlers to end after Stopped
     REASON_MAX = 512  # bytes; the longest REASON that the broker takes
 
-    # queues:: in order of preference
+    # The error of a job whose handler ended its thread, with Thread.exit or Thread#kill.
+    class ThreadKilled < StandardError; end
+
+    # queues:: in order of preference: a backlog in the first queue holds up the others
+    # round_robin:: whether the queues take turns instead
     # stop_time:: seconds that running jobs may take when the worker stops
     # held:: whether a job returns to its queue as soon as this process is gone, and not only when RETRY is over. It
     #        also returns if its connection breaks: then it is lost, and another worker may have it
     # done:: is called with job, seconds and error (or nil) after each job, for metrics
     def initialize(client, queues:, threads: 5, stop_time: 25, held: false, logger: client.logger, done: nil,
-                   &handler)
+                   round_robin: false, &handler)
       raise ArgumentError, "a worker needs a block" unless handler
       raise ArgumentError, "a worker needs names of queues" if queues.empty? || queues.any? { |q| q.to_s.empty? }
       raise ArgumentError, "a worker needs threads" unless threads.positive?
 
       @client = client
       @queues = queues
+      @round_robin = round_robin
+      @order = queues # of the next GETJOB
       @threads = threads
       @stop_time = stop_time
       @held = held
       @logger = logger
       @done = done
       @handler = handler
-      @stop_reader, @stop_writer = IO.pipe
+      # Closing a queue is allowed in a signal handler. Unlike a pipe, it is not shared with a forked process.
+      @stop = Queue.new
+      @running = []
+      @mutex = Mutex.new
     end
 
     # Gets and does jobs until stop is called or one of the signals comes. Then it waits for the jobs that run, and
@@ -42,63 +50,101 @@ module Disqo
     # password.
     def run(signals: %w[INT TERM])
       before = signals.to_h { |signal| [signal, trap(signal) { stop }] }
-      threads = Array.new(@threads) { Thread.new { work } }
-      @stop_reader.wait_readable
-      finish(threads)
+      @stop_wait = Thread.new { @stop.pop } # joining it is a wait with a timeout
+      @threads.times { start_thread }
+      @stop_wait.join
+      finish
       raise @error if @error
     ensure
+      stop
       before&.each { |signal, handler| trap(signal, handler || "DEFAULT") }
     end
 
     # Makes run end. A signal handler may call it.
-    def stop = @stop_writer.close
+    def stop
+      @stop.close
+      nil
+    end
+
+    # Whether the worker takes no more jobs.
+    def stopping? = @stop.closed?
 
     private
 
-    def stopping?(within: 0) = !@stop_reader.wait_readable(within).nil?
+    def start_thread
+      @mutex.synchronize do
+        next if stopping?
 
-    def finish(threads)
-      over = Timing.now + @stop_time
-      threads.each { |thread| thread.join([over - Timing.now, 0].max) }
-      late = threads.select(&:alive?)
-      late.each { |thread| thread.raise(Stopped, "the worker stops") }
-      over = Timing.now + LAST_WAIT
-      late.each { |thread| thread.join([over - Timing.now, 0].max) }
+        # A thread inherits the mask, so Stopped reaches it only while the handler runs.
+        thread = Thread.handle_interrupt(Stopped => :never) { Thread.new { work } }
+        @running = [*@running.select(&:alive?), thread]
+      end
     end
 
-    # The life of a thread. Stopped reaches it only while the handler runs.
+    def finish
+      threads = @mutex.synchronize { @running }
+      join(threads, @stop_time)
+      @cut_off = true
+      threads.each { |thread| thread.raise(Stopped, "the worker stops") }
+      join(threads, LAST_WAIT)
+    end
+
+    def join(threads, seconds)
+      over = Timing.now + seconds
+      threads.each { |thread| thread.join([over - Timing.now, 0].max) }
+    end
+
+    # The life of a thread. If a handler kills it, another one takes its place.
     def work
-      Thread.handle_interrupt(Stopped => :never) do
-        failures = 0
-        failures = step(failures) until stopping?(within: failures.zero? ? 0 : Timing.pause(failures, LONGEST_PAUSE))
+      failures = 0
+      until stopping?
+        failures = step(failures)
+        @stop_wait.join(Timing.pause(failures, LONGEST_PAUSE)) if failures.positive?
       end
-    rescue Stopped
-      nil # it came after the handler's end
-    rescue StandardError => e
+    rescue Exception => e # rubocop:disable Lint/RescueException
       @error = e
       stop
+    ensure
+      start_thread unless exiting?
     end
+
+    # When the process exits, Ruby kills all other threads.
+    def exiting? = !Thread.main.alive?
 
     # Gets and does a job, if there is one. Returns the number of failures in a row.
     def step(failures)
-      job = @client.get(*@queues, held: @held) or return 0
+      job = @client.get(*@order, held: @held) or return 0
+      pass_turn(job.queue) if @round_robin
       begin
-        stopping? ? give_back(job) : perform(job)
+        stopping? ? settlement(job, Timing.now).give_back : perform(job)
       ensure
         @client.release(job) if @held
       end
       0
+    rescue Refused => e
+      raise if e.permanent?
+
+      @logger.warn("disqo: GETJOB was refused, and is repeated: #{e.message}") if failures.zero?
+      failures + 1
     rescue Unreachable, Unanswered
       failures + 1
     end
 
+    # The next GETJOB begins after the queue that gave the job, so that empty queues do not skew the turns.
+    def pass_turn(queue)
+      @order = @queues.rotate(@queues.index { |name| name.to_s.b == queue.b }.to_i + 1)
+    end
+
     def perform(job)
       started = Timing.now
+      job.worker = self
       lease = Lease.new(@client, job)
-      error = handle(job)
-      lease.stop
-      settle(job, lease, error)
-      report(job, Timing.now - started, error)
+      error = ThreadKilled.new("the handler's thread was killed") # unless handle returns
+      begin
+        error = handle(job)
+      ensure
+        conclude(job, lease, error, Timing.now - started) unless exiting?
+      end
     end
 
     # Returns the error of the handler, whatever its class: a thread must survive each of them.
@@ -109,56 +155,48 @@ module Disqo
       e
     end
 
-    def settle(job, lease, error)
-      case error
-      when nil then tell(job, lease, "ACKJOB")
-      when Stopped then give_back(job)
-      when Postpone then tell(job, lease, "NACK", "DELAY", error.seconds.ceil, "FREE")
+    def conclude(job, lease, error, seconds)
+      lease.stop
+      settle(job, settlement(job, lease.ends), error)
+      report(job, seconds, error)
+    end
+
+    def settlement(job, lease_ends) = Settlement.new(@client, job, lease_ends: lease_ends, logger: @logger)
+
+    def settle(job, settlement, error)
+      if error.nil?
+        job.reported_lost? ? settlement.postpone(0) : settlement.acknowledge
+      elsif error.is_a?(Postpone)
+        settlement.postpone(error.seconds)
+      elsif cut_off?(error)
+        @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
+        settlement.give_back
       else
-        # If another worker has the job, its end is not ours to tell.
-        tell(job, lease, error.is_a?(Bury) ? "BURY" : "NACK", "REASON", reason(error)) unless job.lost?
+        error.is_a?(Bury) ? settlement.bury(reason(error)) : settlement.nack(reason(error))
+        log_failure(job, error)
       end
     end
 
-    # Sends the end of a job until a node answers, or the lease is over.
-    def tell(job, lease, command, *options)
-      failures = 0
-      begin
-        @client.tell(job, command, *options)
-      rescue Refused => e
-        @logger.error("disqo: #{command} #{job.id} was refused: #{e.message}")
-      rescue Error => e
-        failures += 1
-        sleep(Timing.pause(failures, LONGEST_PAUSE))
-        retry if Timing.now < lease.ends
-        @logger.error("disqo: no node heard #{command} #{job.id}, so the job comes again: #{e.message}")
-      end
-    end
+    # Whether the worker has ended the handler. Libraries may wrap Stopped in an error of their own.
+    def cut_off?(error) = @cut_off && !error.nil? && (error.is_a?(Stopped) || cut_off?(error.cause))
 
-    # Returns a job that was not done. It uses up no try.
-    def give_back(job)
-      @client.tell(job, "NACK", "FREE") unless job.lost?
-    rescue Error => e
-      @logger.warn("disqo: job #{job.id} comes again when its RETRY is over: #{e.message}")
+    def log_failure(job, error)
+      origin = (error.cause if error.is_a?(Bury)) || error
+      @logger.error("disqo: job #{job.id} of queue #{job.queue} failed, try #{job.tries + 1}: " \
+                    "#{reason(error).tr("\n", ' ')} (#{origin.backtrace&.first})")
     end
 
     def report(job, seconds, error)
-      what = "disqo: job #{job.id} of queue #{job.queue}"
-      case error
-      when nil, Postpone then nil
-      when Stopped then @logger.warn("#{what} is given back, because the worker stops")
-      else
-        text = reason(error).tr("\n", " ")
-        @logger.error("#{what} failed, try #{job.tries + 1}: #{text} (#{error.backtrace&.first})")
-      end
       @done&.call(job, seconds, error)
-    rescue StandardError => e
-      @logger.error("disqo: the done hook failed: #{e.message}")
+    rescue Exception => e # rubocop:disable Lint/RescueException
+      @logger.error("disqo: the done hook failed: #{reason(e)}")
     end
 
     def reason(error)
-      text = error.is_a?(Bury) ? error.message : "#{error.class}: #{error.message}"
-      text.byteslice(0, REASON_MAX).scrub("")
+      text = error.is_a?(Bury) ? error.message.b : "#{error.class.to_s.b}: #{error.message.b}"
+      text.byteslice(0, REASON_MAX).force_encoding(Encoding::UTF_8).scrub("")
+    rescue StandardError
+      error.class.to_s # its message is broken
     end
   end
 end
