@@ -16,6 +16,7 @@ class AdapterTest < DisqoTest
     cattr_accessor :block
     self.logger = Logger.new(IO::NULL)
     queue_as :q
+    discard_on Disqo::Stopped # as `discard_on Exception` does
     retry_on Again, wait: 600, jitter: 0
 
     def perform(*arguments) = block.call(self, *arguments)
@@ -36,7 +37,7 @@ class AdapterTest < DisqoTest
     assert_equal(jobs.map(&:provider_job_id), jobs.map { @client.get("q").id })
     assert_equal Disqo::Priority.of(0), Disqo::Priority.of(nil)
     assert_equal([1, (2**32) - 1], [-1e300, Float::INFINITY].map { |priority| Disqo::Priority.of(priority) })
-    assert_raises(ArgumentError) { BlockJob.set(priority: "high").perform_later }
+    assert_raises(ArgumentError) { BlockJob.new.tap { |job| job.priority = "high" }.enqueue }
   end
 
   def test_jobs_do_not_expire
@@ -114,6 +115,16 @@ class AdapterTest < DisqoTest
     stop.call
     assert answers.pop(true)
     assert_equal 0, @broker.jobs
+  end
+
+  def test_a_job_that_is_cut_off_is_not_discarded
+    id = BlockJob.perform_later.provider_job_id
+    started = Queue.new
+    BlockJob.block = ->(_) { (started << true) && sleep }
+    stop = work(@client, threads: 1, stop_time: 0) { |job| Adapter.perform(job) }
+    started.pop
+    stop.call
+    assert_equal ["queued", 0], @broker.show(id).values_at("state", "tries")
   end
 
   def test_a_job_learns_that_it_is_lost

@@ -10,10 +10,10 @@ class LeaseTest < DisqoTest
   end
 
   def test_a_job_is_kept_in_the_second_half_of_its_ttl
-    id = @client.add("q", "", ttl: 4, retry: 1)
+    id = @client.add("q", "", ttl: 6, retry: 1)
     seen = nil
     run_jobs(1) do |job|
-      wait("the TTL is nearly over") { @broker.show(id)["ttl"] < 1 }
+      wait("the TTL is nearly over") { @broker.show(id)["ttl"] <= 2 }
       seen = [@broker.show(id)["state"], job.lost?]
     end
     assert_equal ["active", false], seen

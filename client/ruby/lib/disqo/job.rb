@@ -54,6 +54,9 @@ module Disqo
     # Whether the worker is stopping. A long handler can ask this, and save its progress.
     def stopping? = !@worker.nil? && @worker.stopping?
 
+    # Whether the worker's time to stop is over, so that it ends the handler with Stopped.
+    def cut_off? = !@worker.nil? && @worker.cut_off?
+
     # Whether the job comes again if it is not acknowledged. The last digit of its id says so.
     def retries? = id[-1].hex.odd?
   end

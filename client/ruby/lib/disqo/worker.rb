@@ -41,6 +41,7 @@ module Disqo
       @handler = handler
       # Closing a queue is allowed in a signal handler. Unlike a pipe, it is not shared with a forked process.
       @stop = Queue.new
+      @cut_off = false
       @running = []
       @mutex = Mutex.new
     end
@@ -68,6 +69,9 @@ module Disqo
 
     # Whether the worker takes no more jobs.
     def stopping? = @stop.closed?
+
+    # Whether the time to stop is over, so that handlers get Stopped.
+    def cut_off? = @cut_off
 
     private
 
@@ -168,7 +172,7 @@ module Disqo
         job.reported_lost? ? settlement.postpone(0) : settlement.acknowledge
       elsif error.is_a?(Postpone)
         settlement.postpone(error.seconds)
-      elsif cut_off?(error)
+      elsif cut_off? && stopped?(error)
         @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
         settlement.give_back
       else
@@ -177,8 +181,8 @@ module Disqo
       end
     end
 
-    # Whether the worker has ended the handler. Libraries may wrap Stopped in an error of their own.
-    def cut_off?(error) = @cut_off && !error.nil? && (error.is_a?(Stopped) || cut_off?(error.cause))
+    # Libraries may wrap Stopped in an error of their own.
+    def stopped?(error) = !error.nil? && (error.is_a?(Stopped) || stopped?(error.cause))
 
     def log_failure(job, error)
       origin = (error.cause if error.is_a?(Bury)) || error

@@ -41,6 +41,8 @@ module ActiveJob
         rescue Exception => e # rubocop:disable Lint/RescueException
           raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.postpone
         end
+        raise Disqo::Stopped, "the worker stops" if job.cut_off? # discard_on or rescue_from has swallowed it
+
         run.postpone ? raise(Disqo::Postpone, run.postpone) : result
       ensure
         RUNS.delete(Thread.current)
