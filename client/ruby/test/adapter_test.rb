@@ -30,13 +30,13 @@ class AdapterTest < DisqoTest
   end
 
   def test_priorities_keep_their_order
-    order = [-(2**40), -(2**31), -5000, -10, -0.5, nil, 0.25, "1", 1.5r, 1024, 1_800_000_000,
-             1_800_000_001, 2**32, 2**70]
+    order = [-(2**40), -(2**31), -5000, -2000, -900, -899, -10, -0.5, nil, 0.25, 1.5r, "3", 1024, 1_800_000_000,
+             1_800_000_001, 2**70]
     jobs = order.each_with_index.map { |priority, n| BlockJob.new(n).tap { |job| job.priority = priority } }
     jobs.reverse_each(&:enqueue)
     assert_equal(jobs.map(&:provider_job_id), jobs.map { @client.get("q").id })
-    assert_equal Disqo::Priority.of(0), Disqo::Priority.of(nil)
-    assert_equal([1, (2**32) - 1], [-1e300, Float::INFINITY].map { |priority| Disqo::Priority.of(priority) })
+    assert_equal([1024, 1024], [0, nil].map { |priority| Disqo::Priority.of(priority) })
+    assert_equal([0, (2**32) - 1], [-1e300, Float::INFINITY].map { |priority| Disqo::Priority.of(priority) })
     assert_raises(ArgumentError) { BlockJob.new.tap { |job| job.priority = "high" }.enqueue }
   end
 

@@ -30,21 +30,22 @@ class FailuresTest < DisqoTest
 
   def test_the_default_backoff_grows_with_the_tries_up_to_a_limit
     delays = Queue.new
-    watched = proxy(@broker) { |words| (delays << words[2, 2]).then { nil } if words.first == "NACK" }
-    [0, 3, 20].each do |tries|
+    watched = proxy(@broker) { |words| (delays << words[2...-2]).then { nil } if words.first == "NACK" }
+    [0, 1, 4, 20].each do |tries|
       @client.add("q", "", maxtries: tries + 1)
       tries.times { @client.tell(@client.get("q"), "NACK") }
       run_jobs(1, through: client(watched.url)) { raise "no" }
     end
-    assert_equal [%w[DELAY 1], %w[DELAY 8], %w[DELAY 300]], Array.new(3) { delays.pop }
+    assert_equal [[], %w[DELAY 1], %w[DELAY 8], %w[DELAY 300]], Array.new(4) { delays.pop }
   end
 
-  def test_postpone_waits_at_least_a_second
+  def test_postpone_is_rounded_up
     told = Queue.new
     watched = proxy(@broker) { |words| (told << words.drop(2)).then { nil } if words.first == "NACK" }
     @client.add("q", "")
-    run_jobs(1, through: client(watched.url)) { raise Disqo::Postpone, -1 }
-    assert_equal %w[DELAY 1 FREE], told.pop
+    delays = [-1, 0.1]
+    run_jobs(2, through: client(watched.url)) { raise Disqo::Postpone, delays.shift }
+    assert_equal [%w[FREE], %w[DELAY 1 FREE]], [told.pop, told.pop]
   end
 
   def test_a_job_that_is_postponed_beyond_its_ttl_is_replaced

@@ -33,7 +33,7 @@ module Disqo
   # A handler raises Bury to make its job dead: the job is kept, but it does not come again by itself.
   class Bury < StandardError; end
 
-  # A handler raises Postpone to get its job again after so many seconds, at least one. That is no failure.
+  # A handler raises Postpone to get its job again after so many seconds. That is no failure.
   class Postpone < StandardError
     attr_reader :seconds
 

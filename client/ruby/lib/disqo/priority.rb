@@ -4,10 +4,10 @@ module Disqo
   # Priority maps the priorities of Active Job, which are any numbers, to those of the broker, 0 to 2**32 - 1. A smaller
   # number is more urgent in both, and the order is never reversed.
   module Priority
-    ZERO = 2**31
-    FINE = 1000 # up to here, thousandths differ
-    WHOLE = 2_140_000_000 # up to here, whole numbers differ, which includes Unix times
-    PER_DOUBLING = 100_000 # steps beyond that
+    ZERO = 1024 # the broker's default, so that jobs of other producers rank as jobs without a priority
+    LAST = (2**32) - 1
+    EXACT = 900 # down to minus this, whole numbers differ
+    PER_DOUBLING = 5 # steps below that
 
     module_function
 
@@ -16,13 +16,13 @@ module Disqo
       number = Float(priority || 0, exception: false)
       raise ArgumentError, "a priority is a number, not #{priority.inspect}" if number.nil? || number.nan?
 
-      ZERO + (distance(number.abs) * (number <=> 0))
+      number.negative? ? ZERO - urgency(-number) : [ZERO + number, LAST].min.ceil
     end
 
-    def distance(number)
-      steps = ([number, FINE].min * 999) + [number, WHOLE].min + (Math.log2([number / WHOLE, 1].max) * PER_DOUBLING)
-      [steps, ZERO - 1].min.round
+    def urgency(number)
+      steps = [number, EXACT].min + (Math.log2([number / EXACT, 1].max) * PER_DOUBLING)
+      [steps, ZERO].min.ceil
     end
-    private_class_method :distance
+    private_class_method :urgency
   end
 end

@@ -22,9 +22,12 @@ module Disqo
 
     def bury(reason) = tell("BURY", "REASON", reason)
 
+    # Without a BACKOFF of its own, a job comes again at once after its first failure, and later each time after that.
     def nack(reason)
+      return tell("NACK", "REASON", reason) if @job.tries.zero?
+
       own_backoff = @client.show(@job)&.fetch("backoff-base")&.positive?
-      delay = [2**[@job.tries, 16].min, LONGEST_BACKOFF].min
+      delay = [2**[@job.tries - 1, 16].min, LONGEST_BACKOFF].min
       tell("NACK", *(["DELAY", delay] unless own_backoff), "REASON", reason)
     end
 
@@ -35,6 +38,7 @@ module Disqo
     # its producer chose a short TTL as a deadline.
     def postpone(seconds)
       return if @job.taken?
+      return give_back unless seconds.positive?
 
       delay = seconds.ceil.clamp(1, Timing::TTL_MAX - Timing::USUAL_TTL)
       fields = @client.show(@job) if @job.retries?
