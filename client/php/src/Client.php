@@ -17,6 +17,10 @@ final class Client
     /** Seconds for a reply, after what the broker may wait. */
     public const ANSWER_TIME = 5.0;
 
+    /** The TTL of a job if the producer gives none, and the longest one (136 years). In seconds. */
+    public const USUAL_TTL = 86400;
+    public const LONGEST_TTL = 4294967295;
+
     /** After so many failures of a node in a row, there is another line about it. */
     private const NEWS_AGAIN = 8;
 
@@ -61,6 +65,12 @@ final class Client
         ];
     }
 
+    /** Whether the broker is known to be a single node. It is not before the first command. */
+    public function isSingleNode(): bool
+    {
+        return $this->nodes->alone;
+    }
+
     /**
      * Adds a job and returns its id. The options are those of ADDJOB: see addMany().
      */
@@ -96,8 +106,8 @@ final class Client
      * @param int|float|null $delay queue the jobs after this time
      * @param int|float|null $retry how long a worker may be silent before another one gets the job; 0: no other one
      *     gets it
-     * @param int|float|null $ttl how long a job exists, even if nobody has done it; the default is a day. It
-     *     includes the delay
+     * @param int|float|null $ttl how long a job exists, even if nobody has done it. It includes the delay.
+     *     The default is the delay and a day
      * @param ?int $priority 0 for the most urgent jobs; the default is 1024
      * @param ?int $maxTries after how many failures a job is dead; the default is never
      * @param ?array{int, int} $backoff the pause after the first failure, which doubles each time, and the longest one
@@ -130,6 +140,9 @@ final class Client
         ?string $unique = null,
         int|float|null $uniqueFor = null,
     ): array {
+        if ($ttl === null && $delay > 0) {
+            $ttl = min($delay + self::USUAL_TTL, self::LONGEST_TTL);
+        }
         $options = $async ? ['ASYNC'] : [];
         $values = [
             'DELAY' => $delay, 'RETRY' => $retry, 'TTL' => $ttl, 'PRIORITY' => $priority, 'MAXTRIES' => $maxTries,
@@ -164,6 +177,49 @@ final class Client
     }
 
     /**
+     * Runs a command at each node that answers, and returns the replies. One node may answer under two addresses.
+     *
+     * @param Closure(Closure(list<string|int>): mixed): mixed $ask gets a function that runs a command at the node
+     * @return non-empty-list<mixed>
+     */
+    public function atEachNode(Closure $ask): array
+    {
+        $this->call(['HELLO']); // so that all nodes are known
+        $command = fn (Node $node): mixed => $ask(fn (array $words): mixed => $node->call($words, self::ANSWER_TIME));
+        $replies = [];
+        foreach ($this->nodes->usable() as $node) {
+            try {
+                $replies[] = $this->run($command, true, [$node]);
+            } catch (Unanswered | Unreachable $e) {
+                $lost = $e;
+            }
+        }
+        return $replies ?: throw $lost;
+    }
+
+    /**
+     * Runs a GETJOB. A node that is short of memory or connections is passed over like one that does not answer.
+     *
+     * @param list<string|int> $words
+     * @param bool $held whether the words have HELD: see hold()
+     */
+    public function fetch(array $words, float $limit, bool $held = false): mixed
+    {
+        $get = function (Node $node) use ($words, $limit, $held): mixed {
+            try {
+                $reply = $node->fetch($words, $limit);
+            } catch (Refused $e) {
+                throw $e->isTransient() ? new Unreachable($e->getMessage(), 0, $e) : $e;
+            }
+            if ($reply && $held) {
+                $node->setAside();
+            }
+            return $reply;
+        };
+        return $this->run($get, true);
+    }
+
+    /**
      * Runs a GETJOB with HELD. A held job returns to its queue when its connection ends. So other commands use another
      * connection until the next job.
      *
@@ -171,14 +227,7 @@ final class Client
      */
     public function hold(array $words, float $limit): mixed
     {
-        $get = function (Node $node) use ($words, $limit): mixed {
-            $reply = $node->call($words, $limit);
-            if ($reply) {
-                $node->setAside();
-            }
-            return $reply;
-        };
-        return $this->run($get, true);
+        return $this->fetch($words, $limit, true);
     }
 
     /**
@@ -192,6 +241,7 @@ final class Client
     {
         $call = fn (Node $node): mixed => $node->call([$command, $delivery, ...$options], $limit);
         $without = 0;
+        $refused = null;
         $lost = new Unreachable('no node that can be reached has the job');
         foreach ($this->nodes->usable() as $node) {
             try {
@@ -201,15 +251,49 @@ final class Client
                 }
                 $without++;
             } catch (Refused $e) {
-                if ($e->class() !== 'NOJOB') {
+                if ($e->class() === 'NOJOB') {
+                    $without++;
+                } elseif ($e->isTransient() || $e->class() === 'TOOLATE') { // only a node of version 0.2 says TOOLATE
+                    $refused = $e;
+                } else {
                     throw $e;
                 }
-                $without++;
             } catch (Unanswered | Unreachable $e) {
                 $lost = $e;
             }
         }
-        return $without === count($this->nodes->addresses()) ? 0 : throw $lost;
+        return $without === count($this->nodes->addresses()) ? 0 : throw $refused ?? $lost;
+    }
+
+    /**
+     * Returns the fields of SHOW FULL, or null if no node has the job or shows it to this user.
+     *
+     * @return ?array<string, mixed>
+     */
+    public function show(string $id): ?array
+    {
+        $show = fn (Node $node): mixed => $node->call(['SHOW', $id, 'FULL'], self::ANSWER_TIME);
+        foreach ($this->nodes->usable() as $node) {
+            try {
+                $fields = self::fields($this->run($show, true, [$node]));
+            } catch (DisqoException) {
+                continue;
+            }
+            if (isset($fields['queue'])) { // an acknowledgement without its job has none
+                return $fields;
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Turns a reply in which names and values alternate into an array by name. A null reply has no fields.
+     *
+     * @return array<string, mixed>
+     */
+    public static function fields(mixed $reply): array
+    {
+        return array_column(array_chunk($reply ?: [], 2), 1, 0);
     }
 
     /**
@@ -271,5 +355,6 @@ final class Client
             }
         }
         $this->nodes->update($named);
+        $this->nodes->alone = count($reply) === 3;
     }
 }

@@ -13,6 +13,9 @@ final class Consumer
 
     private readonly Lease $lease;
 
+    /** The delivery of a finished job whose ACKJOB no node took. It is repeated before the next job is fetched. */
+    private ?string $unacknowledged = null;
+
     /** @param bool $held whether jobs return to their queue as soon as this process is gone */
     public function __construct(
         private readonly Client $client,
@@ -23,7 +26,8 @@ final class Consumer
     }
 
     /**
-     * Waits up to $wait seconds for a job of one of the queues. The first queue that has one is used.
+     * Waits up to $wait seconds for a job of one of the queues. The first queue that has one is used. With 0, it takes
+     * only a job that is at this node already.
      *
      * @param list<string> $queues
      */
@@ -31,16 +35,19 @@ final class Consumer
     {
         $this->lease->release();
         $this->lease->prepare();
-        $words = ['GETJOB', 'TIMEOUT', max(1, (int) ($wait * 1000)), 'WITHCOUNTERS', 'WITHTOKEN'];
+        $this->repeatAcknowledgement();
+        $time = $wait > 0 ? ['TIMEOUT', max(1, (int) ($wait * 1000))] : ['NOHANG'];
+        $words = ['GETJOB', 'WITHTRIES', ...$time, 'WITHCOUNTERS', 'WITHTOKEN'];
         array_push($words, ...($this->held ? ['HELD'] : []), ...['FROM'], ...$queues);
-        $limit = $wait + Client::ANSWER_TIME;
-        $reply = $this->held ? $this->client->hold($words, $limit) : $this->client->call($words, $limit);
+        $reply = $this->client->fetch($words, $wait + Client::ANSWER_TIME, $this->held);
         if (!$reply) {
             return null;
         }
-        [$queue, $id, $body, , $nacks, , $more, , $token] = $reply[0]; // the words between them are names
-        $job = new Job($id, $queue, $body, $nacks + $more, $token, $this->lease);
-        $this->lease->hold($job->delivery());
+        [$queue, $id, $body] = $reply[0];
+        $counters = Client::fields(array_slice($reply[0], 3));
+        $tries = $counters['tries'] ?? $counters['nacks']; // a node of version 0.2 does not count tries
+        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease);
+        $this->lease->hold($job->delivery(), $tries);
         return $job;
     }
 
@@ -57,14 +64,41 @@ final class Consumer
                 $this->client->tell($command, $job->delivery(), $options);
                 return;
             } catch (DisqoException $e) {
-                if ($e instanceof Refused || Clock::now() + $pause > $end) {
+                $final = $e instanceof Refused && !$e->isTransient();
+                if ($final || Clock::now() + $pause > $end) {
+                    $this->unacknowledged = $command === 'ACKJOB' && !$final ? $job->delivery() : null;
                     $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
-                    $this->log->error('the broker did not hear how a job ended, so it comes again', $context);
+                    $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
                     return;
                 }
             }
             Clock::sleep($pause);
         }
+    }
+
+    /**
+     * Replaces a job by a new one, for what NACK cannot do: extend the TTL, or move the job to the end of its queue.
+     * The new job is added first, so a crash in between causes a duplicate. It throws if the job is not replaced.
+     *
+     * @param array<string, mixed> $options of Client::add()
+     */
+    public function replace(Job $job, string $body, array $options): void
+    {
+        $this->client->add($job->queue, $body, ...$options, repeat: true);
+        $this->finish($job, 'ACKJOB');
+    }
+
+    private function repeatAcknowledgement(): void
+    {
+        if ($this->unacknowledged === null) {
+            return;
+        }
+        try {
+            $this->client->tell('ACKJOB', $this->unacknowledged);
+        } catch (Refused $e) { // it must not keep the worker from other jobs
+            $this->log->error('the broker refused a late acknowledgement', ['error' => $e->getMessage()]);
+        }
+        $this->unacknowledged = null;
     }
 
     /** Returns the pause after this one, in seconds. */

@@ -8,7 +8,7 @@ namespace Disqo;
 final class Job
 {
     /**
-     * @param int $tries earlier deliveries that failed or ran out, as far as the node knows
+     * @param int $tries earlier deliveries that failed or whose lease ran out; the loss of a node does not count
      * @param int $token grows with each delivery of the job, so a database can refuse what a late worker writes
      */
     public function __construct(
@@ -27,7 +27,7 @@ final class Job
         return "$this->id:$this->token";
     }
 
-    /** Whether another worker may have the job by now. A long handler can ask, and end early. */
+    /** Whether another worker may have the job by now. A long handler can ask, and throw to end early. */
     public function isLost(): bool
     {
         return $this->lease->isLost($this->delivery());

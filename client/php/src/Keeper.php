@@ -21,6 +21,8 @@ final class Keeper
     private ?float $next = null; // when to send WORKING; null: never
     private ?float $until = null; // when the lease ends; null: not known yet
     private float $got = 0.0;
+    private int $tries = 0;
+    private bool $saidLost = false;
 
     /**
      * @param resource $input
@@ -53,17 +55,23 @@ final class Keeper
             }
             $id = trim($line);
             if ($id === 'failed') {
-                $this->workerDied(['REASON', 'the process of the worker ended']);
+                $this->workerDied(true);
             }
             if ($id === '' || $id === 'failed') {
                 $this->say((string) max(0, ($this->until ?? $this->got + Lease::USUAL) - Clock::now()));
                 [$this->id, $this->next] = [null, null];
             } else {
-                $now = Clock::now();
-                [$this->id, $this->got, $this->next, $this->until] = [$id, $now, $now + self::FIRST_BEAT, null];
+                $this->hold(...explode(' ', $id));
             }
         }
-        $this->workerDied($this->held ? ['FREE'] : ['REASON', 'the process of the worker ended']);
+        $this->workerDied(!$this->held);
+    }
+
+    private function hold(string $id, string $tries = '0'): void
+    {
+        [$this->id, $this->tries, $this->saidLost] = [$id, (int) $tries, false];
+        $this->got = Clock::now();
+        [$this->next, $this->until] = [$this->got + self::FIRST_BEAT, null];
     }
 
     /** Waits for input, at most until it is time for WORKING. */
@@ -82,16 +90,14 @@ final class Keeper
     {
         $asked = Clock::now();
         $left = ($this->until ?? $this->got + self::SHORTEST) - $asked;
+        $limit = min(max(self::AGAIN, $left / 2), Client::ANSWER_TIME);
         try {
-            $seconds = $this->client->tell('WORKING', $this->id, [], max(self::AGAIN, $left / 2));
+            $seconds = $this->client->tell('WORKING', $this->id, [], $limit);
         } catch (Refused $e) {
             $this->refused($e->class());
             return;
         } catch (DisqoException) {
-            $this->next = Clock::now() + self::AGAIN;
-            if ($this->until !== null && $this->next > $this->until) {
-                $this->lost();
-            }
+            $this->again();
             return;
         }
         if ($seconds > 0) {
@@ -106,12 +112,21 @@ final class Keeper
 
     private function refused(string $class): void
     {
-        if ($class === 'TOOLATE' && $this->until !== null && $this->until > Clock::now()) {
-            $this->next = $this->until; // half of the TTL is over: the lease ends, but not yet
-        } elseif ($class === 'TOOLATE' || $class === 'NOJOB') {
-            $this->lost();
+        if ($class !== 'TOOLATE') {
+            $this->again();
+        } elseif ($this->until !== null && $this->until > Clock::now()) {
+            $this->next = $this->until; // a node of version 0.2 renews no lease after half of the TTL
         } else {
-            $this->next = Clock::now() + self::AGAIN;
+            $this->lost();
+        }
+    }
+
+    /** Repeats a WORKING that failed, also after the end of the lease: it gets the job back if nobody else has it. */
+    private function again(): void
+    {
+        $this->next = Clock::now() + self::AGAIN;
+        if ($this->next > ($this->until ?? $this->got + Lease::USUAL)) {
+            $this->sayLost();
         }
     }
 
@@ -119,7 +134,15 @@ final class Keeper
     {
         $this->next = null;
         $this->until = Clock::now();
-        $this->say('lost');
+        $this->sayLost();
+    }
+
+    private function sayLost(): void
+    {
+        if (!$this->saidLost) {
+            $this->saidLost = true;
+            $this->say('lost');
+        }
     }
 
     private function say(string $line): void
@@ -133,16 +156,15 @@ final class Keeper
         return hexdec(substr(strtok((string) $this->id, ':'), -1)) % 2 === 1;
     }
 
-    /**
-     * Lets another worker have the job now, not when the lease is over.
-     *
-     * @param list<string> $options of NACK
-     */
-    private function workerDied(array $options): void
+    /** Lets another worker have the job without waiting for the end of the lease. */
+    private function workerDied(bool $failed): void
     {
         if ($this->id === null || !$this->comesAgain()) {
             return;
         }
+        $options = $failed
+            ? Failure::options($this->client, $this->id, $this->tries, 'the process of the worker ended')
+            : ['FREE'];
         try {
             $this->client->tell('NACK', $this->id, $options);
         } catch (DisqoException) {

@@ -11,8 +11,8 @@ use WeakReference;
  * in a system call. So another process renews the lease: see Keeper. It ends with this one.
  *
  * What they say to each other is lines. The other process says "ready" first. This one sends the settings of its client
- * as JSON when they are new, names the job to hold, or sends an empty line to release it. The other one answers the
- * empty line with the seconds that are left of the lease. It says "lost" when the lease is lost.
+ * as JSON when they are new, names the job to hold and its tries, or sends an empty line to release it. The other one
+ * answers the empty line with the seconds that are left of the lease. It says "lost" when the lease is lost.
  *
  * If this process ends while it has a job, the other one sends a NACK. For a held job that is no failure, unless the
  * handler has ended the process: then this one says "failed" first.
@@ -37,13 +37,16 @@ final class Lease
     private ?string $id = null;
     private bool $lost = false;
 
+    /** The process that started the other one. A child that a handler forks must leave the lease alone. */
+    private int $owner = 0;
+
     public function __construct(private readonly Client $client, private readonly bool $held = false)
     {
     }
 
     public function __destruct()
     {
-        if ($this->process !== null) {
+        if ($this->process !== null && $this->owner === getmypid()) {
             array_map('fclose', $this->pipes);
             proc_close($this->process);
         }
@@ -57,7 +60,7 @@ final class Lease
         }
     }
 
-    public function hold(string $id): void
+    public function hold(string $id, int $tries = 0): void
     {
         $this->prepare();
         $settings = $this->client->settings();
@@ -67,7 +70,7 @@ final class Lease
         }
         $this->id = $id;
         $this->lost = false;
-        @fwrite($this->pipes[0], "$id\n");
+        @fwrite($this->pipes[0], "$id $tries\n");
     }
 
     /**
@@ -103,7 +106,7 @@ final class Lease
         $ready = [$this->pipes[1]];
         $none = null;
         if (!$this->lost && @stream_select($ready, $none, $none, 0) === 1) {
-            $this->lost = fgets($this->pipes[1]) === "lost\n";
+            $this->lost = in_array(fgets($this->pipes[1]), ["lost\n", false], true); // false: the process is gone
         }
         return $this->lost;
     }
@@ -111,7 +114,7 @@ final class Lease
     /** The process ends by itself. Its connection is still open, so the job does not return before the failure. */
     private function fail(): void
     {
-        if ($this->id !== null) {
+        if ($this->id !== null && $this->owner === getmypid()) {
             $this->end('failed');
         }
     }
@@ -132,6 +135,7 @@ final class Lease
         $this->process = $process;
         $this->pipes = [$pipes[0], $pipes[1]];
         $this->settings = [];
+        $this->owner = getmypid();
         if ($this->held) {
             $lease = WeakReference::create($this);
             register_shutdown_function(static fn () => $lease->get()?->fail());

@@ -11,6 +11,9 @@ use RedisException;
 /** A node of the cluster, and the connection to it. */
 final class Node
 {
+    /** Seconds until a node that does not know WITHTRIES is asked again: it may have been upgraded. */
+    private const TRIES_AGAIN = 10.0;
+
     /** How many times in a row the node did not answer. */
     public int $failures = 0;
 
@@ -19,6 +22,9 @@ final class Node
 
     /** When the node is asked for the other ones again, in seconds of Clock. 0: it failed or was never used. */
     public float $listAt = 0.0;
+
+    /** Leave out WITHTRIES before this time, in seconds of Clock. */
+    private float $withoutTriesUntil = 0.0;
 
     private ?Redis $redis = null;
 
@@ -43,6 +49,29 @@ final class Node
     public function call(array $words, float $limit): mixed
     {
         return $this->run(fn (Redis $redis): mixed => $redis->rawCommand(...$words), $limit);
+    }
+
+    /**
+     * Runs a GETJOB. If its first option is WITHTRIES, it leaves that out for a node of version 0.2.
+     *
+     * @param list<string|int> $words
+     */
+    public function fetch(array $words, float $limit): mixed
+    {
+        if (($words[1] ?? null) !== 'WITHTRIES') {
+            return $this->call($words, $limit);
+        }
+        if (Clock::now() >= $this->withoutTriesUntil) {
+            try {
+                return $this->call($words, $limit);
+            } catch (Refused $e) {
+                if (!str_starts_with($e->getMessage(), "ERR syntax error: 'WITHTRIES'")) {
+                    throw $e;
+                }
+                $this->withoutTriesUntil = Clock::now() + self::TRIES_AGAIN;
+            }
+        }
+        return $this->call([$words[0], ...array_slice($words, 2)], $limit);
     }
 
     /**
@@ -98,6 +127,7 @@ final class Node
         $port = (int) substr($this->address, $colon + 1);
         $context = $this->tls === null ? [] : ['stream' => $this->tls];
         $limit = $this->connectTimeout;
+        $this->withoutTriesUntil = 0.0;
         $redis = new Redis();
         try {
             @$redis->connect($this->tls === null ? $host : "tls://$host", $port, $limit, null, 0, $limit, $context);
@@ -117,7 +147,7 @@ final class Node
     {
         $redis->clearLastError();
         try {
-            $reply = $command($redis);
+            $reply = @$command($redis); // a broken connection also raises notices, which frameworks throw
         } catch (RedisException $e) {
             if (trim($e->getMessage()) !== trim((string) $redis->getLastError())) { // it is not a reply of the broker
                 $this->redis = null;
@@ -130,6 +160,9 @@ final class Node
         }
         if (str_starts_with($error, 'LEAVING ') || str_starts_with($error, 'LOADING ')) {
             throw new Unreachable($error); // another node may take the command
+        }
+        if (str_starts_with($error, 'ERR max number of clients')) {
+            $this->redis = null; // the node closes the connection
         }
         throw new Refused($error);
     }

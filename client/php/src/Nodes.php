@@ -19,6 +19,9 @@ final class Nodes
     /** @var array<string, Node> by address */
     private array $list = [];
 
+    /** Whether the last HELLO named only one node. */
+    public bool $alone = false;
+
     /**
      * @param list<string> $given the addresses from the user; these stay in the list
      * @param Closure(string): Node $create

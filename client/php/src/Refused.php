@@ -12,4 +12,11 @@ final class Refused extends DisqoException
     {
         return explode(' ', $this->getMessage(), 2)[0];
     }
+
+    /** Whether the node is only short of something, so that the same command may work later or at another node. */
+    public function isTransient(): bool
+    {
+        return in_array($this->class(), ['OOM', 'TRYAGAIN', 'MISCONF'], true)
+            || preg_match('/^ERR .*(max number of clients|as max-queues allows)/', $this->getMessage()) === 1;
+    }
 }

@@ -12,8 +12,8 @@ use Throwable;
 /**
  * Gets jobs and calls a function for each, one at a time. Run more processes to do more at once.
  *
- * A job is done when the function returns. If it throws, the job comes again, as its BACKOFF and MAXTRIES say; if it
- * throws Bury, the job is dead at once.
+ * A job is done when the function returns. If it throws, the job comes again after a pause, until its MAXTRIES are used
+ * up: see Failure. If it throws Bury, the job is dead at once.
  */
 final class Worker
 {
@@ -21,8 +21,8 @@ final class Worker
     private const FETCH_TIME = 2.0;
     private const FIRST_PAUSE = 0.1;
 
-    /** The broker takes so many bytes of a REASON. */
-    private const REASON_MAX = 512;
+    /** The priority of a job if the producer gives none. */
+    private const USUAL_PRIORITY = 1024;
 
     private readonly Consumer $consumer;
     private readonly Log $log;
@@ -30,26 +30,29 @@ final class Worker
     private bool $handling = false;
 
     /**
-     * @param list<string> $queues in order of preference
+     * @param list<string> $queues in order of preference: a backlog in the first one holds up the others
      * @param Closure(Job): void $handle
      * @param int $stopTime how many seconds a running job may take after SIGTERM or SIGINT
      * @param ?LoggerInterface $log gets a line for each failure; null: PHP's error log
      * @param ?Closure(Job, float, ?Throwable): void $done is called after each job with its seconds, for figures
      * @param bool $held whether a job returns to its queue as soon as this process is gone, without using up a try. It
      *     also returns if its connection breaks: then it is lost, and another worker may have it
+     * @param bool $roundRobin whether the queues take turns instead
      */
     public function __construct(
         private readonly Client $client,
-        private readonly array $queues,
+        private array $queues,
         private readonly Closure $handle,
         private readonly int $stopTime = 30,
         ?LoggerInterface $log = null,
         private readonly ?Closure $done = null,
         bool $held = false,
+        private readonly bool $roundRobin = false,
     ) {
         if ($queues === [] || array_filter($queues, fn (mixed $q): bool => !is_string($q) || $q === '') !== []) {
             throw new InvalidArgumentException('disqo: a worker needs the names of its queues, for example [\'mail\']');
         }
+        $this->queues = array_values(array_unique($queues));
         $this->log = new Log($log);
         $this->consumer = new Consumer($client, $this->log, $held);
     }
@@ -109,8 +112,18 @@ final class Worker
                 continue;
             }
             if ($job !== null) {
+                $this->rotate($job->queue);
                 $this->do($job);
             }
+        }
+    }
+
+    /** Begins the next turn after the queue that gave a job, so that empty queues do not skew the turns. */
+    private function rotate(string $served): void
+    {
+        if ($this->roundRobin) {
+            $next = (int) array_search($served, $this->queues, true) + 1;
+            $this->queues = [...array_slice($this->queues, $next), ...array_slice($this->queues, 0, $next)];
         }
     }
 
@@ -126,7 +139,7 @@ final class Worker
         match (true) {
             $error === null => $this->consumer->finish($job, 'ACKJOB'),
             $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
-            $error instanceof Postpone => $this->consumer->finish($job, 'NACK', 'DELAY', $error->seconds, 'FREE'),
+            $error instanceof Postpone => $this->postpone($job, max(1, $error->seconds)),
             default => $this->fail($job, $error),
         };
         if ($this->done !== null) {
@@ -147,11 +160,48 @@ final class Worker
         }
     }
 
+    /** No command extends a TTL, so a job that would expire meanwhile is replaced, unless its TTL is a deadline. */
+    private function postpone(Job $job, int $seconds): void
+    {
+        $seconds = min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL);
+        $shown = $this->client->show($job->id);
+        $expires = $shown !== null && $shown['ttl'] <= $seconds + $shown['retry'];
+        $hasDeadline = hexdec(substr($job->id, -4)) * 60 < Client::USUAL_TTL; // the id ends with the TTL in minutes
+        if ($expires && !$hasDeadline) {
+            $this->replace($job, $shown, $seconds);
+        } elseif ($expires && $shown['ttl'] <= $seconds) {
+            $this->fail($job, new Bury('postponed beyond its TTL'));
+        } else {
+            $this->consumer->finish($job, 'NACK', 'DELAY', $seconds, 'FREE');
+        }
+    }
+
+    /** @param array<string, mixed> $shown the fields of the job */
+    private function replace(Job $job, array $shown, int $delay): void
+    {
+        try {
+            $this->consumer->replace($job, $job->body, [
+                'delay' => $delay,
+                'retry' => $shown['retry'],
+                'replicate' => $shown['repl'],
+                'sync' => min($shown['repl'], 2), // as by default, so that one lost node is no obstacle
+                'priority' => $shown['priority'] === self::USUAL_PRIORITY ? null : $shown['priority'],
+                'maxTries' => $shown['max-tries'] > 0 ? max(1, $shown['max-tries'] - $job->tries) : null,
+                'backoff' => $shown['backoff-base'] > 0 ? [$shown['backoff-base'], $shown['backoff-max']] : null,
+            ]);
+        } catch (DisqoException $e) {
+            $this->fail($job, $e);
+        }
+    }
+
     private function fail(Job $job, Throwable $error): void
     {
         $reason = $error->getMessage() ?: $error::class;
-        $command = $error instanceof Bury ? 'BURY' : 'NACK';
-        $this->consumer->finish($job, $command, 'REASON', substr($reason, 0, self::REASON_MAX));
+        if ($error instanceof Bury) {
+            $this->consumer->finish($job, 'BURY', ...Failure::reason($reason));
+        } else {
+            $this->consumer->finish($job, 'NACK', ...Failure::options($this->client, $job->id, $job->tries, $reason));
+        }
         $place = basename($error->getFile()) . ':' . $error->getLine();
         $this->log->error('a job failed', ['error' => $reason, 'at' => $place] + $job->context());
     }

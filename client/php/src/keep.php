@@ -16,7 +16,8 @@ spl_autoload_register(function (string $class): void {
 });
 
 if (function_exists('pcntl_signal')) {
-    foreach ([SIGINT, SIGTERM, SIGHUP] as $signal) { // they may reach all processes of a group, and a job may still run
+    // They may reach all processes of a group, and a job may still run.
+    foreach ([SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2] as $signal) {
         pcntl_signal($signal, SIG_IGN);
     }
 }

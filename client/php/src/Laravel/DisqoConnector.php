@@ -12,14 +12,31 @@ use Psr\Log\LoggerInterface;
 /** Creates the queue from its settings: see config.php. */
 final class DisqoConnector implements ConnectorInterface
 {
-    public function __construct(private readonly ?LoggerInterface $log = null)
+    /** Seconds that block_for 0 waits. Redis waits forever, and its worker cannot be stopped meanwhile. */
+    private const LONGEST_BLOCK = 60.0;
+
+    /** What to do about the settings of Laravel's Redis driver that have no effect. */
+    private const ADVICE = [
+        'connection' => 'set nodes, user, password, tls, prefix and database instead',
+        'migration_batch_size' => 'the broker queues delayed jobs by itself',
+    ];
+
+    /** @param array<string, mixed> $redis the section "redis" of config/database.php */
+    public function __construct(private readonly ?LoggerInterface $log = null, private readonly array $redis = [])
     {
     }
 
     /** @param array<string, mixed> $config */
     public function connect(array $config): DisqoQueue
     {
-        $config += require __DIR__ . '/config.php';
+        $defaults = require __DIR__ . '/config.php';
+        $config += $defaults;
+        $log = new Log($this->log);
+        foreach (array_keys(array_diff_key($config, $defaults)) as $name) {
+            $advice = self::ADVICE[$name] ?? 'the settings are ' . implode(', ', array_keys($defaults));
+            $log->warning("the setting $name of the queue connection has no effect: $advice", []);
+        }
+        $this->warnOfSharedQueues($config, $log);
         $nodes = is_array($config['nodes']) ? $config['nodes'] : explode(',', $config['nodes']);
         $client = new Client(
             nodes: array_map('trim', array_values($nodes)),
@@ -28,14 +45,36 @@ final class DisqoConnector implements ConnectorInterface
             tls: $config['tls'],
             log: $this->log,
         );
+        $database = (int) $config['database'];
         return new DisqoQueue(
             $client,
-            new Log($this->log),
-            $config['queue'],
-            (int) $config['retry_after'],
-            (float) $config['block_for'],
-            (int) $config['ttl'],
+            $log,
+            (string) ($config['queue'] ?? 'default'),
+            (int) ($config['retry_after'] ?? $defaults['retry_after']),
+            is_numeric($config['block_for']) ? ((float) $config['block_for'] ?: self::LONGEST_BLOCK) : 0.0,
+            (int) $config['ttl'] ?: Client::LONGEST_TTL,
             (bool) $config['after_commit'],
+            ($database === 0 ? '' : "db$database:") . $config['prefix'],
         );
+    }
+
+    /**
+     * Applications that Redis keeps apart would run each other's jobs. Their prefix and database cannot simply be
+     * adopted: that would rename the queues in which version 0.2 has left jobs. Web requests do not repeat the warning.
+     *
+     * @param array<string, mixed> $config
+     */
+    private function warnOfSharedQueues(array $config, Log $log): void
+    {
+        $connection = $this->redis[$config['connection'] ?? 'default'] ?? [];
+        $ofRedis = array_filter([
+            'prefix' => $connection['prefix'] ?? $connection['options']['prefix'] ?? $this->redis['options']['prefix']
+                ?? null,
+            'database' => $connection['database'] ?? null,
+        ]);
+        if ($ofRedis !== [] && !isset($config['prefix']) && !isset($config['database']) && PHP_SAPI === 'cli') {
+            $advice = 'set DISQO_PREFIX or DISQO_DB; an empty DISQO_PREFIX says that the broker is not shared';
+            $log->warning("the prefix and database of Redis do not apply to its queues: $advice", $ofRedis);
+        }
     }
 }

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace Disqo\Laravel;
 
+use DateInterval;
+use DateTimeInterface;
 use Disqo\Consumer;
 use Disqo\Job as Delivery;
 use Illuminate\Container\Container;
@@ -13,20 +15,40 @@ use Illuminate\Queue\Jobs\Job;
 /** A job that a worker of Laravel has got. */
 final class DisqoJob extends Job implements JobContract
 {
+    /** From this attempt on, a released job waits at least a second. Without a back-off it would spin. */
+    private const SLOW_ATTEMPT = 10;
+
+    /** The id that push() returned, and the attempts before the job was added anew: see Releaser. */
+    private readonly string $id;
+    private readonly int $earlierAttempts;
+
+    /** Whether Laravel can find a handler in the payload. */
+    private readonly bool $readable;
+
+    /**
+     * @param ?string $queue the name that the worker asked for; by default the name in the broker
+     * @param ?Releaser $releaser without one, release() is always a NACK
+     */
     public function __construct(
         Container $container,
         private readonly Consumer $consumer,
         private readonly Delivery $delivery,
         string $connectionName,
+        ?string $queue = null,
+        private readonly ?Releaser $releaser = null,
     ) {
         $this->container = $container;
         $this->connectionName = $connectionName;
-        $this->queue = $delivery->queue;
+        $this->queue = $queue ?? $delivery->queue;
+        $payload = $this->payload();
+        $this->id = is_string($payload[Releaser::FIRST_ID] ?? null) ? $payload[Releaser::FIRST_ID] : $delivery->id;
+        $this->earlierAttempts = (int) ($payload['attempts'] ?? 0);
+        $this->readable = isset($payload['job']);
     }
 
     public function getJobId(): string
     {
-        return $this->delivery->id;
+        return $this->id;
     }
 
     public function getRawBody(): string
@@ -36,19 +58,42 @@ final class DisqoJob extends Job implements JobContract
 
     public function attempts(): int
     {
-        return $this->delivery->tries + 1;
+        return $this->earlierAttempts + $this->delivery->tries + 1;
     }
 
+    /** Whether another worker may have the job by now. A long handler can ask `$this->job->isLost()`. */
+    public function isLost(): bool
+    {
+        return $this->delivery->isLost();
+    }
+
+    /** As with Redis, a job that was released stays in its queue. */
     public function delete(): void
     {
+        $ended = $this->isDeletedOrReleased();
         parent::delete();
-        $this->consumer->finish($this->delivery, 'ACKJOB');
+        if ($ended) {
+            return;
+        }
+        if ($this->hasFailed() && !$this->readable) { // Laravel cannot store it as a failed job
+            $this->consumer->finish($this->delivery, 'BURY', 'REASON', 'the payload is no job of Laravel');
+        } else {
+            $this->consumer->finish($this->delivery, 'ACKJOB');
+        }
     }
 
-    /** @param int $delay in seconds */
+    /** @param DateTimeInterface|DateInterval|int $delay */
     public function release($delay = 0): void
     {
+        if ($this->isReleased()) {
+            return;
+        }
         parent::release($delay);
-        $this->consumer->finish($this->delivery, 'NACK', 'DELAY', max(0, (int) $delay));
+        $seconds = max((int) $this->secondsUntil($delay), $this->attempts() < self::SLOW_ATTEMPT ? 0 : 1);
+        if ($this->releaser === null) {
+            $this->consumer->finish($this->delivery, 'NACK', 'DELAY', $seconds);
+        } else {
+            $this->releaser->release($this->delivery, $this->attempts(), $seconds, $this->isDeleted());
+        }
     }
 }

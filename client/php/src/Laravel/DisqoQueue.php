@@ -9,127 +9,197 @@ use DateTimeInterface;
 use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\Log;
-use Disqo\Unanswered;
-use Disqo\Unreachable;
+use Illuminate\Container\Container;
 use Illuminate\Contracts\Queue\ClearableQueue;
 use Illuminate\Contracts\Queue\Queue as QueueContract;
+use Illuminate\Queue\Attributes\Delay;
 use Illuminate\Queue\Queue;
+use Illuminate\Support\Collection;
 use UnitEnum;
 
 /** A queue connection of Laravel. */
 final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
 {
-    /** The longest TTL that the broker takes, in seconds: 136 years. */
-    private const TTL_MAX = 4294967295;
-
-    /** GETJOB with a short wait also asks the other nodes. In seconds. */
-    private const SHORT_WAIT = 0.05;
-
-    private ?Consumer $consumer = null;
+    private readonly Terms $terms;
+    private readonly Consumer $consumer;
+    private readonly Poller $poller;
+    private readonly Releaser $releaser;
+    private readonly Inspector $inspector;
 
     /**
      * @param int $retryAfter seconds until another worker gets a job if its worker was lost
-     * @param float $blockFor seconds that pop() waits for a job
+     * @param float $blockFor seconds that pop() waits for a job of the first queue; 0: not at all
      * @param int $ttl seconds that a job is kept after it was due
+     * @param string $prefix comes before the name of each queue in the broker
      */
     public function __construct(
         private readonly Client $client,
-        private readonly Log $log,
+        Log $log,
         private readonly string $default,
-        private readonly int $retryAfter,
-        private readonly float $blockFor,
-        private readonly int $ttl,
+        int $retryAfter,
+        float $blockFor,
+        int $ttl,
         bool $afterCommit,
+        private readonly string $prefix = '',
     ) {
         $this->dispatchAfterCommit = $afterCommit;
+        $this->terms = new Terms($retryAfter, $ttl);
+        $this->consumer = new Consumer($client, $log);
+        $this->poller = new Poller($client, $this->consumer, $blockFor);
+        $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log);
+        $this->inspector = new Inspector($client, $prefix);
     }
 
     public function push($job, $data = '', $queue = null): mixed
     {
-        return $this->later(0, $job, $data, $queue);
+        return $this->later(null, $job, $data, $queue);
     }
 
-    /** @param DateTimeInterface|DateInterval|int $delay */
+    /** @param DateTimeInterface|DateInterval|int|null $delay */
     public function later($delay, $job, $data = '', $queue = null): mixed
     {
-        $payload = $this->createPayload($job, $this->name($queue), $data);
-        $add = fn (string $payload, string|UnitEnum|null $queue, mixed $delay): string =>
-            $this->pushRaw($payload, $queue, ['delay' => max(0, (int) $this->secondsUntil($delay))]);
+        $payload = $this->createPayload($job, $this->getQueue($queue), $data, $delay);
+        $add = fn (string $payload, mixed $queue, mixed $delay): string =>
+            $this->pushRaw($payload, $queue, ['delay' => $delay]);
         return $this->enqueueUsing($job, $payload, $queue, $delay, $add);
     }
 
-    /** @param array<string, int> $options delay, in seconds */
-    public function pushRaw($payload, $queue = null, array $options = []): string
+    /** Adds jobs one after another, each with its own delay. Batches use it. */
+    public function bulk($jobs, $data = '', $queue = null): void
     {
-        $delay = $options['delay'] ?? 0;
-        $ttl = min($delay + $this->ttl, self::TTL_MAX);
-        return $this->client->add($this->name($queue), $payload, delay: $delay, retry: $this->retryAfter, ttl: $ttl);
+        foreach ((array) $jobs as $job) {
+            $this->later(is_object($job) ? $this->delayOf($job) : null, $job, $data, $queue);
+        }
     }
 
-    /** Returns null also if no node answers, so that the worker goes on. */
-    public function pop($queue = null): ?DisqoJob
+    /** @param array{delay?: DateTimeInterface|DateInterval|int|null} $options */
+    public function pushRaw($payload, $queue = null, array $options = []): string
     {
-        $this->consumer ??= new Consumer($this->client, $this->log);
-        try {
-            $job = $this->consumer->next([$this->name($queue)], max(self::SHORT_WAIT, $this->blockFor));
-        } catch (Unanswered | Unreachable) { // the client has logged it
-            return null;
-        }
-        return $job === null ? null : new DisqoJob($this->container, $this->consumer, $job, $this->connectionName);
+        $delay = (int) $this->secondsUntil($options['delay'] ?? 0);
+        return $this->client->add($this->getQueue($queue), $payload, ...$this->terms->of($payload, $delay));
     }
 
     /**
-     * Returns how many jobs wait, are delayed or are being done, in the whole cluster.
+     * Returns null also if no node answers, so that the worker goes on.
+     *
+     * @param ?int $index the position of the queue in --queue
      */
+    public function pop($queue = null, $index = null): ?DisqoJob
+    {
+        $job = $this->poller->next($this->getQueue($queue), $index);
+        if ($job === null) {
+            return null;
+        }
+        $connection = (string) $this->connectionName;
+        return new DisqoJob($this->container, $this->consumer, $job, $connection, $this->name($queue), $this->releaser);
+    }
+
+    /** Returns how many jobs wait, are delayed or are being done, in the whole cluster. */
     public function size($queue = null): int
     {
-        return array_sum($this->figures($queue, 'len', 'delayed', 'active'));
+        return array_sum($this->stats($queue, 'len', 'delayed', 'active'));
     }
 
     public function pendingSize($queue = null): int
     {
-        return $this->figures($queue, 'len')[0];
+        return $this->stats($queue, 'len')[0];
     }
 
     public function delayedSize($queue = null): int
     {
-        return $this->figures($queue, 'delayed')[0];
+        return $this->stats($queue, 'delayed')[0];
     }
 
     public function reservedSize($queue = null): int
     {
-        return $this->figures($queue, 'active')[0];
+        return $this->stats($queue, 'active')[0];
     }
 
     public function creationTimeOfOldestPendingJob($queue = null): ?int
     {
-        [$waiting, $age] = $this->figures($queue, 'len', 'oldest-age');
-        return $waiting === 0 ? null : time() - $age;
+        $next = $this->client->call(['QPEEK', $this->getQueue($queue), 1])[0][2] ?? '';
+        $created = json_decode($next, true)['createdAt'] ?? null; // older than the job, if that was released or retried
+        if (is_int($created) && $this->client->isSingleNode()) {
+            return $created;
+        }
+        [$waiting, $age] = $this->stats($queue, 'len', 'oldest-age');
+        $times = array_filter([$created, $waiting === 0 ? null : time() - $age], 'is_int');
+        return $times === [] ? null : min($times);
+    }
+
+    public function pendingJobs(mixed $queue = null): Collection
+    {
+        return $this->inspector->jobs(Inspector::PENDING, $this->getQueue($queue), $this->name($queue));
+    }
+
+    public function delayedJobs(mixed $queue = null): Collection
+    {
+        return $this->inspector->jobs(Inspector::DELAYED, $this->getQueue($queue), $this->name($queue));
+    }
+
+    public function reservedJobs(mixed $queue = null): Collection
+    {
+        return $this->inspector->jobs(Inspector::RESERVED, $this->getQueue($queue), $this->name($queue));
+    }
+
+    public function allPendingJobs(): Collection
+    {
+        return $this->inspector->jobs(Inspector::PENDING);
+    }
+
+    public function allDelayedJobs(): Collection
+    {
+        return $this->inspector->jobs(Inspector::DELAYED);
+    }
+
+    public function allReservedJobs(): Collection
+    {
+        return $this->inspector->jobs(Inspector::RESERVED);
     }
 
     /** Deletes all jobs of a queue, also those that are delayed or being done. */
     public function clear($queue): int
     {
-        return $this->client->call(['QPURGE', $this->name($queue), 'bcast']);
+        return $this->client->call(['QPURGE', $this->getQueue($queue), 'bcast']);
     }
 
-    private function name(string|UnitEnum|null $queue): string
+    /** Returns the name of a queue in the broker: after Queue::forward(), and with the prefix. */
+    public function getQueue(mixed $queue): string
+    {
+        $name = $this->name($queue);
+        $app = Container::getInstance();
+        $routes = $app->bound('queue.routes') ? $app->make('queue.routes') : null;
+        if ($routes !== null && method_exists($routes, 'forwardedQueue')) {
+            $name = $routes->forwardedQueue($name, $this->connectionName);
+        }
+        return $this->prefix . $name;
+    }
+
+    /** Returns the name of a queue in the application. */
+    private function name(string|int|UnitEnum|null $queue): string
     {
         if ($queue instanceof UnitEnum) {
-            $queue = (string) ($queue->value ?? $queue->name);
+            $queue = $queue->value ?? $queue->name;
         }
-        return $queue ?: $this->default;
+        return (string) ($queue ?: $this->default);
+    }
+
+    /** From Laravel 13 on, a delay can also be an attribute of the class. */
+    private function delayOf(object $job): mixed
+    {
+        return method_exists($this, 'getAttributeValue')
+            ? $this->getAttributeValue($job, Delay::class, 'delay')
+            : $job->delay ?? null;
     }
 
     /**
-     * Returns figures of a queue in the whole cluster, 0 if there is no such queue.
+     * Returns statistics of a queue in the whole cluster, 0 if there is no such queue.
      *
      * @return list<int>
      */
-    private function figures(string|UnitEnum|null $queue, string ...$fields): array
+    private function stats(mixed $queue, string ...$fields): array
     {
-        $reply = $this->client->call(['QSTAT', $this->name($queue), 'CLUSTER']) ?: [];
-        $all = array_column(array_chunk($reply, 2), 1, 0); // names and values take turns
+        $all = Client::fields($this->client->call(['QSTAT', $this->getQueue($queue), 'CLUSTER']));
         return array_map(fn (string $field): int => $all[$field] ?? 0, $fields);
     }
 }

@@ -15,7 +15,8 @@ final class DisqoServiceProvider extends ServiceProvider
         $this->mergeConfigFrom(__DIR__ . '/config.php', 'queue.connections.disqo');
         $this->callAfterResolving('queue', function (QueueManager $queues): void {
             $queues->addConnector('disqo', function (): DisqoConnector {
-                return new DisqoConnector($this->app->bound('log') ? $this->app->make('log') : null);
+                $log = $this->app->bound('log') ? $this->app->make('log') : null;
+                return new DisqoConnector($log, $this->app->make('config')->get('database.redis') ?? []);
             });
         });
     }

@@ -11,8 +11,10 @@ return [
     'password' => env('DISQO_PASSWORD'),
     'tls' => null, // PHP's SSL context options, [] for the usual ones
     'queue' => env('DISQO_QUEUE', 'default'),
+    'prefix' => env('DISQO_PREFIX'), // put before the name of each queue, for applications that share a broker
+    'database' => env('DISQO_DB'), // the same with a number: the queue mail of database 3 is db3:mail
     'retry_after' => 60, // seconds until another worker gets a job if its worker was lost; long jobs do not need more
-    'block_for' => null, // seconds that a worker with one queue waits for a job, instead of asking again after --sleep
-    'ttl' => 365 * 86400, // seconds that a job is kept after it was due
+    'block_for' => null, // seconds that a worker waits for a job of its first queue, before it looks at the others
+    'ttl' => null, // seconds that a job is kept after it was due, or after its retryUntil; null: no limit
     'after_commit' => false,
 ];

@@ -1,0 +1,36 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo;
+
+/** The options with which a worker reports a failed job. */
+final class Failure
+{
+    /** The longest pause of a job without a BACKOFF, in seconds. */
+    private const LONGEST_PAUSE = 300;
+
+    /** The broker takes so many bytes of a REASON. */
+    private const REASON_MAX = 512;
+
+    /**
+     * Returns the options of NACK. The broker would queue a job without a BACKOFF at once, and a job that always fails
+     * would spin. So it waits 1, 2, 4 ... seconds.
+     *
+     * @param string $id of the job, with or without a token
+     * @param int $tries earlier failures of the job
+     * @return list<string|int>
+     */
+    public static function options(Client $client, string $id, int $tries, string $reason): array
+    {
+        $hasBackoff = ($client->show(explode(':', $id)[0])['backoff-base'] ?? 0) > 0;
+        $delay = $hasBackoff ? [] : ['DELAY', (int) min(2 ** $tries, self::LONGEST_PAUSE)];
+        return [...$delay, ...self::reason($reason)];
+    }
+
+    /** @return list<string> the option REASON of NACK and BURY */
+    public static function reason(string $text): array
+    {
+        return ['REASON', substr($text, 0, self::REASON_MAX)];
+    }
+}

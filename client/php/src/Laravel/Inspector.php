@@ -1,0 +1,86 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo\Laravel;
+
+use Closure;
+use Disqo\Client;
+use Illuminate\Queue\Jobs\InspectedJob;
+use Illuminate\Support\Collection;
+
+/** Lists jobs for pendingJobs() and its relatives, which Laravel has from version 13 on. */
+final class Inspector
+{
+    /** The states of Laravel. If the copies of a job disagree, the lower one is right: that node has the job. */
+    public const PENDING = 0;
+    public const DELAYED = 1;
+    public const RESERVED = 2;
+
+    public function __construct(private readonly Client $client, private readonly string $prefix)
+    {
+    }
+
+    /**
+     * Returns the jobs in a state, the oldest first.
+     *
+     * @param ?string $queue the name in the broker; null: all queues of the connection
+     * @param ?string $shownAs the name that the caller gave
+     * @return Collection<int, InspectedJob>
+     */
+    public function jobs(int $state, ?string $queue = null, ?string $shownAs = null): Collection
+    {
+        $copies = $this->client->atEachNode(fn (Closure $call): array => $this->scan($call, $state, $queue));
+        return (new Collection(array_merge(...$copies)))
+            ->sortByDesc('state')
+            ->keyBy('id') // the last copy stays
+            ->where('state', $state)
+            ->sortBy('ctime')
+            ->map(fn (array $job): InspectedJob => InspectedJob::fromPayload(
+                $job['body'],
+                $job['attempts'],
+                $shownAs ?? substr($job['queue'], strlen($this->prefix)),
+            ))
+            ->values();
+    }
+
+    /**
+     * Returns the copies of jobs at one node.
+     *
+     * @param Closure(list<string|int>): mixed $call
+     * @return list<array<string, mixed>>
+     */
+    private function scan(Closure $call, int $state, ?string $queue): array
+    {
+        $options = ['COUNT', 1000, 'REPLY', 'all', 'STATE', 'queued'];
+        array_push($options, ...($state === self::PENDING ? [] : ['STATE', 'active']));
+        array_push($options, ...($queue === null ? [] : ['QUEUE', $queue]));
+        [$cursor, $jobs] = ['0', []];
+        do {
+            [$cursor, $replies] = $call(['JSCAN', $cursor, ...$options]);
+            foreach (array_map(Client::fields(...), $replies) as $job) {
+                $payload = json_decode($job['body'], true);
+                if (str_starts_with($job['queue'], $this->prefix) && is_array($payload)) {
+                    $jobs[] = $this->describe($call, $job, (int) ($payload['attempts'] ?? 0));
+                }
+            }
+        } while ((string) $cursor !== '0');
+        return $jobs;
+    }
+
+    /**
+     * @param Closure(list<string|int>): mixed $call
+     * @param array<string, mixed> $job the fields of SHOW
+     * @return array<string, mixed> the same with the state and the attempts of Laravel
+     */
+    private function describe(Closure $call, array $job, int $attempts): array
+    {
+        if ($job['nacks'] + $job['additional-deliveries'] > 0) { // JSCAN does not show tries and backing-off
+            $job += Client::fields($call(['SHOW', $job['id'], 'FULL']));
+        }
+        $waits = ($job['backing-off'] ?? 0) === 1 || $job['ctime'] / 1e9 + $job['delay'] > microtime(true);
+        $state = $job['state'] === 'queued' ? self::PENDING : ($waits ? self::DELAYED : self::RESERVED);
+        $attempts += ($job['tries'] ?? 0) + ($state === self::RESERVED ? 1 : 0);
+        return ['state' => $state, 'attempts' => $attempts] + $job;
+    }
+}

@@ -1,0 +1,101 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo\Laravel;
+
+use Disqo\Client;
+use Disqo\Clock;
+use Disqo\Consumer;
+use Disqo\Job;
+use Disqo\Unanswered;
+use Disqo\Unreachable;
+
+/**
+ * Decides how long pop() waits. Laravel asks for one queue after another, in order of priority, and begins a new round
+ * after each job. So an empty queue must answer at once.
+ *
+ * In a cluster, "empty" may only mean that the jobs are still at another node. While a queue is polled often, other
+ * nodes send its jobs unasked. Otherwise (at the first poll, after a pause, and when the jobs that came are used up)
+ * they need a moment, and pop() waits for them. Each queue has a budget for that, so it cannot slow the others down.
+ */
+final class Poller
+{
+    /** A budget begins with so many seconds, and never has more. */
+    private const BUDGET = 0.15;
+
+    /** A budget grows by so many seconds with each job of its queue, and by this share of the time that passes. */
+    private const PER_JOB = 0.002;
+    private const SHARE = 0.02;
+
+    /** For so many seconds after a poll, a node takes jobs from others. The broker's limit is 0.5. */
+    private const FRESH = 0.4;
+
+    /** Seconds that pop() takes if no node answers, so that a worker with --sleep=0 does not spin. */
+    private const OUTAGE_PAUSE = 0.2;
+
+    /** So many queues are remembered. */
+    private const QUEUES_MAX = 1000;
+
+    /** @var array<string, array{float, float, bool}> by queue: its budget, the last poll, whether that gave a job */
+    private array $polls = [];
+
+    /** @var array<string, true> the queues that were empty in this round */
+    private array $round = [];
+
+    private bool $laterQueueHadJob = false;
+
+    /** @param float $blockFor seconds that the first queue of a round waits for a job */
+    public function __construct(
+        private readonly Client $client,
+        private readonly Consumer $consumer,
+        private readonly float $blockFor,
+    ) {
+    }
+
+    /**
+     * Returns null also if no node answers, so that the worker goes on.
+     *
+     * @param ?int $index the position of the queue in the round; Laravel says it from version 11 on
+     */
+    public function next(string $queue, ?int $index): ?Job
+    {
+        if (isset($this->round[$queue]) || count($this->round) >= self::QUEUES_MAX) {
+            $this->round = [];
+        }
+        $first = ($index ?? count($this->round)) === 0;
+        $blocks = $first && $this->blockFor > 0 && !$this->laterQueueHadJob;
+        try {
+            $job = $this->poll($queue, $blocks ? $this->blockFor : 0.0);
+        } catch (Unanswered | Unreachable) { // the client has logged it
+            Clock::sleep(self::OUTAGE_PAUSE);
+            $job = null;
+        }
+        if ($first || $job !== null) {
+            $this->laterQueueHadJob = !$first;
+        }
+        $this->round = $job === null ? $this->round + [$queue => true] : [];
+        return $job;
+    }
+
+    private function poll(string $queue, float $block): ?Job
+    {
+        $job = $this->consumer->next([$queue], $block);
+        if ($this->client->isSingleNode()) {
+            return $job;
+        }
+        $now = Clock::now();
+        [$budget, $last, $hadJob] = $this->polls[$queue] ?? [self::BUDGET, -INF, false];
+        $budget = min($budget + ($now - $last) * self::SHARE + ($hadJob ? self::PER_JOB : 0), self::BUDGET);
+        $mayBeElsewhere = $hadJob || $now - $last > self::FRESH;
+        if ($job === null && $mayBeElsewhere && $budget > $block) {
+            $job = $this->consumer->next([$queue], $budget);
+            $budget = max(0.0, $budget - (Clock::now() - $now));
+        }
+        if (count($this->polls) >= self::QUEUES_MAX) {
+            $this->polls = [];
+        }
+        $this->polls[$queue] = [$budget, Clock::now(), $job !== null];
+        return $job;
+    }
+}
