@@ -8,6 +8,7 @@ use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
 use Disqo\Unanswered;
 use Disqo\Unreachable;
+use Psr\Log\NullLogger;
 
 return [
     'options are those of ADDJOB' => function (): void {
@@ -21,6 +22,24 @@ return [
         foreach ($want as $field => $value) {
             Check::same($value, $broker->show($id, $field));
         }
+    },
+
+    'a delay does not shorten the life of a job' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $id = (new Client([$broker->address]))->add('q', 'x', delay: 3 * 86400);
+        Check::same(4.0, round($broker->show($id, 'ttl') / 86400));
+    },
+
+    'a client comes back after a thousand failed connections' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address], log: new NullLogger());
+        $client->add('q', 'x');
+        $broker->kill();
+        for ($i = 0; $i < 1000; $i++) {
+            Check::throws(Unreachable::class, fn () => $client->add('q', 'x'));
+        }
+        $broker->start();
+        Check::same('y', $broker->show($client->add('q', 'y'), 'body'));
     },
 
     'a key adds one job' => function (): void {

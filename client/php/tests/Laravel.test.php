@@ -9,11 +9,6 @@ use Disqo\Tests\Process;
 use Disqo\Tests\Record;
 use Disqo\Tests\Task;
 
-if (!class_exists(Illuminate\Config\Repository::class) || !class_exists(Illuminate\Bus\Dispatcher::class)) {
-    echo "Laravel: skipped, since Debian's php-illuminate-queue, -events, -bus or -config is missing\n";
-    return [];
-}
-
 $app = require __DIR__ . '/laravel.php';
 $connect = fn (Broker $broker, array $more = []): DisqoQueue =>
     $app(['nodes' => $broker->address] + $more)->make('queue')->connection();
@@ -104,6 +99,24 @@ return [
         $second = $start($broker);
         Check::until('the task is done', fn (): bool => $record->has('end a'));
         Check::same(['begin a 1', 'begin a 2', 'end a'], $record->lines());
+    },
+
+    'a timeout is an attempt' => function () use ($connect, $start): void {
+        [$broker] = Broker::cluster(1);
+        [$queue, $record] = [$connect($broker, ['block_for' => 10]), new Record()];
+        $queue->push(new Task($record->file, 'a', seconds: 60, tries: 2, timeout: 1));
+        $worker = $start($broker);
+        Check::until('the worker has ended itself', fn (): bool => !$worker->isRunning());
+        Check::same(2, $queue->pop()->attempts());
+    },
+
+    'a payload that cannot be decoded is kept as a dead job' => function () use ($connect, $start): void {
+        [$broker] = Broker::cluster(1);
+        $ids = array_map($connect($broker)->pushRaw(...), ['{"job":', '"text"', '{}']);
+        $worker = $start($broker);
+        foreach ($ids as $id) {
+            Check::until('the job is dead', fn (): bool => $broker->show($id, 'state') === 'dead');
+        }
     },
 
     'a task longer than RETRY runs once' => function () use ($connect, $start): void {

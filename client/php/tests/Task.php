@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Disqo\Tests;
 
+use Illuminate\Bus\Queueable;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Queue\InteractsWithQueue;
 use RuntimeException;
@@ -13,6 +14,7 @@ use Throwable;
 final class Task implements ShouldQueue
 {
     use InteractsWithQueue;
+    use Queueable;
 
     /** @param list<int> $backoff */
     public function __construct(
@@ -22,6 +24,7 @@ final class Task implements ShouldQueue
         private readonly int $failures = 0,
         public readonly int $tries = 1,
         public readonly array $backoff = [0],
+        public readonly ?int $timeout = null,
     ) {
     }
 
@@ -29,7 +32,7 @@ final class Task implements ShouldQueue
     {
         Record::add($this->record, "begin $this->name {$this->attempts()}");
         if ($this->seconds > 0) {
-            shell_exec("sleep $this->seconds");
+            $this->timeout === null ? shell_exec("sleep $this->seconds") : sleep($this->seconds);
         }
         if ($this->attempts() <= $this->failures) {
             throw new RuntimeException('not yet');

@@ -11,8 +11,10 @@ use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
 use Disqo\Tests\Process;
 use Disqo\Tests\Record;
+use Disqo\Tests\Scripted;
 use Disqo\Unanswered;
 use Disqo\Worker;
+use Psr\Log\NullLogger;
 
 $start = function (
     Broker $broker,
@@ -69,6 +71,98 @@ return [
         Check::same(['begin ok 1', 'begin ok 2', 'begin ok 3', 'begin ok 4'], $begins);
     },
 
+    'with roundRobin, queues take turns' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        array_map($client->addMany(...), ['a', 'b'], [['1', '2', '3'], ['1', '2', '3']]);
+        $order = '';
+        $handle = function (Job $job) use (&$order, &$worker): void {
+            $order .= $job->queue;
+            strlen($order) < 6 || $worker->stop();
+        };
+        ($worker = new Worker($client, ['a', 'empty', 'b'], $handle, roundRobin: true))->run();
+        Check::same('ababab', $order);
+    },
+
+    'a job that fails, or ends the process, waits longer with each try' => function () use ($start): void {
+        [$broker] = Broker::cluster(1);
+        [$client, $record] = [new Client([$broker->address]), new Record()];
+        $waits = [];
+        foreach (['error' => [7, 2], 'fail often' => [20, 5], 'fatal' => [8, 4]] as $body => [$tries, $minutes]) {
+            $waits[$id = $client->add("q$tries", $body)] = $minutes;
+            for (; $tries > 0; $tries--) {
+                $broker->do('GETJOB', 'WITHTRIES', 'FROM', $broker->show($id, 'queue'));
+                $broker->do('NACK', $id);
+            }
+        }
+        $waits[$client->add('q', 'fail with its own back-off', backoff: [120, 120])] = 2;
+        $worker = $start($broker, $record, 'q,q7,q20,q8');
+        foreach ($waits as $id => $minutes) {
+            Check::until('the job waits', fn (): bool => $broker->show($id, 'backing-off') === 1);
+            Check::same($minutes, (int) round($broker->show($id, 'next-requeue-within') / 60_000));
+        }
+    },
+
+    'a postponed job neither spins nor expires unnoticed' => function () use ($start): void {
+        [$broker] = Broker::cluster(1);
+        [$client, $record] = [new Client([$broker->address]), new Record()];
+        $client->add('long', 'postpone 200000', priority: 7, maxTries: 3, backoff: [2, 4]);
+        $deadline = $client->add('q', 'postpone 100', ttl: 60);
+        $now = $client->add('q', 'postpone 0');
+        $worker = $start($broker, $record, 'long,q');
+        Check::until('the last job waits', fn (): bool => $broker->show($now, 'backing-off') === 1);
+        Check::same('postponed beyond its TTL', $broker->show($deadline, 'reason'));
+        [, [$successor]] = $broker->do('JSCAN', 'BUSYLOOP', 'QUEUE', 'long', 'STATE', 'active');
+        $fields = ['body' => 'postpone 200000', 'delay' => 200000, 'priority' => 7, 'max-tries' => 3, 'backoff-max' => 4];
+        foreach ($fields as $field => $value) {
+            Check::same($value, $broker->show($successor, $field));
+        }
+    },
+
+    'a job keeps its lease after half of its TTL' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        $client->add('q', 'x', retry: 1, ttl: 4);
+        $job = ($consumer = new Consumer($client, new Log(null)))->next(['q'], 1);
+        Check::same(null, $client->call(['GETJOB', 'TIMEOUT', 3500, 'FROM', 'q']) ?: null);
+        Check::until('the end of the TTL is known', $job->isLost(...));
+    },
+
+    'an outage is told to the handler, and the acknowledgement follows it' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address], log: new NullLogger());
+        $id = $client->add('q', 'x', retry: 1);
+        $job = ($consumer = new Consumer($client, new Log(new NullLogger())))->next(['q'], 1);
+        Check::until('the lease was renewed', fn (): bool => str_contains($broker->do('INFO', 'all'), 'cmdstat_working'));
+        $broker->stop();
+        Check::until('the loss is known', $job->isLost(...));
+        $consumer->finish($job, 'ACKJOB');
+        $broker->start();
+        Check::same([null, null], [$consumer->next(['q'], 0), $broker->show($id, 'state')]);
+    },
+
+    'a node of version 0.2 is asked without WITHTRIES' => function (): void {
+        $node = new Scripted([
+            '/WITHTRIES/' => "-ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?",
+            '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+id0\r\n+x\r\n+nacks\r\n:2\r\n+additional-deliveries\r\n:5\r\n+token\r\n:7",
+        ]);
+        $consumer = new Consumer(new Client([$node->address]), new Log(null));
+        Check::same([2, 7], [$consumer->next(['q'], 0)->tries, $consumer->next(['q'], 0)->token]);
+        Check::same(1, count(preg_grep('/WITHTRIES/', $node->commands->lines())));
+    },
+
+    'a node that is short of something is passed over' => function (): void {
+        [$broker] = Broker::cluster(1);
+        foreach (['OOM clients hold too much', 'TRYAGAIN later', 'ERR max number of clients reached'] as $error) {
+            $full = new Scripted(['//' => "-$error"]);
+            $id = $broker->do('ADDJOB', 'q', 'x', 0);
+            $client = fn (): Client => new Client([$full->address, $broker->address], log: new NullLogger());
+            $job = ($consumer = new Consumer($client(), new Log(null)))->next(['q'], 1);
+            Check::same([$id, 1], [$job->id, $client()->tell('ACKJOB', $job->delivery())]);
+            $consumer->finish($job, 'ACKJOB');
+        }
+    },
+
     'a job longer than RETRY runs once, even in a system call' => function () use ($start, $gone): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
@@ -97,7 +191,7 @@ return [
         Check::same(1, $broker->do('QLEN', 'q'));
     },
 
-    'a killed worker: another one gets the job at once' => function () use ($start): void {
+    'a killed worker: another one gets the job before its lease ends' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $client->add('q', 'sleep 60', retry: 300);
@@ -235,7 +329,8 @@ return [
         $job = $consumer->next([$queue], 5);
         $first->kill();
         $consumer->finish($job, 'NACK', 'REASON', 'busy');
-        Check::same(1, $consumer->next([$queue], 5)?->tries);
+        Check::same($job->id, $consumer->next([$queue], 5)?->id);
+        Check::same('busy', $knows->show($job->id, 'reason'));
     },
 
     'queues must have names' => function (): void {

@@ -17,7 +17,5 @@ spl_autoload_register(function (string $class): void {
 
 $packages = ['Psr/Log', 'Dotenv', 'Illuminate/Queue', 'Illuminate/Events', 'Illuminate/Bus', 'Illuminate/Config'];
 foreach ($packages as $package) {
-    if (stream_resolve_include_path("$package/autoload.php")) {
-        require_once "$package/autoload.php";
-    }
+    require_once "$package/autoload.php";
 }

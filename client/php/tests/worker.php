@@ -7,6 +7,7 @@ declare(strict_types=1);
 use Disqo\Bury;
 use Disqo\Client;
 use Disqo\Job;
+use Disqo\Postpone;
 use Disqo\Tests\Record;
 use Disqo\Worker;
 
@@ -20,6 +21,8 @@ $handle = function (Job $job) use ($record): void {
         'sleep' => sleep((int) $argument), // a signal ends it
         'block' => shell_exec("sleep $argument"), // PHP runs no signal handler meanwhile
         'fail' => throw new RuntimeException($argument),
+        'error' => intdiv(1, 0),
+        'postpone' => throw new Postpone((int) $argument),
         'bury' => throw new Bury($argument),
         'spin' => (function (): void {
             while (true) {

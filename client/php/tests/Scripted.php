@@ -1,0 +1,23 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo\Tests;
+
+/** A node that gives fixed replies, for states that are hard to cause in a real one. It records its commands. */
+final class Scripted
+{
+    public readonly string $address;
+    public readonly Record $commands;
+    private readonly Record $output;
+    private readonly Process $process;
+
+    /** @param array<string, string> $replies in RESP, by a pattern for the command; other commands get an error */
+    public function __construct(array $replies)
+    {
+        [$this->commands, $this->output] = [new Record(), new Record()];
+        $this->process = Process::php('scripted-node.php', $this->output->file, json_encode($replies), $this->commands->file);
+        Check::until('the node listens', fn (): bool => $this->output->lines() !== []);
+        $this->address = $this->output->lines()[0];
+    }
+}

@@ -1,0 +1,27 @@
+<?php
+
+/** The process of Scripted. Arguments: replies in JSON, record. It prints its address. */
+
+declare(strict_types=1);
+
+$replies = json_decode($argv[1], true) + ['//' => '-ERR unknown command'];
+$server = stream_socket_server('tcp://127.0.0.1:0');
+echo stream_socket_get_name($server, false), "\n";
+$sockets = [$server];
+while (true) {
+    [$ready, $none] = [$sockets, null];
+    stream_select($ready, $none, $none, null);
+    foreach ($ready as $key => $socket) {
+        if ($socket === $server) {
+            $sockets[] = stream_socket_accept($server);
+        } elseif (($head = fgets($socket)) === false) {
+            unset($sockets[$key]);
+        } else {
+            $word = fn (): string => fgets($socket) ? trim(fgets($socket)) : ''; // its length comes first
+            $command = implode(' ', array_map($word, range(1, (int) substr($head, 1))));
+            file_put_contents($argv[2], "$command\n", FILE_APPEND);
+            $matches = fn (string $pattern): bool => preg_match($pattern, $command) === 1;
+            fwrite($socket, current(array_filter($replies, $matches, ARRAY_FILTER_USE_KEY)) . "\r\n");
+        }
+    }
+}
