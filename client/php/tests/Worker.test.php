@@ -248,6 +248,15 @@ return [
         }
     },
 
+    'a child process of a handler leaves the job alone' => function () use ($start, $gone): void {
+        [$broker] = Broker::cluster(1);
+        $record = new Record();
+        $id = (new Client([$broker->address]))->add('q', 'fork', maxTries: 1);
+        $worker = $start($broker, $record, held: 'held');
+        Check::until('the job is done', $gone($broker, $id));
+        Check::same(false, str_contains($broker->do('INFO', 'all'), 'cmdstat_nack'));
+    },
+
     'a handler can ask whether its job is lost' => function (): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);

@@ -29,6 +29,7 @@ $handle = function (Job $job) use ($record): void {
                 usleep(10_000);
             }
         })(),
+        'fork' => pcntl_fork() === 0 ? exit() : pcntl_wait($status),
         'exit' => exit(1),
         'fatal' => trigger_error('fatal', E_USER_ERROR),
         'ok' => null,

@@ -74,7 +74,7 @@ final class DisqoConnector implements ConnectorInterface
         ]);
         if ($ofRedis !== [] && !isset($config['prefix']) && !isset($config['database']) && PHP_SAPI === 'cli') {
             $advice = 'set DISQO_PREFIX or DISQO_DB; an empty DISQO_PREFIX says that the broker is not shared';
-            $log->warning("the prefix and database of Redis do not apply to its queues: $advice", $ofRedis);
+            $log->warning("the prefix and database of Redis do not apply to Disqo: $advice", $ofRedis);
         }
     }
 }
