@@ -15,7 +15,7 @@ final class Failure
 
     /**
      * Returns the options of NACK. The broker would queue a job without a BACKOFF at once, and a job that always fails
-     * would spin. So it waits 1, 2, 4 ... seconds.
+     * would spin. So after its second failure and later ones, it waits 1, 2, 4 ... seconds.
      *
      * @param string $id of the job, with or without a token
      * @param int $tries earlier failures of the job
@@ -23,9 +23,10 @@ final class Failure
      */
     public static function options(Client $client, string $id, int $tries, string $reason): array
     {
-        $hasBackoff = ($client->show(explode(':', $id)[0])['backoff-base'] ?? 0) > 0;
-        $delay = $hasBackoff ? [] : ['DELAY', (int) min(2 ** $tries, self::LONGEST_PAUSE)];
-        return [...$delay, ...self::reason($reason)];
+        if ($tries === 0 || ($client->show(explode(':', $id)[0])['backoff-base'] ?? 0) > 0) {
+            return self::reason($reason);
+        }
+        return ['DELAY', (int) min(2 ** ($tries - 1), self::LONGEST_PAUSE), ...self::reason($reason)];
     }
 
     /** @return list<string> the option REASON of NACK and BURY */

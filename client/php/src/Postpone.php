@@ -6,7 +6,7 @@ namespace Disqo;
 
 use RuntimeException;
 
-/** A handler throws this to get its job again after so many seconds, at least one. That is no failure. */
+/** A handler throws this to get its job again after so many seconds. That is no failure. */
 final class Postpone extends RuntimeException
 {
     public function __construct(public readonly int $seconds)

@@ -12,8 +12,8 @@ use Throwable;
 /**
  * Gets jobs and calls a function for each, one at a time. Run more processes to do more at once.
  *
- * A job is done when the function returns. If it throws, the job comes again after a pause, until its MAXTRIES are used
- * up: see Failure. If it throws Bury, the job is dead at once.
+ * A job is done when the function returns. If it throws, the job comes again, later each time, until its MAXTRIES are
+ * used up: see Failure. If it throws Bury, the job is dead at once.
  */
 final class Worker
 {
@@ -139,7 +139,7 @@ final class Worker
         match (true) {
             $error === null => $this->consumer->finish($job, 'ACKJOB'),
             $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
-            $error instanceof Postpone => $this->postpone($job, max(1, $error->seconds)),
+            $error instanceof Postpone => $this->postpone($job, $error->seconds),
             default => $this->fail($job, $error),
         };
         if ($this->done !== null) {
@@ -163,8 +163,8 @@ final class Worker
     /** No command extends a TTL, so a job that would expire meanwhile is replaced, unless its TTL is a deadline. */
     private function postpone(Job $job, int $seconds): void
     {
-        $seconds = min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL);
-        $shown = $this->client->show($job->id);
+        $seconds = max(0, min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL));
+        $shown = $seconds === 0 ? null : $this->client->show($job->id);
         $expires = $shown !== null && $shown['ttl'] <= $seconds + $shown['retry'];
         $hasDeadline = hexdec(substr($job->id, -4)) * 60 < Client::USUAL_TTL; // the id ends with the TTL in minutes
         if ($expires && !$hasDeadline) {

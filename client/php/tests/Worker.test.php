@@ -88,7 +88,7 @@ return [
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $waits = [];
-        foreach (['error' => [7, 2], 'fail often' => [20, 5], 'fatal' => [8, 4]] as $body => [$tries, $minutes]) {
+        foreach (['error' => [8, 2], 'fail often' => [20, 5], 'fatal' => [9, 4]] as $body => [$tries, $minutes]) {
             $waits[$id = $client->add("q$tries", $body)] = $minutes;
             for (; $tries > 0; $tries--) {
                 $broker->do('GETJOB', 'WITHTRIES', 'FROM', $broker->show($id, 'queue'));
@@ -96,21 +96,21 @@ return [
             }
         }
         $waits[$client->add('q', 'fail with its own back-off', backoff: [120, 120])] = 2;
-        $worker = $start($broker, $record, 'q,q7,q20,q8');
+        $worker = $start($broker, $record, 'q,q8,q20,q9');
         foreach ($waits as $id => $minutes) {
             Check::until('the job waits', fn (): bool => $broker->show($id, 'backing-off') === 1);
             Check::same($minutes, (int) round($broker->show($id, 'next-requeue-within') / 60_000));
         }
     },
 
-    'a postponed job neither spins nor expires unnoticed' => function () use ($start): void {
+    'a postponed job does not expire unnoticed' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $client->add('long', 'postpone 200000', priority: 7, maxTries: 3, backoff: [2, 4]);
         $deadline = $client->add('q', 'postpone 100', ttl: 60);
-        $now = $client->add('q', 'postpone 0');
+        $last = $client->add('q', 'postpone 100');
         $worker = $start($broker, $record, 'long,q');
-        Check::until('the last job waits', fn (): bool => $broker->show($now, 'backing-off') === 1);
+        Check::until('the last job waits', fn (): bool => $broker->show($last, 'backing-off') === 1);
         Check::same('postponed beyond its TTL', $broker->show($deadline, 'reason'));
         [, [$successor]] = $broker->do('JSCAN', 'BUSYLOOP', 'QUEUE', 'long', 'STATE', 'active');
         $fields = ['body' => 'postpone 200000', 'delay' => 200000, 'priority' => 7, 'max-tries' => 3, 'backoff-max' => 4];
@@ -191,7 +191,7 @@ return [
         Check::same(1, $broker->do('QLEN', 'q'));
     },
 
-    'a killed worker: another one gets the job before its lease ends' => function () use ($start): void {
+    'a killed worker: another one gets the job at once' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $client->add('q', 'sleep 60', retry: 300);
