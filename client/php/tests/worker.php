@@ -7,6 +7,7 @@ declare(strict_types=1);
 use Disqo\Bury;
 use Disqo\Client;
 use Disqo\Job;
+use Disqo\Postpone;
 use Disqo\Tests\Record;
 use Disqo\Worker;
 
@@ -20,12 +21,15 @@ $handle = function (Job $job) use ($record): void {
         'sleep' => sleep((int) $argument), // a signal ends it
         'block' => shell_exec("sleep $argument"), // PHP runs no signal handler meanwhile
         'fail' => throw new RuntimeException($argument),
+        'error' => intdiv(1, 0),
+        'postpone' => throw new Postpone((int) $argument),
         'bury' => throw new Bury($argument),
         'spin' => (function (): void {
             while (true) {
                 usleep(10_000);
             }
         })(),
+        'fork' => pcntl_fork() === 0 ? exit() : pcntl_wait($status),
         'exit' => exit(1),
         'fatal' => trigger_error('fatal', E_USER_ERROR),
         'ok' => null,
