@@ -65,6 +65,21 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
+// TestWorkersOfPackages runs the worker in the README of each package. Their own tests cover the settings of frameworks.
+func TestWorkersOfPackages(t *testing.T) {
+	t.Parallel()
+	for _, lang := range []string{"python", "ruby", "php"} {
+		t.Run(lang, func(t *testing.T) {
+			t.Parallel()
+			text, err := os.ReadFile(filepath.Join(packages(t), lang, "README.md"))
+			require.NoError(t, err)
+			worker := regexp.MustCompile("```" + lang + "\n([^`]*Worker[^`]*)```").FindSubmatch(text)
+			require.NotNil(t, worker)
+			runners[lang](t, string(worker[1]))
+		})
+	}
+}
+
 var anyFence = regexp.MustCompile("(?m)^[ \t>]*(```|~~~).*$")
 
 // notRun returns the first lines of the code blocks that no test runs.
