@@ -195,7 +195,9 @@ func RemovalSize(name []byte, holders int) int {
 }
 
 // ElementSize returns the size of the record of an element with so many holders, without its body.
-func ElementSize(name []byte, holders int) int { return putFixed + len(name) + holdersSize(uint16(holders)) }
+func ElementSize(name []byte, holders int) int {
+	return putFixed + len(name) + holdersSize(uint16(holders))
+}
 
 // setTail says where the tail of a list is.
 func (s *jobTable) setTail(q *queue, side Side, fx *Effects) {
