@@ -35,9 +35,10 @@ groups:
           description: "If it does not come back, the others replace its copies. Then CLUSTER FORGET it."
       # Consumers may be connected to any node, so deliveries of all nodes count. One that was
       # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
+      # The bindings of Celery are jobs that stay queued.
       - alert: DisqoBacklogWithoutConsumers
         expr: |
-          disqo_queue_oldest_job_age_seconds > 600
+          disqo_queue_oldest_job_age_seconds{queue!~".*_kombu[.]binding[.].*"} > 600
           unless on (job, queue)
           sum by (job, queue) (
             increase(disqo_queue_job_events_total{event="delivered"}[10m])

@@ -99,3 +99,33 @@ func TestHeldJobsOverHTTP(t *testing.T) {
 	_, err = io.ReadAll(answer.Body)
 	require.NoError(t, err)
 }
+
+// A job that kills each of its workers waits from its fourth return on, and still uses up no try.
+func TestHeldJobThatKillsItsWorkers(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	c := s.Dial(t)
+	id := c.Job("q", "poison", "MAXTRIES", "1")
+	var tokens []int64
+	for range 5 {
+		worker := s.Dial(t)
+		job := servertest.Decode(t, worker.Do("GETJOB", "HELD", "WITHTOKEN", "WITHTRIES", "FROM", "q")).([]any)[0].([]any)
+		require.Equal(t, []any{id, int64(0)}, []any{job[1], job[6]})
+		tokens = append(tokens, job[4].(int64))
+		require.NoError(t, worker.Conn.Close())
+	}
+	require.GreaterOrEqual(t, tokens[4]-tokens[3], int64(990), "a token is the time of its delivery in milliseconds")
+}
+
+// A held job that its worker has given back with a delay keeps that delay when the connection ends.
+func TestHeldJobKeepsItsDelay(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	c, worker := s.Dial(t), s.Dial(t)
+	postponed, kept := c.Job("q", "postponed"), c.Job("q", "kept")
+	worker.Do("GETJOB", "HELD", "COUNT", "2", "FROM", "q")
+	worker.Do("NACK", postponed, "DELAY", "600")
+	require.NoError(t, worker.Conn.Close())
+	require.Contains(t, c.Do("GETJOB", "FROM", "q"), kept)
+	require.Equal(t, ":0\r\n", c.Do("QLEN", "q"))
+}

@@ -68,7 +68,11 @@ func (s *jobTable) Outdated(id *ID, value int64) bool {
 
 // HasDelivery reports whether a consumer still has the job of a delivery.
 func (s *jobTable) HasDelivery(id *ID, token int64) bool {
-	return s.is(id, Active) && s.tokens[*id].value == token
+	if !s.is(id, Active) || s.tokens[*id].value != token {
+		return false
+	}
+	a := s.slots.attributes(s.index.find(id))
+	return a == nil || a.flags&attrBackingOff == 0 // otherwise the consumer has given it back
 }
 
 // logToken writes the record of a token.

@@ -11,5 +11,6 @@
 //	memory.go               limits of the garbage collector
 //	client_memory.go, account.go, transfers.go    what clients hold, and maxmemory-clients
 //	waited_queues.go        the limit for queues that have only consumers
+//	returns.go              how long a held job waits that keeps killing its workers
 //	stats.go, slowlog.go, latency.go, monitors.go    statistics and monitoring
 package broker

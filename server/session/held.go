@@ -41,7 +41,9 @@ func (s *Session) returnHeld() {
 		return
 	}
 	for _, h := range s.held {
-		_, _ = s.Node.Nack(&h.id, node.Delivery{Token: h.token}, &node.Refusal{Delay: -1, Free: true}, &node.LogPos{})
+		if s.Node.HasDelivery(&h.id, h.token) {
+			_, _ = s.Node.Nack(&h.id, node.Delivery{Token: h.token}, &node.Refusal{Delay: s.Returns.Delay(h.id), Free: true}, &node.LogPos{})
+		}
 	}
 	s.held = nil
 }

@@ -15,7 +15,8 @@ export const pauses = (pause) => ({ refuses: pause === 'in' || pause === 'all', 
 // busy.
 function hasNoConsumers(q) {
   const all = totals(q)
-  return q.listed !== false && all.queued > 0 && all.consumers === 0 && all.out === 0 && all.active === 0 && idle(q.key)
+  const bindings = q.key.includes('_kombu.binding.') // those of Celery are jobs that stay queued
+  return q.listed !== false && !bindings && all.queued > 0 && all.consumers === 0 && all.out === 0 && all.active === 0 && idle(q.key)
 }
 
 // badgesOf returns the badges of a queue.
