@@ -46,7 +46,7 @@ var rules = map[string]rule{
 	"cmd/disqo-check-aof": {ours: []string{"aof", "store"}},
 
 	// Programs of users import these two.
-	"client":                {others: []string{goRedis}, tests: []string{"client/disqotest", testServer}},
+	"client":                {others: []string{goRedis}, tests: []string{"client/disqotest", testServer, "bench"}},
 	"client/disqotest":      {ours: []string{"client", "server", "server/config", "server/node"}, others: []string{goRedis}},
 	"client/internal/fleet": {tests: []string{"bench", "client", testServer, goRedis}},
 
