@@ -107,12 +107,15 @@ final class Broker
 
     /**
      * Returns a port that is free, as is the one of the bus, 10000 above it. Linux takes neither for the local end
-     * of a connection, and the tests of Python and Ruby have others.
+     * of a connection, and the tests of Python and Ruby have others. No port is used twice, because clients of
+     * earlier tests may still try it.
      */
     private static function freePort(): int
     {
+        static $next = null;
+        $next ??= random_int(0, 1999);
         do {
-            $port = random_int(15_000, 16_999);
+            $port = 15_000 + $next++ % 2000;
             $client = @stream_socket_server("tcp://127.0.0.1:$port");
             $bus = @stream_socket_server('tcp://127.0.0.1:' . ($port + 10_000));
         } while (!$client || !$bus);
