@@ -42,6 +42,8 @@ final class Broker
         }
         foreach ($nodes as $node) {
             Check::until('the nodes know each other', fn (): bool => count($node->do('HELLO')) === 2 + $size);
+            $linked = fn (): bool => !str_contains($node->do('CLUSTER', 'NODES'), 'disconnected');
+            Check::until('the nodes are linked', $linked);
         }
         return $nodes;
     }

@@ -79,6 +79,7 @@ return [
     'the loss of a node is no attempt' => function () use ($connect, $payload): void {
         [$lost, $other] = Broker::cluster(2);
         $connect($lost, ['retry_after' => 1])->pushRaw($payload('a'));
+        Check::until('the copy exists', fn (): bool => $other->do('JSCAN', 'BUSYLOOP')[1] !== []);
         $lost->kill();
         Check::same(1, $connect($other, ['block_for' => 10])->pop()->attempts());
     },

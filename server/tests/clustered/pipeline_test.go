@@ -94,7 +94,7 @@ func TestMixedPipeline(t *testing.T) {
 		string(servertest.Command("GETJOB", "TIMEOUT", "20000", "FROM", "m")))
 	s.eventually("ACKJOB does not wait for the ADDJOBs", func() bool { return other.Do("SHOW", known) == "*-1\r\n" || other.Do("SHOW", known) == "$-1\r\n" })
 	s.eventually("one of the three jobs is queued", func() bool { return other.Do("QLEN", "q") == ":1\r\n" })
-	s.eventually("one ADDJOB has timed out", func() bool { return infoNumber(t, other, "registered_jobs") <= 3 })
+	s.eventually("one ADDJOB has timed out", func() bool { return strings.Contains(other.Do("JSCAN", "BUSYLOOP", "STATE", "acked"), "D-") })
 	c.Silent(300 * time.Millisecond)
 	require.Equal(t, ":1\r\n", other.Do("QLEN", "q"), "GETJOB waits for the ADDJOBs")
 	isolate(proxies, 1, false)
