@@ -30,6 +30,7 @@ def cluster(tmp_path: Path) -> Iterator[List[Broker]]:
         for n in nodes[1:]:
             nodes[0].run("CLUSTER", "MEET", "127.0.0.1", n.port)
         until(lambda: all(len(n.run("HELLO")) == 5 for n in nodes), "the nodes know each other")
+        until(lambda: all("disconnected" not in str(n.run("CLUSTER", "NODES")) for n in nodes), "the nodes are linked")
         yield nodes
     finally:
         for n in nodes:

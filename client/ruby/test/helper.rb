@@ -28,6 +28,7 @@ class DisqoTest < Minitest::Test
     nodes = Array.new(3) { broker(name) }
     nodes.drop(1).each { |node| nodes[0].call("CLUSTER", "MEET", "127.0.0.1", node.port.to_s) }
     wait("the nodes know each other") { nodes.all? { |node| node.call("HELLO").size == 5 } }
+    wait("the nodes are linked") { nodes.none? { |node| node.call("CLUSTER", "NODES").include?("disconnected") } }
     nodes
   end
 
