@@ -1,3 +1,5 @@
+//go:build integration
+
 package compose_test
 
 import (
@@ -48,30 +50,23 @@ type container struct {
 	ip       string // in the network of the project, or "" if it is disconnected
 }
 
-// needDocker returns the command of Compose. Without Docker or Compose the test is skipped, but in CI it fails.
+// needDocker returns the command of Compose. Without Docker or Compose the test fails.
 func needDocker(t *testing.T) []string {
 	t.Helper()
-	missing := t.Skipf
-	if os.Getenv("DISQO_CI") != "" {
-		missing = t.Fatalf
-	}
-	if testing.Short() {
-		missing("a slow test")
-	}
 	works := func(name string, args ...string) bool {
 		ctx, cancel := context.WithTimeout(t.Context(), toolTimeout)
 		defer cancel()
 		return exec.CommandContext(ctx, name, args...).Run() == nil
 	}
 	if !works("docker", "version") {
-		missing("docker is not installed, or its engine does not run")
+		t.Fatal("docker is not installed, or its engine does not run")
 	}
 	for _, compose := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
 		if works(compose[0], append(compose[1:], "version")...) {
 			return compose
 		}
 	}
-	missing("neither docker compose nor docker-compose is installed")
+	t.Fatal("neither docker compose nor docker-compose is installed")
 	return nil
 }
 
