@@ -1,12 +1,15 @@
+//go:build integration
+
 package cli_test
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,13 +50,13 @@ var runners = map[string]func(t *testing.T, text string){
 // nodeModules is where Debian installs the libraries of Node.js.
 const nodeModules = "/usr/share/nodejs"
 
-// TestBlocks runs the programs and configurations of the manual. It fails if a page has a code block that no test runs.
+// TestBlocks runs the programs and configurations of the manual.
 func TestBlocks(t *testing.T) {
 	t.Parallel()
+	require.ElementsMatch(t, languages, slices.Collect(maps.Keys(runners)))
 	for _, page := range documents(t) {
 		text, err := os.ReadFile("../../../" + page)
 		require.NoError(t, err)
-		require.Empty(t, notRun(string(text)), "%s has code blocks that no test runs: see runners", page)
 		for _, block := range codeBlocks(t, page, string(text)) {
 			if run := runners[block.lang]; run != nil {
 				t.Run(page+"/"+block.lang, func(t *testing.T) {
@@ -77,31 +80,6 @@ func TestWorkersOfPackages(t *testing.T) {
 			require.NotNil(t, worker)
 			runners[lang](t, string(worker[1]))
 		})
-	}
-}
-
-var anyFence = regexp.MustCompile("(?m)^[ \t>]*(```|~~~).*$")
-
-// notRun returns the first lines of the code blocks that no test runs.
-func notRun(page string) (fences []string) {
-	rest := anyBlock.ReplaceAllStringFunc(page, func(block string) string {
-		lang := anyBlock.FindStringSubmatch(block)[2]
-		if lang != "console" && !shBlock.MatchString(block) && runners[lang] == nil {
-			fences = append(fences, anyFence.FindString(block))
-		}
-		return ""
-	})
-	return append(fences, anyFence.FindAllString(rest, -1)...)
-}
-
-func TestNotRun(t *testing.T) {
-	t.Parallel()
-	const block = "text\n\n%[1]s%[2]s\ncode\n%[1]s\n"
-	for _, lang := range []string{"console", "sh", "go", "conf"} {
-		require.Empty(t, notRun(fmt.Sprintf(block, "```", lang)))
-	}
-	for _, start := range [][2]string{{"```", "rust"}, {"```", ""}, {"```", "c#"}, {"   ```", "sh"}, {"~~~", "go"}, {"> ```", "go"}} {
-		require.Contains(t, notRun(fmt.Sprintf(block, start[0], start[1])), start[0]+start[1])
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cli_test
 
 import (
@@ -194,60 +196,4 @@ func ownNamespace(t *testing.T) []string {
 		servertest.Missing(t, "no permission to create a network namespace: %v %s", err, out)
 	}
 	return cmd
-}
-
-// documents returns the paths of all pages of the manual.
-func documents(t *testing.T) []string {
-	t.Helper()
-	pages := []string{"README.md", "client/README.md"}
-	for _, pattern := range []string{"docs/*.md", "docs/*/*.md"} {
-		more, err := filepath.Glob("../../../" + pattern)
-		require.NoError(t, err)
-		for _, path := range more {
-			pages = append(pages, strings.TrimPrefix(filepath.ToSlash(path), "../../../"))
-		}
-	}
-	require.Greater(t, len(pages), 10)
-	return pages
-}
-
-// codeBlock is a code block of a page. If it is in a list, its indentation is removed.
-type codeBlock struct{ lang, text string }
-
-var (
-	anyBlock    = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```$")
-	shellLine   = regexp.MustCompile(`(?m)^(?:    )? *(?:\$ |sudo |[A-Z_]+=\S* )*(?:(?:bin/)?disqo(?:-bench|-check-aof)?|redis-\w+|curl|nc|docker|docker-compose|kubectl|systemctl|go (?:run|test|build)|make|bash|sh) .*$`)
-	indentation = regexp.MustCompile(`(?m)^ {4,}\S.*$`)
-)
-
-// codeBlocks returns the code blocks of a page. It fails if commands are in a block that is neither sh nor console,
-// because only those are tested.
-func codeBlocks(t *testing.T, page, text string) (list []codeBlock) {
-	t.Helper()
-	for _, m := range anyBlock.FindAllStringSubmatch(text, -1) {
-		f := codeBlock{m[2], m[3]}
-		if m[1] != "" {
-			f.text = strings.TrimPrefix(strings.ReplaceAll("\n"+f.text, "\n"+m[1], "\n"), "\n")
-		}
-		list = append(list, f)
-		if f.lang != "console" && f.lang != "sh" {
-			require.Empty(t, shellLine.FindAllString(f.text, -1), "%s: commands must be in a console or sh block", page)
-		}
-	}
-	for _, line := range indentation.FindAllString(anyBlock.ReplaceAllString(text, ""), -1) {
-		require.NotRegexp(t, shellLine, line, "%s: commands must be in a console or sh block", page)
-	}
-	return list
-}
-
-func TestCodeBlocks(t *testing.T) {
-	t.Parallel()
-	const text = "a\n\n```console\ndisqo\n```\n1. b\n\n   ```sh\n   x \\\n     y\n   ```\n```\nport 1\n```\n"
-	require.Equal(t, []codeBlock{{"console", "disqo\n"}, {"sh", "x \\\n  y\n"}, {"", "port 1\n"}}, codeBlocks(t, "page", text))
-	for _, command := range []string{"$ redis-cli -p 7711 PING", "DISQO_PASSWORD=x disqo top", "sudo systemctl start disqo", "curl http://127.0.0.1", "bin/disqo-bench load"} {
-		require.Regexp(t, shellLine, command)
-	}
-	for _, other := range []string{"cmd/disqo      main", "port 7711", "disqo-check-aof", "make"} {
-		require.NotRegexp(t, shellLine, other)
-	}
 }

@@ -1,7 +1,9 @@
 // Package cli tests command line tools such as redis-cli, redis-benchmark, curl and nc with a broker, and runs the
 // commands and programs of the manual as a reader would type them. To run one test:
 //
-//	go test ./server/tests/cli -run TestReadme -v
+//	go test -tags integration ./server/tests/cli -run TestReadme -v
+//
+// Without the tag, the tests only check that each code block is of a kind that some test runs.
 //
 // The tools are in the Debian packages redis-tools, redis-server, beanstalkd, netcat-openbsd, curl, iproute2,
 // python3-redis, ruby-redis, php-redis and node-redis. A test whose tool is missing is skipped. With DISQO_CI=1, as

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cli_test
 
 import (
@@ -85,7 +87,6 @@ func startOther(t *testing.T, name string, args ...string) (port string) {
 }
 
 var (
-	shBlock   = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 	pagePort  = regexp.MustCompile(`\b(7711|6379|11300)\b|\bbeanstalk '`)
 	pageNames = map[string]string{"7711": "disqo", "6379": "redis", "11300": "beanstalkd", "beanstalk '": "beanstalkd"}
 )

@@ -1,31 +1,14 @@
+//go:build integration
+
 package cli_test
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
-
-// readme returns the console blocks of README.md.
-func readme(t *testing.T) (blocks []string) {
-	t.Helper()
-	text, err := os.ReadFile("../../../README.md")
-	if errors.Is(err, fs.ErrNotExist) && os.Getenv("DISQO_CI") != "1" {
-		t.Skip("README.md does not exist")
-	}
-	require.NoError(t, err)
-	for _, block := range consoleBlock.FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, block[1])
-	}
-	require.NotEmpty(t, blocks)
-	return blocks
-}
 
 // TestReadme executes the first commands of README.md, with another port.
 func TestReadme(t *testing.T) {
@@ -35,27 +18,6 @@ func TestReadme(t *testing.T) {
 	out := redisCLI(t, broker(t)).shell(blocks[1])
 	require.Regexp(t, `^mail\n`+jobID+`\nhello\n1$`, out)
 }
-
-// The blocks can be pasted into any terminal. No command follows one that never ends. There are no comments, because
-// zsh does not accept them there, and no placeholders such as <id>, because shells read them as files.
-func TestReadmeCanBePasted(t *testing.T) {
-	t.Parallel()
-	runs := regexp.MustCompile(`^(go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
-	for _, block := range readme(t) {
-		lines := strings.Split(strings.TrimSpace(block), "\n")
-		for i, line := range lines {
-			require.NotRegexp(t, `(^| )#|<[a-z]`, line)
-			if runs.MatchString(line) {
-				require.Equal(t, len(lines)-1, i, "%s never ends, so this command does not run: %s", line, lines[len(lines)-1])
-			}
-		}
-	}
-	require.Regexp(t, runs, "disqo disqo.conf --port 7711")
-	require.NotRegexp(t, runs, "disqo --port 7711 &")
-	require.NotRegexp(t, runs, "disqo --help")
-}
-
-var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```$")
 
 // shell runs lines of the README with sh.
 func (c tool) shell(lines string) string {
@@ -70,9 +32,6 @@ func (c tool) shell(lines string) string {
 // TestReadmeMail executes the example of dead jobs as one script.
 func TestReadmeMail(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("a slow test")
-	}
 	var script string
 	for _, block := range readme(t) {
 		if strings.Contains(block, "MAXTRIES") || strings.Contains(block, "$news") {
