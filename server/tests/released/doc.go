@@ -1,6 +1,7 @@
 // Package released tests that everything that programs and users can rely on since a release still works the same: the
 // broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
 // (TestClientPackages) and a rolling upgrade (TestUpgrade). It also tests that the archives contain all licences.
+// The tests that need the Git history or other languages have the build tag integration.
 //
 // testdata has a folder for each release. Its lists have one line for each fact: a command and its reply, a directive
 // and its default, an option, an exit code, an HTTP path and its fields, a metric, a parameter of a client's method. A
@@ -13,6 +14,6 @@
 //
 //	git worktree add /tmp/release <commit>
 //	cp -r server/tests/{released,servertest,threads} /tmp/release/server/tests/
-//	(cd /tmp/release && go test ./server/tests/released -run 'Interface|Exports' -record)
+//	(cd /tmp/release && go test -tags integration ./server/tests/released -run 'Interface|Exports' -record)
 //	cp -r /tmp/release/server/tests/released/testdata/<commit> server/tests/released/testdata/
 package released

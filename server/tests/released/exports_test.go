@@ -8,13 +8,11 @@ import (
 	"io"
 	"maps"
 	"os"
-	"path/filepath"
+	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 const (
@@ -22,43 +20,10 @@ const (
 	module   = "github.com/disqo/disqo/"
 )
 
-// languages are the client packages that are not in Go: the folder in client, the interpreter and the file extension.
-var languages = []struct{ name, interpreter, extension string }{
-	{"python", "/usr/bin/python3", ".py"},
-	{"ruby", "ruby", ".rb"},
-	{"php", "php", ".php"},
-}
-
-// The client packages still export all that they did in each release, with the same signatures. An optional parameter
-// may be added at the end.
+// The Go packages still export all that they did in each release, with the same signatures.
 func TestExports(t *testing.T) {
 	t.Parallel()
-	t.Run("go", func(t *testing.T) {
-		t.Parallel()
-		goExports(t, "client", "client/disqotest").hold(t, "go")
-	})
-	for _, l := range languages {
-		t.Run(l.name, func(t *testing.T) {
-			t.Parallel()
-			seen := newFacts()
-			for key, value := range parse(interpret(t, l.interpreter, checkout, "testdata/exports/list"+l.extension)) {
-				seen.note(value, key)
-			}
-			require.NotEmpty(t, seen.keys)
-			seen.hold(t, l.name)
-		})
-	}
-}
-
-// interpret runs a script with the client packages of the sources in root, and returns its output.
-func interpret(t *testing.T, interpreter, root, script string, args ...string) string {
-	t.Helper()
-	packages, err := filepath.Abs(filepath.Join(root, "client"))
-	require.NoError(t, err)
-	env := []string{
-		"PYTHONPATH=" + packages + "/python", "PYTHONDONTWRITEBYTECODE=1", "RUBYLIB=" + packages + "/ruby/lib", "PHP_SOURCES=" + packages + "/php/src",
-	}
-	return output(t, env, servertest.Need(t, interpreter), append([]string{script}, args...)...)
+	goExports(t, "client", "client/disqotest").hold(t, "go")
 }
 
 // goExports records the exported names of packages of this module, with their types.
@@ -67,8 +32,10 @@ func goExports(t *testing.T, paths ...string) *facts {
 	for i := range paths {
 		paths[i] = module + paths[i]
 	}
-	list := output(t, nil, "go", append([]string{"list", "-export", "-f", "{{.ImportPath}}" + between + "{{.Export}}"}, paths...)...)
-	compiled := maps.Collect(parse(list))
+	args := append([]string{"list", "-export", "-f", "{{.ImportPath}}" + between + "{{.Export}}"}, paths...)
+	list, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+	require.NoError(t, err, "%s", list)
+	compiled := maps.Collect(parse(string(list)))
 	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
 	seen := newFacts()
 	for _, path := range paths {

@@ -15,6 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// releases are the released commits, the oldest first.
+var releases = []string{"1a4eecd", "1de8fb5"}
+
+var latest = releases[len(releases)-1]
+
 var record = flag.Bool("record", false, "write the lists of the latest release")
 
 // facts are the recorded facts about the programs, in this order.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package released
 
 import (
@@ -10,11 +12,6 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// releases are the released commits, the oldest first.
-var releases = []string{"1a4eecd", "1de8fb5"}
-
-var latest = releases[len(releases)-1]
 
 // sources returns a directory with the files of a release, from the history of this repository.
 func sources(t *testing.T, release string) string {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package released
 
 import (
@@ -13,6 +15,30 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
+
+// languages are the client packages that are not in Go: the folder in client, the interpreter and the file extension.
+var languages = []struct{ name, interpreter, extension string }{
+	{"python", "/usr/bin/python3", ".py"},
+	{"ruby", "ruby", ".rb"},
+	{"php", "php", ".php"},
+}
+
+// The packages of the other languages still export all that they did in each release, with the same signatures. An
+// optional parameter may be added at the end.
+func TestExportsOfOtherLanguages(t *testing.T) {
+	t.Parallel()
+	for _, l := range languages {
+		t.Run(l.name, func(t *testing.T) {
+			t.Parallel()
+			seen := newFacts()
+			for key, value := range parse(interpret(t, l.interpreter, checkout, "testdata/exports/list"+l.extension)) {
+				seen.note(value, key)
+			}
+			require.NotEmpty(t, seen.keys)
+			seen.hold(t, l.name)
+		})
+	}
+}
 
 // transcript is what each program in testdata/programs prints.
 const transcript = `one job for a key: true
@@ -66,10 +92,21 @@ func runPrograms(t *testing.T, root, goProgram string) {
 	}
 }
 
+// interpret runs a script with the client packages of the sources in root, and returns its output.
+func interpret(t *testing.T, interpreter, root, script string, args ...string) string {
+	t.Helper()
+	packages, err := filepath.Abs(filepath.Join(root, "client"))
+	require.NoError(t, err)
+	env := []string{
+		"PYTHONPATH=" + packages + "/python", "PYTHONDONTWRITEBYTECODE=1", "RUBYLIB=" + packages + "/ruby/lib", "PHP_SOURCES=" + packages + "/php/src",
+	}
+	return output(t, env, servertest.Need(t, interpreter), append([]string{script}, args...)...)
+}
+
 // output runs a program with more environment variables, and returns its standard output. The program must succeed.
 func output(t *testing.T, env []string, program string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // go list may have to compile the broker
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var complaints strings.Builder
 	cmd := exec.CommandContext(ctx, program, args...)
