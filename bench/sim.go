@@ -85,9 +85,9 @@ func Sim(ctx context.Context, o SimOptions) (r SimReport, err error) {
 	return r, errors.Join(err, record(o.Record, &r))
 }
 
-// String returns the report in a few lines.
+// String returns the totals, the table of checks and excuses, and the failure if there is one.
 func (r *SimReport) String() string {
-	return fmt.Sprintf("from seed %d: %v\n%s%.1f cluster-hours recorded in all\n", r.Seed, r.Total, r.Failure, r.Recorded)
+	return fmt.Sprintf("from seed %d: %v\n%v%s%.1f cluster-hours recorded in all\n", r.Seed, r.Total, r.Total.Checks, r.Failure, r.Recorded)
 }
 
 // recordHead is the first line of a record. Each other line describes a run. cluster-hours are simulated hours, and

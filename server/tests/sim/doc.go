@@ -1,7 +1,7 @@
 // Package sim simulates whole clusters under faults, and tests that they keep their promises to clients. The seed
 // decides everything that happens, so each failure can be repeated:
 //
-//	go test ./server/tests/sim                                                 # 10 seconds of seeds
+//	go test ./server/tests/sim                                                 # a few seeds
 //	go test ./server/tests/sim -run '^TestSeed$' -v -sim.seed 42               # one seed
 //	go test ./server/tests/sim -run '^TestSeed$' -v -sim.seed 42 -sim.job 3    # the history of its third job
 //
@@ -23,6 +23,7 @@
 //	plan.go       the steps, and how a seed draws them
 //	clients.go    runs the steps that are commands
 //	job.go        what must be true of a job, and the check of each delivery
+//	checks.go     counts the checks and their excuses
 //	producers.go  ADDJOB
 //	consumers.go  GETJOB and ACKJOB
 //	commands.go   the other commands

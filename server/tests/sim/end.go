@@ -185,7 +185,7 @@ func (s *sim) failDrain() {
 func (s *sim) checkLost() {
 	for _, j := range s.clients.jobs {
 		s.clients.checkOneStays(j)
-		if j.answered && !j.settled() && !j.atMostOnce && !j.ackSent && !j.mayBeLost() && s.now < j.expires {
+		if j.answered && !j.atMostOnce && s.violates("lost", j, !j.settled() && !j.ackSent && s.now < j.expires, excuse("copies lost").when(j.mayBeLost())) {
 			s.fail("lost", j, "%v is lost, although ADDJOB returned its ID; %d nodes lost their copy", j, j.lost)
 		}
 	}

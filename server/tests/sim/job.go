@@ -52,6 +52,7 @@ type job struct {
 	lostAt        int64  // when the last one did
 	flushed       bool   // a FLUSHALL deleted a copy, which is not replaced
 	handedOverBy  *proc  // the last node that handed its copy over before it left
+	checks        []jobCheck
 }
 
 // settled reports whether clients no longer expect the job: it was refused, deleted, acknowledged, or delivered once.

@@ -20,6 +20,7 @@ type Total struct {
 	Delivered  int
 	Duplicates int
 	Acked      int
+	Checks     Checks
 	Failed     *Result // the failure with the lowest seed, or nil
 }
 
@@ -42,7 +43,7 @@ func (t *Total) Rate() float64 { return t.Simulated.Seconds() / max(t.Took.Secon
 func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Total)) *Total {
 	var (
 		mu    sync.Mutex
-		total Total
+		total = Total{Checks: Checks{}}
 		next  atomic.Int64
 		wg    sync.WaitGroup
 		began = time.Now()
@@ -84,6 +85,7 @@ func (t *Total) add(r *Result) {
 	t.Delivered += r.Delivered
 	t.Duplicates += r.Duplicates
 	t.Acked += r.Acked
+	t.Checks.add(r.Checks)
 	if r.Failure != nil && (t.Failed == nil || r.Seed < t.Failed.Seed) {
 		t.Failed = r
 	}

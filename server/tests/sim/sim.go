@@ -61,6 +61,7 @@ type Result struct {
 	Duplicates int // deliveries of a job that had been delivered before
 	Acked      int // acknowledged jobs
 	Drain      time.Duration
+	Checks     Checks
 	Failure    *Failure // nil if there was none
 }
 
@@ -117,7 +118,7 @@ func newSim(o Options) *sim {
 	s.net.init(s)
 	s.clients.init(s)
 	s.faults.init(s)
-	s.result = Result{Seed: o.Seed, Nodes: o.Nodes, Steps: len(s.plan)}
+	s.result = Result{Seed: o.Seed, Nodes: o.Nodes, Steps: len(s.plan), Checks: Checks{}}
 	return s
 }
 

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"flag"
 	"os"
 	"runtime"
@@ -15,9 +14,7 @@ import (
 
 var (
 	simSeed  = flag.Uint64("sim.seed", 1, "TestSeed: the seed; TestSeeds: the first seed, or 0 for new seeds")
-	simSeeds = flag.Int("sim.seeds", 0, "TestSeeds: number of seeds; 0: as many as -sim.for allows")
-	simFor   = flag.Duration("sim.for", 0, "TestSeeds: real time; 0: 10 seconds, or 2 with -short")
-	simLeast = flag.Int("sim.least", 1, "TestSeeds: fail if fewer seeds are simulated")
+	simCount = flag.Int("sim.count", 8, "TestSeeds: number of seeds")
 	simTime  = flag.Duration("sim.time", 10*time.Minute, "simulated time of load and faults")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
@@ -27,33 +24,21 @@ var (
 // explainTime limits the search for the steps that cause a failure.
 const explainTime = time.Minute
 
-// Simulations with faults break no promise. Run it for longer with -sim.for, or with new seeds with -sim.seed 0.
+// Simulations with faults break no promise. Run more seeds with -sim.count, or new ones with -sim.seed 0.
 func TestSeeds(t *testing.T) {
 	o := Options{Seed: *simSeed, Time: *simTime, Nodes: *simNodes}
 	if o.Seed == 0 {
 		o.Seed = uint64(time.Now().UnixNano()) / 1000
 	}
-	timeout := *simFor
-	if timeout == 0 {
-		if timeout = 10 * time.Second; testing.Short() {
-			timeout = 2 * time.Second
-		}
-	}
-	ctx := t.Context()
-	if *simSeeds == 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, timeout)
-		defer cancel()
-	}
-	total := Many(ctx, o, *simSeeds, runtime.GOMAXPROCS(0), func(*Total) {})
-	t.Logf("from seed %d: %v", o.Seed, total)
+	total := Many(t.Context(), o, *simCount, runtime.GOMAXPROCS(0), func(*Total) {})
+	t.Logf("from seed %d: %v\n%v", o.Seed, total, total.Checks)
 	if total.Failed != nil {
 		o.Seed = total.Failed.Seed
 		var b strings.Builder
 		Explain(&b, o, explainTime)
 		t.Fatal(b.String())
 	}
-	require.GreaterOrEqual(t, total.Seeds, *simLeast)
+	require.Equal(t, *simCount, total.Seeds)
 	require.NotZero(t, total.Delivered)
 }
 
