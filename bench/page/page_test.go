@@ -2,11 +2,8 @@ package page
 
 import (
 	"encoding/xml"
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +35,7 @@ func fullReport() compare.Report {
 		r.Memory = append(r.Memory, compare.Memory{System: s, Jobs: 1000, Bytes: f(200)})
 		r.Delivery = append(r.Delivery, compare.Delivery{System: s, Rate: 1000, P50: f(30), P99: f(100), P50Ratio: f(1), P99Ratio: f(1)})
 		r.Recovery = append(r.Recovery, compare.Recovery{System: s, Jobs: 1000, LogBytes: 5e6, Seconds: f(2), Ratio: f(1)})
+		r.Breadth = append(r.Breadth, compare.Breadth{System: s, Case: "one queue", Produce: f(9), Consume: f(8)})
 		for _, n := range []int{10_000, 100_000} {
 			r.Growth = append(r.Growth, compare.Growth{System: s, Stored: n, Bytes: 200, Produce: 4e5, Both: 5e4, Server: 12, Fetch: l})
 		}
@@ -45,46 +43,86 @@ func fullReport() compare.Report {
 	return r
 }
 
-// Update replaces the old tables and plots, and changes nothing else in the page.
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestManualShowsTheDataFile(t *testing.T) {
+	t.Parallel()
+	results, err := Read("../results.tsv")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "performance.md"), []byte(read(t, "../../docs/performance.md")), 0o644))
+	require.NoError(t, Update(filepath.Join(dir, "performance.md"), results))
+	for _, file := range []string{"performance.md", "performance/" + chartFile} {
+		require.Equal(t, read(t, dir, file), read(t, "../../docs", file), "run: go run ./cmd/disqo-bench page -results bench/results.tsv")
+	}
+}
+
+// A new measurement has the same metrics as the data file, and survives Write and Read.
+func TestResults(t *testing.T) {
+	t.Parallel()
+	report := fullReport()
+	results := Results(&report)
+	path := filepath.Join(t.TempDir(), "results.tsv")
+	require.NoError(t, Write(path, results))
+	require.Contains(t, read(t, path),
+		"\n2026-11-20T12:00Z\tabc\ta machine\t3\t16\tmemory\t1\tthroughput\t128\t16\tboth\tother\tratio\t1.5\t0.5\t2.5\n")
+	again, err := Read(path)
+	require.NoError(t, err)
+	require.Equal(t, results, again)
+
+	metrics := func(results []Result) map[string]bool {
+		all := map[string]bool{}
+		for _, r := range results {
+			all[r.Part+" "+r.Metric] = true
+		}
+		return all
+	}
+	recorded, err := Read("../results.tsv")
+	require.NoError(t, err)
+	require.Equal(t, metrics(recorded), metrics(results))
+}
+
+func TestReadRefusesOtherFiles(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "results.tsv")
+	for text, want := range map[string]string{"": "does not begin with", header + "\na\tb\n": ":2 has 2 columns"} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+		_, err := Read(path)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+// Update replaces the old table, and changes nothing else in the page.
 func TestUpdate(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "performance.md")
+	dir := t.TempDir()
+	path := filepath.Join(dir, "speed.md")
 	require.NoError(t, os.WriteFile(path, []byte("# Head\n"+begin+"\nold\n"+end+"\ntail\n"), 0o644))
-	for range 2 {
-		require.NoError(t, Update(path, []compare.Report{fullReport()}))
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		require.True(t, strings.HasPrefix(string(text), "# Head\n"+begin+"\n"), "%s", text)
-		require.True(t, strings.HasSuffix(string(text), end+"\ntail\n"), "%s", text)
-		require.NotContains(t, string(text), "old")
-		for _, want := range []string{
-			"### Log: memory; one node each", "2026-11-20 12:00 UTC, commit abc, a machine. 3 runs, 16 producers and 16 consumers.",
-			"| 128 B, depth 16 | produce | consume | both |\n|---|---|---|---|\n| disqo | 120.0 k · 7.0 s |",
-			"| other | 120.0 k · **1.50 (0.50–2.50)** · 7.0 s |", "| other | 1000 | 200 (199–201) |", "![Memory of a stored job](performance/memory.svg)",
-		} {
-			require.Contains(t, string(text), want)
-		}
+	report := fullReport()
+	report.Systems[1] = "a&b"
+	require.NoError(t, Update(path, Results(&report)))
+	require.Equal(t, "# Head\n"+begin+"\n\n!["+chartTitle+`](speed/throughput.svg)
+
+Thousands of jobs per second, produced / consumed:
+
+| setup | bytes | batch | Disqo | a&b |
+|---|--:|--:|--:|--:|
+| memory | 128 | 1 | 120.0 / 120.0 | 120.0 / 120.0 |
+| memory | 128 | 16 | 120.0 / 120.0 | 120.0 / 120.0 |
+
+Measured on 2026-11-20 at commit abc: a machine.
+
+`+end+"\ntail\n", read(t, path))
+	var chart struct {
+		Texts []string `xml:"text"`
 	}
-	plots, err := filepath.Glob(filepath.Join(filepath.Dir(path), "performance", "*.svg"))
-	require.NoError(t, err)
-	require.Len(t, plots, 4)
-	for _, p := range plots {
-		f, err := os.Open(p)
-		require.NoError(t, err)
-		texts := 0
-		for d := xml.NewDecoder(f); ; {
-			token, err := d.Token()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			require.NoError(t, err, p)
-			if e, ok := token.(xml.StartElement); ok && e.Name.Local == "text" {
-				texts++
-			}
-		}
-		require.Greater(t, texts, 5, p)
-		require.NoError(t, f.Close())
-	}
+	require.NoError(t, xml.Unmarshal([]byte(read(t, dir, "speed", chartFile)), &chart))
+	require.Equal(t, []string{chartTitle, "Disqo", "a&b", "memory, batch 1", "120.0", "120.0", "memory, batch 16", "120.0", "120.0"}, chart.Texts)
 }
 
 func TestUpdateNeedsAPlace(t *testing.T) {

@@ -53,8 +53,7 @@ var notByTestConsole = map[string]map[string]string{
 		"disqo top                                        # the broker on": "needs a terminal and other machines: the tests in cmd/disqo/top use each option",
 	},
 	"docs/performance.md": {
-		"make performance AGAINST=disque=path/to/disque-server,": "takes an hour and a half, and needs Disque",
-		"make compare AGAINST=list":                              "takes minutes: the tests in bench/compare use fewer jobs",
+		"make performance AGAINST=disque=path/to/disque-server,": "takes 25 minutes, and needs Disque",
 	},
 	"docs/security.md": {
 		"redis-cli -p 7712 --tls --cacert ca.pem": "is interactive and needs certificates: see TestTLSAndUsers",
@@ -69,7 +68,7 @@ var setup = map[string]string{
 }
 
 // shorter replaces options that take too long for a test.
-var shorter = strings.NewReplacer("-jobs 1000000 ", "-jobs 1000 ", "sim -for 1m", "sim -for 1s")
+var shorter = strings.NewReplacer("sim -for 1m", "sim -for 1s")
 
 // background matches commands that end with "&". The shell functions of the test already start each broker in the
 // background, and wait until it is ready.
