@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/server/httpapi"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/stats"
 )
 
 // joinTimeout is how long a node with the directive join is not ready if it finds no other node. After that it may be
@@ -99,8 +100,8 @@ func asLogin(who httpapi.Login) broker.Login {
 func (h httpBroker) Queues() []node.QueueStat { return h.s.listed.list(h.s.Node) }
 
 // ClusterQueues implements httpapi.Broker.
-func (h httpBroker) ClusterQueues() (queues map[string]node.QueueFigures, nodes int) {
-	return h.s.Node.ClusterQueues()
+func (h httpBroker) ClusterQueues() (queues map[string]stats.Queue, nodes int) {
+	return h.s.Node.ClusterStats().Queues()
 }
 
 // Dashboard implements httpapi.Broker.

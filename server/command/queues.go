@@ -10,7 +10,7 @@ import (
 // QLEN queue [CLUSTER]
 func qLen(s *session.Session, args [][]byte) {
 	if len(args) > 2 {
-		q, _, _ := s.Node.ClusterQueue(args[1])
+		q, _, _ := s.Node.ClusterStats().Queue(args[1])
 		s.Reply.Int(q.Queued)
 		return
 	}
@@ -109,7 +109,7 @@ func qStat(s *session.Session, args [][]byte) {
 
 // qStatCluster is QSTAT queue CLUSTER. What QSTAT FULL also has, has the same name.
 func qStatCluster(s *session.Session, name []byte) {
-	q, nodes, ok := s.Node.ClusterQueue(name)
+	q, nodes, ok := s.Node.ClusterStats().Queue(name)
 	if !ok {
 		s.Reply.NullArray()
 		return

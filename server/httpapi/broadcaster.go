@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/stats"
 )
 
 // The broadcaster reads the state of the broker each second if there are subscribers, and else only for each sample. If
@@ -189,7 +190,7 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		t.lastRefresh = b.refreshes
 		t.updateRates(&q.Counts, q.Created, since, now)
 		t.frame.set(q)
-		var total *node.QueueFigures
+		var total *stats.Queue
 		if cluster != nil {
 			in := cluster[q.Name]
 			total, t.frame.Cluster = &in, newClusterFrame(&in)
@@ -222,11 +223,11 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 }
 
 // sumFigures returns the sum of the totals of all queues, or nil if there is no other node.
-func sumFigures(queues map[string]node.QueueFigures) *node.QueueFigures {
+func sumFigures(queues map[string]stats.Queue) *stats.Queue {
 	if queues == nil {
 		return nil
 	}
-	sum := &node.QueueFigures{}
+	sum := &stats.Queue{}
 	for _, q := range queues {
 		sum.Add(q)
 	}
@@ -254,7 +255,7 @@ func rate(n uint64, seconds float64) float64 { return math.Round(float64(n)/seco
 
 // addSample adds a sample to the history. It adds it to f too, unless all its numbers are 0. total has the totals of
 // the cluster, or is nil if there is no other node.
-func (t *tracker) addSample(f *frame, key string, queued int, total *node.QueueFigures) {
+func (t *tracker) addSample(f *frame, key string, queued int, total *stats.Queue) {
 	v := sample{uint32(t.in - t.baseIn), uint32(t.out - t.baseOut), uint32(queued)}
 	t.baseIn, t.baseOut = t.in, t.out
 	if total == nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/stats"
 )
 
 // Broker is the server behind the HTTP API. Its methods may be called from any goroutine.
@@ -29,7 +30,7 @@ type Broker interface {
 	Queues() []node.QueueStat
 	// ClusterQueues returns the totals of all queues in the cluster by name, and how many nodes they include. It
 	// returns nil if there is no other node.
-	ClusterQueues() (queues map[string]node.QueueFigures, nodes int)
+	ClusterQueues() (queues map[string]stats.Queue, nodes int)
 	// Dashboard returns which pages there are: "yes", "ro" (without buttons) or "no".
 	Dashboard() string
 	// MaxJob returns the size of the largest body of a job in bytes.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/stats"
 )
 
 // frame is the data of an event of /v1/events. A "state" event has everything, a "change" event only what changed.
@@ -75,7 +76,7 @@ type clusterFrame struct {
 	Queues    int   `json:"queues,omitempty"` // that exist; only for all queues together
 }
 
-func newClusterFrame(q *node.QueueFigures) clusterFrame {
+func newClusterFrame(q *stats.Queue) clusterFrame {
 	return clusterFrame{
 		Queued: q.Queued, Active: q.Active, Delayed: q.Delayed, Dead: q.Dead, Oldest: q.Oldest, Consumers: q.Consumers, In: q.InRate, Out: q.OutRate,
 	}

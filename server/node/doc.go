@@ -30,15 +30,14 @@
 //	log_compactor.go    when old parts of the log are rewritten and deleted
 //	log_rewrite.go      how they are rewritten
 //	log_time.go         the time in the log
-//	log_info.go         figures of the log
+//	log_info.go         statistics of the log
 //	peers.go            the other nodes
 //	peers_view.go       which of them can be reached
 //	peers_messages.go   send and receive messages
 //	peers_repair.go     replace the copies of lost peers
 //	peers_drain.go      give jobs away when the node leaves the cluster
 //	peers_retire.go     hand jobs over before the process ends
-//	figures.go          how many jobs the queues have in the whole cluster
-//	figures_messages.go what the nodes say to each other about that
+//	stats.go            what package stats needs from the node
 //	read.go             look at jobs and queues
 //	scan.go             visit all jobs or queues in small steps
 //	memory.go           memory levels and eviction
@@ -54,6 +53,6 @@
 // their mutexes, and without a reservation in the log. Node.logMu and peers.resetMu are taken before a gate, so the owner of
 // a Hold must not take them.
 //
-// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu, figures.mu and schedules.mu. These are never
+// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu, schedules.mu and that of package stats. These are never
 // held together with it: peers.mu and compactor.mu.
 package node

@@ -17,7 +17,7 @@ type journal struct {
 	earlier      aof.Sizes // counters of the logs that the node had before
 }
 
-// sizes returns the figures of the log. Its counters include all logs since the node started.
+// sizes returns the statistics of the log. Its counters include all logs since the node started.
 func (j *journal) sizes() aof.Sizes {
 	s, e := j.log.Sizes(), &j.earlier
 	s.Batches += e.Batches

@@ -71,7 +71,7 @@ func fillAndEmpty(t *testing.T, seed uint64) {
 // The disk of a node is full while another node restarts. Later, its waiting consumer still gets a job from there.
 func TestFullDiskWhileAPeerRestarts(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	full, other := c.nodes[0], c.nodes[1]
 	o := LogOptions{FS: memfs.New(), Dir: logDir, Policy: aof.No, SegmentSize: 64 << 10}
 	o.FS.(*memfs.FS).SetCapacity(4 * o.SegmentSize)

@@ -19,7 +19,7 @@ type LogInfo struct {
 	Err          error          // why the log failed
 }
 
-// LogInfo returns the state and the figures of the log.
+// LogInfo returns the state and the statistics of the log.
 func (n *Node) LogInfo() LogInfo {
 	j := n.journal.Load()
 	if j == nil {

@@ -63,7 +63,6 @@ type lookupPeers struct {
 	known   store.Set // all, reachable or not
 	current store.Set // they answer and know LOOKUP
 	older   store.Set // they answer, but do not know it
-	mute    bool      // one of these does not even send figures
 }
 
 // add adds a node. last is the highest kind of message that it knows.
@@ -73,7 +72,7 @@ func (p *lookupPeers) add(number uint16, answers bool, last store.Kind) {
 	case last >= store.MsgFound:
 		p.current = p.current.With(number)
 	default:
-		p.older, p.mute = p.older.With(number), p.mute || last < store.MsgFigures
+		p.older = p.older.With(number)
 	}
 }
 

@@ -12,14 +12,14 @@ import (
 )
 
 // addAlone adds a job of which no other node gets a copy.
-func (m *figuresNode) addAlone(queue string) store.ID {
+func (m *testNode) addAlone(queue string) store.ID {
 	id, _, err := m.Add(&store.Spec{Queue: []byte(queue), Body: []byte("b"), Retry: 300, TTL: 86400, Repl: 1, Sync: 1}, false, &LogPos{})
 	require.NoError(m.c.t, err)
 	return id
 }
 
 // find begins a lookup. The result gets one element when that has ended.
-func (m *figuresNode) find(id store.ID) *[][]string {
+func (m *testNode) find(id store.ID) *[][]string {
 	var results [][]string
 	require.NoError(m.c.t, m.WhenFound(&id, func(queues []string) error {
 		results = append(results, queues)
@@ -39,7 +39,7 @@ func sameHash(queue string) string {
 
 func TestLookup(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 3)
+	c := newTestCluster(t, 3)
 	n, holder := c.nodes[0], c.nodes[2]
 	n.addAlone(sameHash("billing"))
 	id := holder.addAlone("billing")
@@ -63,7 +63,7 @@ func TestLookup(t *testing.T) {
 // Each node may be asked at a moment when it does not have a job that changes its node.
 func TestLookupAsksTwice(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	n, peer := c.nodes[0], c.nodes[1]
 	id := peer.addAlone("q")
 	l, err := n.lookUp(&id, false)
@@ -80,7 +80,7 @@ func TestLookupAsksTwice(t *testing.T) {
 
 func TestFailedActionOfLookupRunsAgain(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	id, calls := c.nodes[1].addAlone("q"), 0
 	require.NoError(t, c.nodes[0].WhenFound(&id, func([]string) error {
 		if calls++; calls < 3 {
@@ -96,7 +96,7 @@ func TestFailedActionOfLookupRunsAgain(t *testing.T) {
 
 func TestLookupsAreBounded(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 3)
+	c := newTestCluster(t, 3)
 	n := c.nodes[0]
 	id, other := c.nodes[1].addAlone("q"), c.nodes[2].addAlone("q")
 	c.nodes[1].stopped = true
@@ -114,26 +114,19 @@ func TestLookupsAreBounded(t *testing.T) {
 	require.Zero(t, n.lookups.deferred)
 }
 
-// A node of version 0.2 gets no LOOKUP, and does not count as one of version 0.1. The figures say which queues it may have.
+// A node of version 0.2 gets no LOOKUP. The statistics say which queues it may have.
 func TestLookupWithOlderNodes(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 3)
+	c := newTestCluster(t, 3)
 	n, old := c.nodes[0], c.nodes[2]
 	old.kinds = uint8(lastKindOf02)
 	twin := sameHash("billing")
 	old.addAlone(twin)
 	c.run(10 * time.Second)
-	require.True(t, n.peers.view.Load().Older.Empty())
 
 	plain, doubtful := n.find(old.addAlone("sms")), n.find(old.addAlone("billing"))
 	c.run(4 * time.Second)
 	require.Equal(t, [][]string{{"sms"}}, *plain)
 	require.Len(t, *doubtful, 1)
 	require.ElementsMatch(t, []string{"billing", twin}, (*doubtful)[0], "a queue that was new at the question counts, too")
-
-	old.kinds = uint8(store.MsgFigures) - 1
-	c.run(time.Second)
-	require.Equal(t, 1, n.peers.view.Load().Older.Len())
-	id := old.addAlone("sms")
-	require.ErrorIs(t, n.WhenFound(&id, nil), ErrCannotLookUp)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -59,7 +60,7 @@ type state struct {
 	ending   atomic.Bool // the node's process is about to end
 	drain    drain
 	handOver handOver
-	figures  figures
+	stats    *stats.Cluster
 	lookups  lookups
 }
 
@@ -92,7 +93,7 @@ func New(o Options) (*Node, error) {
 	}
 	n.timers.init()
 	n.initSchedules()
-	n.figures.reset()
+	n.stats = stats.New(statsNode{n})
 	return n, nil
 }
 

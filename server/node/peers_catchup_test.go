@@ -15,7 +15,7 @@ import (
 func TestManyBroadcastPurges(t *testing.T) {
 	t.Parallel()
 	const queues = 5000
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	c.run(time.Second)
 	for i := range queues {
 		sp := spec(fmt.Sprint("q", i), "b")
@@ -34,7 +34,7 @@ func TestManyBroadcastPurges(t *testing.T) {
 // QPURGE frees the keys of finished jobs at all nodes, also at one that is away. With a state it frees none.
 func TestPurgeFreesKeysEverywhere(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 3)
+	c := newTestCluster(t, 3)
 	a, away := c.nodes[0], c.nodes[2]
 	c.run(time.Second)
 	for i := range 3 * purgeBatch {
@@ -73,7 +73,7 @@ func TestPurgeFreesKeysEverywhere(t *testing.T) {
 func TestFullPeerHearsPauseLater(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]func(n *Node, most int64){"maxmemory": (*Node).SetMaxMemory, "max-queues": (*Node).SetMaxQueues} {
-		c := newFiguresCluster(t, 2)
+		c := newTestCluster(t, 2)
 		full, queue := c.nodes[1], []byte(strings.Repeat("q", store.LongName+1))
 		c.run(time.Second)
 		full.add("other", 0)
@@ -91,7 +91,7 @@ func TestFullPeerHearsPauseLater(t *testing.T) {
 func TestCatchUpWaitsForTheLink(t *testing.T) {
 	t.Parallel()
 	const queues = 8000
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	a, b := c.nodes[0], c.nodes[1]
 	b.stopped = true
 	for i := range queues {
@@ -110,7 +110,7 @@ func TestCatchUpWaitsForTheLink(t *testing.T) {
 // Settings that fill a node without queues and peers are refused, and then forgotten.
 func TestSettingsDoNotKeepANodeFull(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 1)
+	c := newTestCluster(t, 1)
 	n := c.nodes[0]
 	n.SetMaxMemory(1 << 20)
 	var err error
@@ -126,7 +126,7 @@ func TestSettingsDoNotKeepANodeFull(t *testing.T) {
 // A node that stops does not hand over jobs that it was told to purge.
 func TestPurgeComesBeforeHandOver(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	a, b := c.nodes[0], c.nodes[1]
 	c.run(time.Second)
 	sp := spec("q", "b")

@@ -13,7 +13,7 @@ import (
 // A message that is counted as invalid has no effect, also if only its last part is wrong.
 func TestInvalidMessageIsNotApplied(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	n, from := c.nodes[0], nodeID(c.nodes[1].ID())
 	id := n.add("q", 0)
 	delJob := slices.Concat([]byte{0, 0, 0}, id[:])

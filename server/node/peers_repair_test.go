@@ -14,7 +14,7 @@ import (
 func TestRepairRate(t *testing.T) {
 	t.Parallel()
 	const jobs, size, rate = 100, 100 << 10, 1 << 20
-	c := newFiguresCluster(t, 4)
+	c := newTestCluster(t, 4)
 	for _, m := range c.nodes {
 		m.SetRepair(time.Second, rate)
 	}

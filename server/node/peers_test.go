@@ -75,7 +75,7 @@ func TestForgetLastPeer(t *testing.T) {
 // even refuse the job, and an at-most-once job would be lost.
 func TestNoJobForARestartedPeer(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	n, peer := c.nodes[0], c.nodes[1]
 	_, err := peer.Block([][]byte{[]byte("q")}, store.Taking{}, consumer{})
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ func (n *Node) AwaitPublish(size int) {
 	p := &n.peers
 	behind := func() (found bool) {
 		v := p.view.Load()
-		v.Linked.Or(v.Leavers).Minus(v.Older).Each(func(number uint16) bool {
+		v.Linked.Or(v.Leavers).Each(func(number uint16) bool {
 			found = p.links.State(p.index.ID(number)).Outbox+size+publishOverhead > publishBacklog
 			return !found
 		})
@@ -54,7 +54,7 @@ func (n *Node) AwaitPublish(size int) {
 // publishOverhead is more than what a frame has besides channel and message, in bytes.
 const publishOverhead = 32
 
-// Publish sends a message for the subscribers of a channel to all linked nodes that know PUBLISH. It does not wait, and
+// Publish sends a message for the subscribers of a channel to all linked nodes. It does not wait, and
 // nothing is stored: a node that is not linked, or reads too slowly, does not get the message. Each node gets the
 // messages of one caller in order. Channel and message have at most PublishTotalMax bytes.
 func (n *Node) Publish(channel, message []byte) {
@@ -70,7 +70,7 @@ func (n *Node) Publish(channel, message []byte) {
 	defer p.publishing.Unlock()
 	for id := range senders {
 		switch st := p.links.State(id); {
-		case !st.Up || st.Kinds < uint8(store.MsgPublish):
+		case !st.Up:
 		case st.Outbox+len(frame) > publishBacklog || !p.links.Post(id, frame, nil):
 			p.unpublished.Add(1)
 			peer := hex.EncodeToString(id[:])

@@ -10,21 +10,20 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// A message goes once to each linked node that knows PUBLISH.
+// A message goes once to each linked node.
 func TestPublish(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 4)
+	c := newTestCluster(t, 3)
 	got := make([][]string, len(c.nodes))
 	for i, m := range c.nodes {
 		m.peers.bus.Published = func(channel, message []byte) { got[i] = append(got[i], string(channel)+": "+string(message)) }
 	}
-	c.nodes[2].kinds = uint8(store.MsgPublish) - 1
-	c.nodes[3].stopped = true
+	c.nodes[2].stopped = true
 	c.nodes[0].Publish([]byte("news"), []byte("one"))
 	c.nodes[0].Publish(nil, nil)
 	c.nodes[0].Publish([]byte("news"), []byte("two"))
 	c.run(time.Second)
-	require.Equal(t, [][]string{nil, {"news: one", ": ", "news: two"}, nil, nil}, got)
+	require.Equal(t, [][]string{nil, {"news: one", ": ", "news: two"}, nil}, got)
 
 	c.nodes[1].waiting = publishBacklog
 	c.nodes[0].Publish([]byte("news"), []byte("three"))
@@ -35,7 +34,7 @@ func TestPublish(t *testing.T) {
 
 func TestMalformedPublish(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	for i, payload := range [][]byte{nil, {1}, {0x80}, {5, 'a', 'b'}, slices.Repeat([]byte{0xff}, 11)} {
 		c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(store.MsgPublish), payload)
 		invalid, _ := c.nodes[0].BadMessages()
@@ -46,7 +45,7 @@ func TestMalformedPublish(t *testing.T) {
 // A node of version 0.2 passes on what its clients publish on the broker's channels. Only true notices arrive.
 func TestOlderNodeCannotForgeEnds(t *testing.T) {
 	t.Parallel()
-	c := newFiguresCluster(t, 2)
+	c := newTestCluster(t, 2)
 	n, old := c.nodes[0], c.nodes[1]
 	old.kinds = uint8(lastKindOf02)
 	var got []string

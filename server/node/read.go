@@ -55,7 +55,7 @@ func (n *Node) HasDelivery(id *store.ID, token int64) (has bool) {
 	return has
 }
 
-// QueueStat returns the figures of a queue. ok is false if there is no such queue.
+// QueueStat returns the statistics of a queue. ok is false if there is no such queue.
 func (n *Node) QueueStat(name []byte) (st store.QueueStat, ok bool) {
 	n.byQueue(name).read(func(s *store.Shard) { st, ok = s.Stat(n.clock.Now(), name, false) })
 	return st, ok

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/rendezvous"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/planted"
 )
@@ -93,12 +94,13 @@ func (n *Node) takeDueRun() *scheduleRun {
 
 // scheduleRank returns how many nodes with a link come before this one in the order for a schedule.
 func (n *Node) scheduleRank(name string) (rank int) {
-	own := affinity(name, nodeID(n.ID()))
+	self := nodeID(n.ID())
+	own := rendezvous.Weight(name, self[:])
 	if n.Leaving() {
 		own = 0
 	}
 	n.peers.view.Load().Linked.Each(func(number uint16) bool {
-		if affinity(name, n.peers.index.ID(number)) > own {
+		if id := n.peers.index.ID(number); rendezvous.Weight(name, id[:]) > own {
 			rank++
 		}
 		return true

@@ -45,8 +45,8 @@ func loneScheduler(t *testing.T) (*Node, *scheduleClock) {
 }
 
 // schedulers returns a cluster whose nodes may run schedules.
-func schedulers(t *testing.T, size int) *figuresCluster {
-	c := newFiguresCluster(t, size)
+func schedulers(t *testing.T, size int) *testCluster {
+	c := newTestCluster(t, size)
 	for _, m := range c.nodes {
 		m.scheduledJob = plainJob
 	}
@@ -55,12 +55,12 @@ func schedulers(t *testing.T, size int) *figuresCluster {
 }
 
 // inOrder returns the nodes in the order in which they run a schedule.
-func (c *figuresCluster) inOrder(name string) []*figuresNode {
-	return slices.SortedFunc(slices.Values(c.nodes), func(a, b *figuresNode) int { return a.scheduleRank(name) - b.scheduleRank(name) })
+func (c *testCluster) inOrder(name string) []*testNode {
+	return slices.SortedFunc(slices.Values(c.nodes), func(a, b *testNode) int { return a.scheduleRank(name) - b.scheduleRank(name) })
 }
 
 // requireRuns checks that the nodes agree on the runs of the only schedule, and that each run has a job with its copies.
-func requireRuns(t *testing.T, runs int, nodes ...*figuresNode) {
+func requireRuns(t *testing.T, runs int, nodes ...*testNode) {
 	t.Helper()
 	for _, m := range nodes {
 		require.EqualValues(t, runs, listed(t, m.Node)[0].Runs)

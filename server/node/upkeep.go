@@ -38,7 +38,7 @@ func (n *Node) dropIdleQueues() {
 // upkeep does the upkeep of a node in a cluster.
 func (n *Node) upkeep() {
 	n.forgetRemoved()
-	n.shareFigures()
+	n.shareStats()
 	n.runPeerPurges()
 	if n.Size() == 1 {
 		return

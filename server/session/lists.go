@@ -99,7 +99,7 @@ const elsewhereTimeout = 200
 // that does not block waits, too, but not for long, if another node has elements.
 func (s *Session) awaitElement(p *Pop) {
 	waiting := *p
-	if !p.Blocks && !s.InExec && slices.ContainsFunc(p.Queues, s.Node.HasElsewhere) {
+	if !p.Blocks && !s.InExec && slices.ContainsFunc(p.Queues, s.Node.ClusterStats().QueuedElsewhere) {
 		waiting.Timeout = elsewhereTimeout
 	}
 	switch waiting.Queues = nil; { // they share the memory of the arguments

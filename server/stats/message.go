@@ -1,0 +1,92 @@
+package stats
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/store"
+)
+
+// The payload of FIGURES, with the variable-length integers of encoding/binary:
+//
+//	count of numbers 1 | queues: 2*length of the name, + 1 for a total | name | the numbers of Queue, signed
+//
+// Later versions may add more numbers to each queue, which are ignored.
+
+const (
+	maxPayload = 64<<10 - replication.FrameOverhead // bytes; the numbers of one queue may exceed it
+	maxNumber  = 1 << 50                            // so that no sum of all nodes overflows
+)
+
+// entry is one queue in a message.
+type entry struct {
+	name  string
+	total bool // of the cluster; else of the sender
+	Queue
+}
+
+// writer splits entries into messages.
+type writer struct {
+	payload []byte
+	send    func(payload []byte)
+}
+
+func (w *writer) add(entries []entry) {
+	for i := range entries {
+		e := &entries[i]
+		if len(w.payload) == 0 {
+			w.payload = append(w.payload, numFields)
+		}
+		head := uint64(len(e.name)) << 1
+		if e.total {
+			head |= 1
+		}
+		w.payload = append(binary.AppendUvarint(w.payload, head), e.name...)
+		for _, n := range e.fields() {
+			w.payload = binary.AppendVarint(w.payload, min(max(*n, -maxNumber), maxNumber))
+		}
+		if len(w.payload) >= maxPayload-store.LongName {
+			w.flush()
+		}
+	}
+}
+
+// flush sends what was added.
+func (w *writer) flush() {
+	if len(w.payload) > 0 {
+		w.send(w.payload)
+		w.payload = w.payload[:0]
+	}
+}
+
+// decode reads a payload, and calls yield with each queue. The name is valid during the call.
+func decode(src []byte, yield func(name []byte, total bool, q Queue)) error {
+	if len(src) == 0 || src[0] < numFields {
+		return fmt.Errorf("stats: FIGURES of %d bytes has too few numbers", len(src))
+	}
+	numbers := int(src[0])
+	for src = src[1:]; len(src) > 0; {
+		head, n := binary.Uvarint(src)
+		size := head >> 1
+		if n <= 0 || size > store.LongName || size > uint64(len(src)-n) {
+			return fmt.Errorf("stats: FIGURES has a name of %d bytes, %d are left", size, len(src))
+		}
+		name := src[n : n+int(size)]
+		src = src[n+int(size):]
+		var q Queue
+		fields := q.fields()
+		for i := range numbers {
+			v, n := binary.Varint(src)
+			if n <= 0 || v > maxNumber || v < -maxNumber {
+				return errors.New("stats: FIGURES has a number that is cut short or too large")
+			}
+			if src = src[n:]; i < numFields {
+				*fields[i] = v
+			}
+		}
+		yield(name, head&1 != 0, q)
+	}
+	return nil
+}

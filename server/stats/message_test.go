@@ -1,0 +1,60 @@
+package stats
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func encode(entries ...entry) (payloads [][]byte) {
+	w := writer{send: func(payload []byte) { payloads = append(payloads, slices.Clone(payload)) }}
+	w.add(entries)
+	w.flush()
+	return payloads
+}
+
+func decodeAll(payload []byte) (entries []entry, err error) {
+	err = decode(payload, func(name []byte, total bool, q Queue) { entries = append(entries, entry{string(name), total, q}) })
+	return entries, err
+}
+
+// Released versions read these bytes.
+func TestPayload(t *testing.T) {
+	t.Parallel()
+	q := Queue{Queued: 1, Active: 2, Delayed: 3, Dead: 4, Consumers: 5, Oldest: 6, In: 300, Out: -8, InRate: 9, OutRate: 10}
+	want := []byte{
+		10,
+		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20,
+		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+	}
+	require.Equal(t, [][]byte{want}, encode(entry{"q", false, q}, entry{name: "ab", total: true}))
+
+	later, err := decodeAll([]byte{11, 2, 'q', 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7})
+	require.NoError(t, err, "a later version may send more numbers")
+	require.Equal(t, []entry{{"q", false, Queue{Queued: 1}}}, later)
+}
+
+// FuzzReceive sends messages that no node would send.
+func FuzzReceive(f *testing.F) {
+	for _, e := range []entry{{total: true}, {"q", false, Queue{Queued: 300, Out: -5}}, {"long", true, Queue{Oldest: 1 << 49}}} {
+		f.Add(encode(e, e)[0])
+	}
+	f.Add([]byte{})
+	f.Add([]byte{numFields + 1, 2, 'q', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7})
+	f.Add([]byte{numFields, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1, 'q'})
+	f.Fuzz(func(t *testing.T, payload []byte) {
+		read, err := decodeAll(payload)
+		net := newNetwork(t, 2)
+		net.run(5000)
+		require.Equal(t, err, net.nodes[0].Receive(net.nodes[1].member.ID, payload))
+		net.run(2000)
+		var again []entry
+		for _, payload := range encode(read...) {
+			part, err := decodeAll(payload)
+			require.NoError(t, err)
+			again = append(again, part...)
+		}
+		require.Equal(t, read, again)
+	})
+}

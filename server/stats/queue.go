@@ -1,0 +1,57 @@
+package stats
+
+import "github.com/disqo/disqo/store"
+
+// Queue has the statistics of a queue: those of one node, or the totals of a cluster. A queue that does not exist has the
+// zero value.
+type Queue struct {
+	Queued, Active, Delayed, Dead int64 // jobs. Active ones are those that consumers have
+	Consumers                     int64 // that wait for jobs
+	Oldest                        int64 // when the oldest queued job was created, Unix milliseconds; 0: there is none
+	In, Out                       int64 // jobs that came and left since the queue was created. Of one node, Out may be negative
+	InRate, OutRate               int64 // the same per second
+}
+
+const numFields = 10
+
+// fields returns the numbers in the order in which messages have them.
+func (q *Queue) fields() [numFields]*int64 {
+	return [...]*int64{&q.Queued, &q.Active, &q.Delayed, &q.Dead, &q.Consumers, &q.Oldest, &q.In, &q.Out, &q.InRate, &q.OutRate}
+}
+
+// Add adds the statistics of another node or queue.
+func (q *Queue) Add(o Queue) {
+	oldest := min(q.Oldest, o.Oldest)
+	if q.Oldest == 0 || o.Oldest == 0 {
+		oldest = q.Oldest + o.Oldest
+	}
+	from := o.fields()
+	for i, n := range q.fields() {
+		*n += *from[i]
+	}
+	q.Oldest = oldest
+}
+
+// queueOf returns the statistics of a queue of this node, without rates. A job that another node handed over is not
+// counted again.
+func queueOf(st *store.QueueStat) Queue {
+	jobs, events := &st.Counts.Jobs, &st.Counts.Events
+	return Queue{
+		Queued: int64(jobs[store.ClassQueued]), Active: int64(st.Leased), Delayed: int64(jobs[store.ClassDelayed]), Dead: int64(st.DeadHere),
+		Consumers: int64(st.Blocked), Oldest: st.Oldest / 1e6,
+		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
+	}
+}
+
+// setRates sets the rates. was has the statistics from ago milliseconds earlier.
+func (q *Queue) setRates(was *Queue, ago int64) {
+	if ago > 0 && q.In >= was.In { // else the queue is a new one
+		q.InRate, q.OutRate = ((q.In-was.In)*1000+ago/2)/ago, ((q.Out-was.Out)*1000+ago/2)/ago
+	}
+}
+
+// atLeastZero returns the statistics without negative counts. A job that changes its node may be counted in part.
+func (q Queue) atLeastZero() Queue {
+	q.In, q.Out, q.OutRate = max(0, q.In), max(0, q.Out), max(0, q.OutRate)
+	return q
+}
