@@ -14,6 +14,7 @@
 //   - maintain.go, member_changes.go: the loop that retries lost nodes and reports changes
 //   - meet.go, meet_reply.go, message.go: CLUSTER MEET
 //   - join.go, target.go: the nodes that the configuration names
+//   - outdated.go: nodes of version 0.1, which are refused
 //   - reset.go: CLUSTER FORGET and CLUSTER RESET
 //   - bus.go, bus_endpoints.go, stream.go, transport.go: sockets, and how memberlist uses them
 //   - own_address.go, peer_address.go: where this node and the others can be reached

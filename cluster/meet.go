@@ -9,7 +9,10 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/disqo/disqo/cluster/admission"
 )
 
 const (
@@ -25,7 +28,7 @@ var (
 )
 
 // handshake is an attempt to form one cluster with the node at an address, or with the nodes at several addresses.
-// Only answeredBy changes.
+// Only answeredBy and outdated change.
 //
 //	A: MEET(nonce)  ──▶ B   B unhides A, and accepts gossip again after a RESET
 //	B: reply(nonce) ──▶ A   A knows which node is there, and unhides it
@@ -38,13 +41,17 @@ type handshake struct {
 	began      time.Time
 	until      time.Time // when to give up
 	answeredBy []string  // ids of the nodes that replied; guarded by Cluster.mu
+
+	outdated atomic.Bool   // a node of version 0.1 replied
+	tried    chan struct{} // capacity 1; signals a reply, or a failed try
 }
 
 // Meet forms one cluster with the node at a host and client port. If busPort is 0, it is port + 10000. If a host name
 // has several addresses, Meet contacts the nodes at all of them.
 //
-// Meet returns at once. nil means that the attempt has begun; it lasts for cluster-node-timeout, but at least a
-// second. An error is one printable line.
+// Meet waits for the first try, at most for meetPause, so that it can return admission.ErrOutdated. nil means only that
+// the attempt has begun. It lasts for cluster-node-timeout, but at least a second, and a failure is logged. An error is
+// one printable line.
 func (c *Cluster) Meet(host string, port, busPort int) error {
 	if len(c.bus.endpoints) == 0 {
 		return ErrNoBus
@@ -65,6 +72,13 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 		return ErrClosed
 	}
 	c.wake()
+	select {
+	case <-h.tried:
+	case <-time.After(meetPause):
+	}
+	if h.outdated.Load() {
+		return admission.ErrOutdated
+	}
 	return nil
 }
 
@@ -72,7 +86,7 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 func (c *Cluster) addHandshake(t target, unlisted bool) (*handshake, error) {
 	now := c.now()
 	h := &handshake{Member: Member{ID: newID(), Host: t.host, Port: t.port, BusPort: t.bus, Handshake: true}, unlisted: unlisted,
-		nonce: newNonce(), began: now, until: now.Add(max(meetTimeMin, c.o.NodeTimeout()))}
+		nonce: newNonce(), began: now, until: now.Add(max(meetTimeMin, c.o.NodeTimeout())), tried: make(chan struct{}, 1)}
 	if ip, err := netip.ParseAddr(t.host); err == nil {
 		if err := c.checkAddress(ip); err != nil {
 			return nil, err
@@ -93,18 +107,26 @@ func newNonce() uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// runHandshake repeats a handshake until it succeeds or its time is over.
+// runHandshake repeats a handshake until it succeeds, the other node is refused, or its time is over.
 func (c *Cluster) runHandshake(h *handshake, t target) {
 	defer c.wake()
 	var last error
+tries:
 	for c.ctx.Err() == nil {
 		ips, err := c.lookup(t.host)
 		if err == nil {
 			err = c.contactAll(h, ips, t.bus)
 		}
+		if err != nil {
+			signal(h.tried)
+		}
 		last = cmp.Or(err, errNoAnswer)
 		for range 10 {
 			c.sleep(meetPause / 10)
+			if h.outdated.Load() {
+				last = admission.ErrOutdated
+				break tries
+			}
 			if c.finishHandshake(h, len(ips)) {
 				return
 			}

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/disqo/disqo/cluster/admission"
 )
 
 const repliesMax = 32 // replies sent at the same time
@@ -36,7 +38,12 @@ func (c *Cluster) handleMeetReply(m message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, h := range c.handshakes {
-		if h.nonce == m.nonce && !slices.Contains(h.answeredBy, m.id) && len(h.answeredBy) < addressesMax {
+		if h.nonce != m.nonce || slices.Contains(h.answeredBy, m.id) || len(h.answeredBy) >= addressesMax {
+			continue
+		}
+		if m.meta.outdated {
+			h.outdated.Store(true)
+		} else {
 			h.answeredBy = append(h.answeredBy, m.id)
 			if p := c.peers[m.id]; !h.unlisted && p != nil && p.knownBefore(h.began) {
 				c.beginEpoch(true)
@@ -44,6 +51,7 @@ func (c *Cluster) handleMeetReply(m message) {
 			}
 			c.peers.unhide(m.id, m.meta.epoch)
 		}
+		signal(h.tried)
 	}
 }
 
@@ -56,6 +64,10 @@ func (c *Cluster) sendMet(id string, until time.Time) {
 
 // handleMeet handles a MEET. A node that was forgotten becomes a member again.
 func (c *Cluster) handleMeet(m message) {
+	if m.meta.outdated {
+		c.lines.SayOutdated(admission.Unknown(""), m.id, m.meta.member(m.id).Address())
+		return
+	}
 	c.mu.Lock()
 	self := m.id == c.id
 	c.peers.unhide(m.id, m.meta.epoch)

@@ -30,7 +30,8 @@ type Member struct {
 	Self      bool
 	Handshake bool // a MEET is in progress, and ID is temporary
 	NoAddr    bool // its address is not known
-	Failed    bool // gossip considers it dead
+	Failed    bool // gossip considers it dead, or it is Outdated
+	Outdated  bool // it ran version 0.1 when gossip last reported it
 	Leaving   bool
 }
 

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"maps"
+
+	"github.com/disqo/disqo/cluster/admission"
 )
 
 // reportChanges compares the members with those seen last. It logs what has changed, calls OnChange and wakes
@@ -66,6 +68,8 @@ func (c *Cluster) unchanged(seen map[string]Member) bool {
 func (c *Cluster) logMember(old, m Member, known bool) {
 	switch {
 	case m.Handshake || m.Self:
+	case m.Outdated && !old.Outdated:
+		c.lines.SayOutdated(admission.Known(m.ID), m.ID, m.Address())
 	case m.Failed && !old.Failed:
 		c.log.Warn("cluster: node failed", "node", m.ID, "address", m.Address())
 	case !known:

@@ -10,7 +10,7 @@ const (
 	msgMeet      = 1 // form one cluster with the sender; answered by msgMeetReply
 	msgMeetReply = 2 // has the nonce of the MEET
 	msgReset     = 3 // the sender forgets all nodes; forget the sender
-	msgMet       = 4 // a MEET joined two nodes that knew each other: begin a new epoch. Released versions ignore it
+	msgMet       = 4 // a MEET joined two nodes that knew each other: begin a new epoch
 )
 
 // message is one such message: kind u8 | nonce u64 | id 20 bytes | meta.

@@ -16,7 +16,7 @@ const (
 const (
 	flagLeaving  = 1 << iota
 	flagIsolated // after RESET, until a MEET: the node is not a member of any cluster
-	flagMet      // the epoch began with a MEET; released versions ignore this
+	flagMet      // the epoch began with a MEET
 )
 
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
@@ -24,12 +24,13 @@ const (
 //	low u8 | high u8 | flags u8 | client port u16 | bus port u16 | epoch u64 | address length u8 (0, 4, 16) | address |
 //	TLS port u16
 //
-// The address is empty if the node does not know it. Released versions send no TLS port. Later versions may add bytes at
-// the end, which are ignored.
+// The address is empty if the node does not know it. Version 0.1 ends with the address, and is recognized by that.
+// Later versions may add bytes at the end, which are ignored.
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
 	met               bool // nodes that have forgotten this node in an older epoch show it again at once
+	outdated          bool // the node runs version 0.1; see outdated.go
 	port, bus, tls    int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
 	ip                netip.Addr
@@ -86,7 +87,12 @@ func decodeMeta(b []byte) (meta, error) {
 		}
 		m.ip = ip.Unmap()
 	}
-	if rest := b[metaBytesMin+size:]; len(rest) >= 2 {
+	switch rest := b[metaBytesMin+size:]; len(rest) {
+	case 0:
+		m.outdated = true
+	case 1:
+		return meta{}, errMeta
+	default:
 		m.tls = int(binary.BigEndian.Uint16(rest))
 	}
 	return m, nil
@@ -95,6 +101,7 @@ func decodeMeta(b []byte) (meta, error) {
 // member returns the node as a Member.
 func (m meta) member(id string) Member {
 	out := Member{ID: id, Port: m.port, TLSPort: m.tls, BusPort: m.bus, Version: min(m.high, versionHigh), Leaving: m.leaving}
+	out.Outdated = m.outdated
 	if m.ip.IsValid() {
 		out.Host = m.ip.String()
 	}

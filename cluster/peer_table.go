@@ -26,9 +26,10 @@ type peer struct {
 	alive      bool       // memberlist considers it alive
 	stateSince time.Time  // when alive changed
 	dead       bool       // memberlist considers it dead. If neither alive nor dead is set, memberlist does not know it yet
-	failed     bool       // shown as failed, because it is dead or was silent for too long
+	failed     bool       // shown as failed, because it is dead, outdated, or was silent for too long
 
 	onlyFromLink bool // known from the hello of a link but not from gossip, so it is not shown
+	refused      bool // outdated, and was no member before, so it is not shown
 
 	hidden      bool // because of FORGET, or because it was RESET
 	didReset    bool // hidden because it was RESET
@@ -59,7 +60,7 @@ func (p *peer) visible(now time.Time) visibleState {
 // shown reports whether the peer is shown as a member.
 func (p *peer) shown(now time.Time) bool {
 	switch {
-	case p.meta.isolated, p.onlyFromLink:
+	case p.meta.isolated, p.onlyFromLink, p.refused:
 		return false
 	case !p.hidden:
 		return true
@@ -130,10 +131,12 @@ func (t peerTable) hasCapacity(id string) bool { return t[id] != nil || len(t) <
 // setAlive stores what gossip says about a living node.
 func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	p := t[id]
+	wasMember := p != nil && p.shown(now)
 	if p == nil {
 		p = &peer{}
 		t[id] = p
 	}
+	p.refused = m.outdated && !wasMember
 	old := p.ip()
 	p.meta, p.knownIP = m, netip.Addr{}
 	if !m.ip.IsValid() {
@@ -146,7 +149,7 @@ func (p *peer) markAlive(now time.Time) {
 	if !p.alive {
 		p.stateSince = now
 	}
-	p.alive, p.dead, p.failed, p.onlyFromLink, p.tries, p.nextTry = true, false, false, false, 0, time.Time{}
+	p.alive, p.dead, p.failed, p.onlyFromLink, p.tries, p.nextTry = true, false, p.meta.outdated, false, 0, time.Time{}
 }
 
 // setDead notes that a node died or left. memberlist does not say which. A node that was RESET also sends msgReset,
@@ -218,6 +221,8 @@ func (t peerTable) expire(now time.Time, silence time.Duration) {
 				p.hidden = false
 			}
 		case p.hidden && now.Sub(p.goneSince(now)) >= forgetTime, p.meta.isolated, p.onlyFromLink && now.Sub(p.stateSince) >= silence:
+			delete(t, id)
+		case p.refused && !p.hidden:
 			delete(t, id)
 		case p.dead && now.Sub(p.stateSince) >= resetGrace, now.Sub(p.stateSince) >= silence:
 			p.failed = true

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
 )
 
@@ -19,19 +20,16 @@ type Hello struct {
 	Session  uint64       // identifies the connection; the dialling node chooses it, and the other repeats it
 	Leaving  bool         // the node is leaving the cluster
 	Boot     uint64       // identifies the process; changes at each start
-	Kinds    uint8        // the highest frame type that the node knows; 0: it does not say so, because it is of version 0.1
-	To       store.NodeID // the node that was dialled; zeros in an answer, and in version 0.1
+	Kinds    uint8        // the highest frame type that the node knows; 0 marks version 0.1, which is refused
+	To       store.NodeID // the node that was dialled; zeros in an answer
 }
 
 // maxHello limits the length of frames from a node that is not known yet, and of frames that come back on an outbound
 // link.
 const maxHello = 4 << 10
 
-// Flags of a hello.
-const (
-	helloLeaving    = 1 << iota
-	helloAttributes // always set; version 0.1.0 requires it
-)
+// helloLeaving is the only flag of a hello. Released versions also set the next bit, so it must get no other meaning.
+const helloLeaving = 1
 
 // Size of the fixed part of a hello: id, session, versions, flags, ports.
 const helloFixedBytes = 20 + 8 + 2 + 1 + 2 + 2
@@ -41,7 +39,7 @@ var errHello = errors.New("a hello that is cut short")
 // appendHello appends the payload of a hello: the fixed part, then the cluster's name and the host, each after its
 // length, then Boot, Kinds and To. Later versions may append more.
 func appendHello(dst []byte, h *Hello) []byte {
-	flags := byte(helloAttributes)
+	var flags byte
 	if h.Leaving {
 		flags |= helloLeaving
 	}
@@ -58,7 +56,8 @@ func appendHello(dst []byte, h *Hello) []byte {
 	return append(dst, h.To[:]...)
 }
 
-// parseHello reads the payload of a hello. It ignores unknown flags and bytes at the end.
+// parseHello reads the payload of a hello. It ignores unknown flags and bytes at the end. The hello of version 0.1 ends
+// with Boot. It is read too, so that the refusal can name the node.
 func parseHello(b []byte) (h Hello, err error) {
 	if len(b) < helloFixedBytes {
 		return h, errHello
@@ -110,6 +109,8 @@ func (h *Hello) checkPeer(other *Hello) error {
 		return fmt.Errorf("it looks for node %x", other.To)
 	case other.Cluster != h.Cluster:
 		return fmt.Errorf("node %x is of the cluster %q, not %q", other.ID, other.Cluster, h.Cluster)
+	case other.Kinds == 0:
+		return admission.ErrOutdated
 	case max(h.Versions[0], other.Versions[0]) > min(h.Versions[1], other.Versions[1]):
 		return fmt.Errorf("node %x speaks the versions %d to %d, not %d to %d",
 			other.ID, other.Versions[0], other.Versions[1], h.Versions[0], h.Versions[1])

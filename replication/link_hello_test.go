@@ -36,22 +36,23 @@ func TestHelloRoundTrip(t *testing.T) {
 
 func TestHelloCheckPeer(t *testing.T) {
 	t.Parallel()
-	self := Hello{ID: store.NodeID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}}
+	self := Hello{ID: store.NodeID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}
 	for name, c := range map[string]struct {
 		other Hello
 		err   string
 	}{
-		"same":             {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}}, ""},
-		"older overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}}, ""},
-		"newer overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}}, ""},
-		"too old":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}}, "speaks the versions 1 to 1, not 2 to 4"},
-		"too new":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}}, "speaks the versions 5 to 9, not 2 to 4"},
-		"upside down":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}}, "speaks the versions"},
+		"same":             {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}, ""},
+		"older overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}, Kinds: 9}, ""},
+		"newer overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}, Kinds: 9}, ""},
+		"too old":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}, Kinds: 9}, "speaks the versions 1 to 1, not 2 to 4"},
+		"too new":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}, Kinds: 9}, "speaks the versions 5 to 9, not 2 to 4"},
+		"upside down":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}, Kinds: 9}, "speaks the versions"},
+		"version 0.1":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}}, "upgrade every 0.1 node to 0.2"},
 		"itself":           {self, "met itself"},
-		"not dialled":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, To: store.NodeID{9}}, "it looks for node 09"},
-		"nobody":           {Hello{Cluster: "blue", Versions: [2]uint8{2, 4}}, "without an id"},
-		"another cluster":  {Hello{ID: store.NodeID{2}, Cluster: "red", Versions: [2]uint8{2, 4}}, `is of the cluster "red", not "blue"`},
-		"a nameless other": {Hello{ID: store.NodeID{2}, Versions: [2]uint8{2, 4}}, `is of the cluster "", not "blue"`},
+		"not dialled":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9, To: store.NodeID{9}}, "it looks for node 09"},
+		"nobody":           {Hello{Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}, "without an id"},
+		"another cluster":  {Hello{ID: store.NodeID{2}, Cluster: "red", Versions: [2]uint8{2, 4}, Kinds: 9}, `is of the cluster "red", not "blue"`},
+		"a nameless other": {Hello{ID: store.NodeID{2}, Versions: [2]uint8{2, 4}, Kinds: 9}, `is of the cluster "", not "blue"`},
 	} {
 		err := self.checkPeer(&c.other)
 		if c.err == "" {

@@ -62,15 +62,19 @@ func (l *Links) serveInbound(nc net.Conn) {
 	if !l.pending.Remove(nc) {
 		return // it was closed to admit another connection
 	}
+	outdated := errors.Is(err, admission.ErrOutdated)
+	if (err == nil || outdated) && l.peer(in.hello.ID) != nil {
+		about = logSource(in.hello.ID)
+	}
 	if err == nil {
-		if l.peer(in.hello.ID) != nil {
-			about = logSource(in.hello.ID)
-		}
 		err = in.serve()
 	} else if !errors.Is(err, io.EOF) {
 		l.sendCloseReason(nc, err)
 	}
-	if l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) {
+	switch {
+	case outdated:
+		l.lines.SayOutdated(about, hexID(in.hello.ID), nc.RemoteAddr().String())
+	case l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF):
 		l.lines.Say(slog.LevelWarn, about, "link from a node dropped", "node", hexID(in.hello.ID), "address", nc.RemoteAddr().String(), "error", err)
 	}
 }
@@ -98,10 +102,7 @@ func (in *inboundLink) readHello() error {
 	}
 	in.hello = h
 	self := in.links.hello(h.Session)
-	if err := self.checkPeer(&h); err != nil {
-		return err
-	}
-	return nil
+	return self.checkPeer(&h)
 }
 
 // serve closes the link that the node had before, waits for its end, and receives.

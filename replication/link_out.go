@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
 )
 
@@ -85,6 +86,9 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 	}
 	if err == nil && other.ID != p.id {
 		err = fmt.Errorf("found node %x, not %x", other.ID, p.id)
+	}
+	if errors.Is(err, admission.ErrOutdated) {
+		p.links.lines.SayOutdated(logSource(p.id), hexID(other.ID), nc.RemoteAddr().String())
 	}
 	if err != nil {
 		p.links.sendCloseReason(nc, err)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
 )
 
@@ -105,7 +106,7 @@ func (p *peer) connect() time.Duration {
 	out.onFail = cancel // if the outbox has failed, a dial for it is useless
 	k, err := p.dial(ctx, out, handshakeTime)
 	if err != nil {
-		if p.ctx.Err() == nil {
+		if p.ctx.Err() == nil && !errors.Is(err, admission.ErrOutdated) { // that has its own line
 			p.links.lines.Say(slog.LevelInfo, logSource(p.id), "cannot link to a node", "node", hexID(p.id), "error", err)
 		}
 		return 0

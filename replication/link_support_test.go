@@ -59,6 +59,9 @@ type testNode struct {
 	changes int
 }
 
+// testKinds is the highest frame type that the nodes of the tests say they know.
+const testKinds = 40
+
 func nodeID(i byte) store.NodeID { return store.NodeID{0: i, 19: i} }
 
 // add adds a node. Its clock begins at 1 s.
@@ -66,7 +69,9 @@ func (n *testNet) add(t *testing.T, i byte, tweak func(*Options)) *testNode {
 	node := &testNode{id: nodeID(i)}
 	began := time.Now().Add(-time.Second)
 	o := Options{
-		Self: func() Hello { return Hello{ID: node.id, Cluster: "test", Host: fmt.Sprint("host", i), Port: 7711} },
+		Self: func() Hello {
+			return Hello{ID: node.id, Cluster: "test", Host: fmt.Sprint("host", i), Port: 7711, Kinds: testKinds}
+		},
 		Dial: n.dial,
 		Heard: func(h Hello, remote net.Addr) {
 			node.mu.Lock()
@@ -168,7 +173,7 @@ func rawDial(t *testing.T, to *testNode, h Hello) *rawConn {
 }
 
 func rawHello(i byte) Hello {
-	return Hello{ID: nodeID(i), Cluster: "test", Versions: [2]uint8{Version, Version}, Session: 5}
+	return Hello{ID: nodeID(i), Cluster: "test", Versions: [2]uint8{Version, Version}, Session: 5, Kinds: testKinds}
 }
 
 // next reads a frame.

@@ -46,7 +46,7 @@ func tcpNodes(t testing.TB, count int, tweak func(*Options)) []*tcpNode {
 	began := time.Now().Add(-time.Second)
 	for _, n := range nodes {
 		o := Options{
-			Self: func() Hello { return Hello{ID: n.id} },
+			Self: func() Hello { return Hello{ID: n.id, Kinds: testKinds} },
 			Dial: func(ctx context.Context, id store.NodeID) (net.Conn, error) {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", addrs[id])
 			},

@@ -29,8 +29,8 @@ const (
 // Options connect Links to the node that they belong to. All functions except Memory are required. They may be called
 // from any goroutine.
 type Options struct {
-	// Self returns how the node introduces itself. If Versions is empty, only Version is spoken. Session is
-	// overwritten.
+	// Self returns how the node introduces itself. Kinds must be set. If Versions is empty, only Version is spoken.
+	// Session is overwritten.
 	Self func() Hello
 	// Dial connects to a node. It returns when ctx ends, at the latest.
 	Dial func(ctx context.Context, id store.NodeID) (net.Conn, error)
