@@ -166,7 +166,7 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	}
 	s.logState(h, j.retry == 0, fx)
 	token := s.newToken(now, &j.id, how.Token, fx)
-	if j.retry > 0 && s.slots.copies(h) != nil && (token != 0 || s.keys.byID[j.id] != nil) {
+	if j.retry > 0 && s.slots.copies(h) != nil && token != 0 {
 		s.sendLeased(now, h, s.others(h), MsgLeased, fx)
 	}
 	view := s.jobView(h)

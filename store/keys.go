@@ -23,7 +23,6 @@ type keyOwner struct {
 	until      int64     // the key stays taken until then, also without the job; 0: it does not
 	over       bool      // this node has no live copy of the job any more: it is done, or was given away
 	given      bool      // until is when all nodes know who has got the job from this one
-	unasked    Set       // nodes that may have another job with the key, because they could not be asked
 	recordedIn uint32    // the log segment with its record, or a later one; 0: none
 	next       *keyOwner // another job with the same key
 
@@ -37,17 +36,15 @@ type keys struct {
 	records  keyOwner                 // a ring of all, from the one with the oldest record in the log to the newest
 	over     *btree.BTreeG[*keyOwner] // those that are over and stay taken, by the end of their time
 	kept     *btree.BTreeG[*keyOwner] // the same, by queue and id
-	unasked  *btree.BTreeG[*keyOwner] // those with unasked nodes, by id
-	askAt    int64                    // when to ask these, in milliseconds; maxTime: never
-	alone    bool                     // a job was added while this node knew no others
 	oldUntil int64                    // until then, jobs from the log may be done without this node knowing; see mayBeDone
 }
 
 const (
-	keyCost  = 330                              // bytes that Used counts for a key, besides its name and that of its queue
-	keyFixed = noteHead + len(ID{}) + 8 + 2 + 2 // bytes of its record, without names and nodes
-	MaxKey   = 512                              // bytes of a key
-	keyGiven = 1000                             // milliseconds until a question has been answered by all
+	keyCost      = 330                              // bytes that Used counts for a key, besides its name and that of its queue
+	keyFixed     = noteHead + len(ID{}) + 8 + 2 + 2 // bytes of its record, without names
+	MaxKey       = 512                              // bytes of a key
+	keyStartWait = 2000                             // milliseconds after a start in which a claim waits for nodes that may know that a job is done
+	keyGiven     = 1000                             // milliseconds until a question has been answered by all
 )
 
 func newKeys() *keys {
@@ -66,8 +63,6 @@ func newKeys() *keys {
 			}
 			return byID(a, b)
 		}, btree.Options{NoLocks: true}),
-		unasked: btree.NewBTreeGOptions(byID, btree.Options{NoLocks: true}),
-		askAt:   maxTime,
 	}
 	k.records.older, k.records.newer = &k.records, &k.records
 	return k
@@ -115,9 +110,9 @@ func (k *keys) unlist(o *keyOwner) {
 }
 
 // setKey notes that a job of this node has a key.
-func (s *jobTable) setKey(id *ID, name keyName, added, until int64, unasked Set, fx *Effects) {
+func (s *jobTable) setKey(id *ID, name keyName, added, until int64, fx *Effects) {
 	o := s.keys.byID[*id]
-	if o != nil && !o.over && o.until >= until && unasked.In(o.unasked) {
+	if o != nil && !o.over && o.until >= until {
 		return
 	}
 	if o == nil {
@@ -132,7 +127,6 @@ func (s *jobTable) setKey(id *ID, name keyName, added, until int64, unasked Set,
 		o.until, o.given = 0, false
 	}
 	o.until = max(o.until, until)
-	s.setUnasked(o, o.unasked.Or(unasked))
 	s.logKey(o, fx)
 }
 
@@ -142,16 +136,6 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 	s.keys.recorded(o)
 	s.account(&s.usage.Keys, o.cost())
 	return o
-}
-
-func (s *jobTable) setUnasked(o *keyOwner, to Set) {
-	switch {
-	case !to.Empty():
-		s.keys.unasked.Set(o)
-	case !o.unasked.Empty():
-		s.keys.unasked.Delete(o)
-	}
-	o.unasked = to
 }
 
 // giveKey is called before this node forgets a job that it has given to another one. A node that asks both about the key
@@ -173,7 +157,6 @@ func (s *jobTable) endKey(id *ID, gone bool) {
 		s.keys.keep(o)
 	}
 	o.over = true
-	s.setUnasked(o, Set{})
 	if gone && o.until == 0 {
 		s.dropKey(o)
 	}
@@ -185,7 +168,7 @@ func (s *jobTable) freeKey(id *ID, fx *Effects) {
 	if o == nil {
 		return
 	}
-	if s.segment != 0 && s.inLog(o.recordedIn) && o.until != 0 {
+	if s.segment != 0 && s.inLog(o.recordedIn) {
 		fx.Journal.Buf = append(appendNote(fx.Journal.Buf, id.Hash(), noteKey), id[:]...)
 		fx.Journal.end()
 	}
@@ -197,7 +180,6 @@ func (s *jobTable) dropKey(o *keyOwner) {
 	k := s.keys
 	k.unlist(o)
 	k.release(o)
-	k.unasked.Delete(o)
 	delete(k.byID, o.id)
 	if first := k.byName[o.keyName]; first != o {
 		for first.next != o {
@@ -223,26 +205,26 @@ func (s *jobTable) dropOldKeys(now int64) {
 	}
 }
 
-// recordSize is what liveBytes counts for the record. It never changes, so it is without nodes.
+// recordSize is what liveBytes counts for the record.
 func (o *keyOwner) recordSize() int64 { return int64(keyFixed + len(o.queue) + len(o.key)) }
 
-// keySize bounds the record of a key, with a few unasked nodes. It is 0 if there is no key.
+// keySize returns the size of the record of a key. It is 0 if there is no key.
 func keySize(queue []byte, key int) int {
 	if key == 0 {
 		return 0
 	}
-	return keyFixed + len(queue) + key + holdersSizeMax*len(NodeID{})
+	return keyFixed + len(queue) + key
 }
 
-// logKey writes the record of a key: id 24 | until 8 | unasked: n 2, ids 20 each | queue length 2 | queue | key. The
-// time of the note is when the job was added.
+// logKey writes the record of a key: id 24 | until 8 | nodes: n 2, ids 20 each | queue length 2 | queue | key. The
+// time of the note is when the job was added. Only version 0.2 names nodes, which are ignored.
 func (s *jobTable) logKey(o *keyOwner, fx *Effects) {
 	if s.segment == 0 {
 		return
 	}
 	s.moveKeyRecord(o)
 	b := append(appendTimedNote(fx.Journal.Buf, o.id.Hash(), noteKey, s.logTime(o.added)), o.id[:]...)
-	b = appendSet(binary.LittleEndian.AppendUint64(b, uint64(s.logTime(o.until))), o.unasked, s.limits.Nodes)
+	b = appendSet(binary.LittleEndian.AppendUint64(b, uint64(s.logTime(o.until))), Set{}, s.limits.Nodes)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(o.queue)))
 	fx.Journal.Buf = append(append(b, o.queue...), o.key...)
 	fx.Journal.end()
@@ -261,7 +243,7 @@ func (s *jobTable) rewriteKeys(below uint32, fits func(int64) bool, fx *Effects)
 		if o == &s.keys.records || o.recordedIn >= below {
 			return true
 		}
-		if !fits(o.recordSize() + int64(len(NodeID{})*o.unasked.Len())) {
+		if !fits(o.recordSize()) {
 			return false
 		}
 		s.logKey(o, fx)
@@ -277,7 +259,7 @@ func (r *record) cutKey(src []byte, index NodeIndex) (err error) {
 		return corrupt("the time of a key in %d bytes", len(src))
 	}
 	r.until = int64(binary.LittleEndian.Uint64(src))
-	if r.holders, src, err = cutSet(src[8:], index); err != nil {
+	if _, src, err = cutSet(src[8:], index); err != nil {
 		return err
 	}
 	if len(src) < 2 || len(src)-2 <= int(binary.LittleEndian.Uint16(src)) || !possible(r.until) {
@@ -301,13 +283,12 @@ func (s *jobTable) replayKey(r *record) {
 		o = s.newOwner(&r.id, keyName{string(r.queue), r.key})
 	}
 	o.added, o.until = r.added, r.until
-	s.setUnasked(o, r.holders.Without(Self))
 	s.moveKeyRecord(o)
 }
 
 // settleKeys finds out which jobs with keys are gone, after the log was read.
 func (s *jobTable) settleKeys(now int64) {
-	s.keys.oldUntil = now + askLater
+	s.keys.oldUntil = now + keyStartWait
 	for _, o := range s.keys.byID {
 		if o.until != 0 {
 			o.until = min(max(1, o.until+s.shift), maxTime-1)

@@ -211,51 +211,6 @@ func TestUniqueGivenUp(t *testing.T) {
 	require.NotEqual(t, sp.ID, answer())
 }
 
-// During a partition both sides add a job with the same key. Afterwards one of them stays: that which a consumer has got,
-// or both if consumers have got both.
-func TestUniqueAfterPartition(t *testing.T) {
-	t.Parallel()
-	for taken := range 4 {
-		m := newMesh(t, 4)
-		m.partition([]int{0, 1}, []int{2, 3})
-		for i, n := range m.nodes {
-			v := *n.s.view
-			other, _ := n.s.limits.Nodes.Number(m.nodes[i^1].id)
-			v.Linked, v.Reachable = SetOf(other), SetOf(other)
-			n.s.SetView(&v)
-		}
-		left, right := m.nodes[0].addUnique(m.unique("a", 2, 0)), m.nodes[2].addUnique(m.unique("a", 2, 0))
-		m.pass(10)
-		ids := [2]ID{left(), right()}
-		require.NotEqual(t, ids[0], ids[1])
-		want := map[ID]bool{}
-		for side, id := range ids {
-			if taken>>side&1 != 0 {
-				require.Len(t, m.nodes[2*side].fetch("q", 1), 1)
-				want[id] = true
-			}
-		}
-		m.pass(10)
-		m.heal()
-		m.connect(0, 1, 2, 3)
-		m.pass(3000)
-		stay := map[ID]bool{}
-		for _, id := range ids {
-			if m.countInState(id, "queued")+m.countInState(id, "active") > 0 {
-				stay[id] = true
-			}
-		}
-		if taken == 0 {
-			require.Len(t, stay, 1, "%v %v", m.states(ids[0]), m.states(ids[1]))
-		} else {
-			require.Equal(t, want, stay, "%v %v", m.states(ids[0]), m.states(ids[1]))
-		}
-		answer := m.nodes[3].addUnique(m.unique("a", 1, 0))
-		m.pass(50)
-		require.Contains(t, stay, answer())
-	}
-}
-
 // A node asks about a key while the job that has it goes from one node to another.
 func TestKeyOfAMovingJob(t *testing.T) {
 	t.Parallel()
@@ -280,88 +235,6 @@ func TestKeyOfAMovingJob(t *testing.T) {
 	}
 }
 
-// A node on its own has a job, and joins a cluster that has another one with the same key.
-func TestUniqueJobJoinsACluster(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 3)
-	m.fail(0)
-	m.nodes[1].s.SetView(&View{Known: m.nodes[1].s.view.Linked, Linked: m.nodes[1].s.view.Linked})
-	other := m.nodes[1].addUnique(m.unique("a", 1, 0))
-	m.pass(10)
-	m.nodes[0].alive = true
-	m.nodes[0].s.SetView(&View{})
-	alone := m.nodes[0].addUnique(m.unique("a", 1, 0))
-	require.NotEqual(t, other(), alone())
-	m.connect(0)
-	m.pass(3000)
-	require.Equal(t, 1, m.jobCount(), "%v %v", m.states(alone()), m.states(other()))
-}
-
-// A node asks about a key while the other job with it is in no queue, because the node that had it there is gone. The two
-// jobs meet when that one is queued again.
-func TestRivalThatIsInNoQueue(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 3)
-	spec := m.unique("a", 2, 0)
-	spec.Retry = 10
-	first := m.nodes[0].addUnique(spec)
-	m.pass(20)
-	holder, other := 1, 2
-	if !m.nodes[holder].s.lives(&spec.ID) {
-		holder, other = other, holder
-	}
-	m.fail(0, holder)
-	second := m.nodes[other].addUnique(m.unique("a", 1, 0))
-	require.NotEqual(t, first(), second())
-	m.connect(holder)
-	m.pass(15_000)
-	require.Equal(t, 1, m.nodes[holder].s.counts.Jobs[ClassQueued]+m.nodes[other].s.counts.Jobs[ClassQueued])
-}
-
-// The only holder of a job is down while another job with its key is added. When it is back, it gives its job to a third
-// node before anybody asks about the key. The two jobs meet all the same.
-func TestRivalThatHasMoved(t *testing.T) {
-	t.Parallel()
-	for _, retry := range []uint32{0, 300} {
-		m := newMesh(t, 3)
-		spec := m.unique("a", 1, 0)
-		spec.ID, spec.Retry = m.nodes[0].newID("q", retry == 0), retry
-		first := m.nodes[0].addUnique(spec)
-		m.pass(20)
-		m.fail(0)
-		second := m.nodes[1].addUnique(m.unique("a", 1, 0))
-		m.pass(20)
-		require.NotEqual(t, first(), second())
-		m.connect(0)
-		m.moveJob("q", 0, 2)
-		m.pass(20)
-		require.Equal(t, "queued", m.states(first())[2])
-		m.pass(askLater + 20)
-		require.Equal(t, 1, m.countInState(first(), "queued")+m.countInState(second(), "queued"), "RETRY %d", retry)
-	}
-}
-
-// In a partition, two holders have queued a job, and one of them takes it for begun. The other one drops its copy for a
-// second job with the key. The first one must keep its own, because it may beat the second job at the same time.
-func TestBegunCopyOfABeatenJobStays(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 2)
-	answer := m.nodes[0].addUnique(m.unique("a", 2, 0))
-	m.pass(20)
-	id, n := answer(), m.nodes[0]
-	m.partition([]int{0}, []int{1})
-	m.pass(8000)
-	require.Equal(t, 2, m.countInState(id, "queued"))
-	m.heal()
-	beaten := &Message{Kind: MsgClaimed, Flags: FlagTaken | FlagBegun, ID: id, Origin: n.newID("q", false)}
-	from, _ := n.s.limits.Nodes.Number(m.nodes[1].id)
-	n.apply(func(s *Shard) { require.NoError(t, s.Receive(m.now, from, beaten, &n.fx)) })
-	require.False(t, n.s.lives(&id))
-	m.run(10_000)
-	require.Equal(t, 1, m.countInState(id, "queued"), "%v", m.states(id))
-	require.Equal(t, 2, m.copiesOf(id))
-}
-
 // A job is done while one of its holders is down. That node gets a new job with the key before it has links again. It waits
 // for them, but not for ever.
 func TestUniqueRightAfterAStart(t *testing.T) {
@@ -384,48 +257,9 @@ func TestUniqueRightAfterAStart(t *testing.T) {
 			m.heal()
 			m.connect(0)
 		}
-		m.pass(askLater + claimAgain)
+		m.pass(keyStartWait + claimAgain)
 		require.Equal(t, linked, answer() != old)
 	}
-}
-
-// A node asks about the key of a job that a consumer has. The question comes late: the job is done by then, and another
-// one was added. That one stays.
-func TestLateQuestionAboutAKey(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 3)
-	answer := m.nodes[0].addUnique(m.unique("a", 1, 0))
-	m.pass(20)
-	old := answer()
-	require.Len(t, m.nodes[0].fetch("q", 1), 1)
-	require.True(t, m.nodes[0].ack(old))
-	m.pass(20)
-	answer = m.nodes[1].addUnique(m.unique("a", 2, 0))
-	m.pass(20)
-	late := &Message{Kind: MsgClaim, Flags: FlagAdded | FlagBegun, ID: old, Queue: []byte("q"), Key: "a"}
-	n := m.nodes[1]
-	from, _ := n.s.limits.Nodes.Number(m.nodes[0].id)
-	n.apply(func(s *Shard) { require.NoError(t, s.Receive(m.now, from, late, &n.fx)) })
-	m.pass(3000)
-	require.Equal(t, 1, m.countInState(answer(), "queued"), "%v", m.states(answer()))
-}
-
-// Of two jobs with the same key, all nodes choose the same one.
-func TestRivals(t *testing.T) {
-	t.Parallel()
-	id := func(random uint64, ttl uint32, once bool) ID {
-		return NewID(1, [2]uint64{random}, [4]byte{}, ttl, once)
-	}
-	order := []rival{ // each beats those after it
-		{id(9, 60, true), true}, {id(2, 7200, false), false}, {id(3, 7200, false), false}, {id(1, 3600, false), false},
-		{id(1, 7200, true), false}, {id(0, 3600, true), false},
-	}
-	for i, a := range order {
-		for k, b := range order {
-			require.Equal(t, i < k, a.beats(b), "%d, %d", i, k)
-		}
-	}
-	require.False(t, rival{id(1, 60, false), true}.beats(order[0]), "consumers have got both")
 }
 
 // Keys are in the log, with those of jobs that are done.
@@ -460,4 +294,51 @@ func TestUniqueInLog(t *testing.T) {
 	}
 	_, err = add("free", 0)
 	require.NoError(t, err)
+}
+
+// During a partition both sides add a job with the same key. Both run, and the key is taken until both are done.
+func TestUniqueAfterPartition(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	m.partition([]int{0, 1}, []int{2, 3})
+	for i, n := range m.nodes {
+		v := *n.s.view
+		other, _ := n.s.limits.Nodes.Number(m.nodes[i^1].id)
+		v.Linked, v.Reachable = SetOf(other), SetOf(other)
+		n.s.SetView(&v)
+	}
+	left, right := m.nodes[0].addUnique(m.unique("a", 2, 0)), m.nodes[2].addUnique(m.unique("a", 2, 0))
+	m.pass(10)
+	ids := []ID{left(), right()}
+	require.NotEqual(t, ids[0], ids[1])
+	m.heal()
+	m.connect(0, 1, 2, 3)
+	m.run(20_000)
+	for side, id := range ids {
+		answer := m.nodes[3].addUnique(m.unique("a", 1, 0))
+		m.pass(1000)
+		require.Contains(t, ids[side:], answer())
+		require.Equal(t, 2, m.copiesOf(id))
+		require.Len(t, m.nodes[2*side].fetch("q", 1), 1)
+		require.True(t, m.nodes[2*side].ack(id))
+		m.pass(10)
+	}
+	answer := m.nodes[3].addUnique(m.unique("a", 1, 0))
+	m.pass(1000)
+	require.NotContains(t, ids, answer())
+}
+
+// A node of version 0.2 asks about the key of a job that it has added in a partition. It would delete that job if the
+// answer named another one.
+func TestClaimOfAnAddedJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	answer := n.addUnique(m.unique("a", 1, 0))
+	m.pass(20)
+	require.NoError(t, n.s.Receive(m.now, 1, &Message{Kind: MsgClaim, ID: n.newID("q", false), Queue: []byte("q"), Key: "a"}, &n.fx))
+	reply, err := DecodeMessage(n.fx.Outbox.Mail[0].Kind, n.fx.Outbox.Buf, n.s.limits.Nodes)
+	require.NoError(t, err)
+	require.Zero(t, reply.Flags)
+	require.True(t, n.s.is(new(answer()), Queued))
 }

@@ -118,7 +118,7 @@ func (l *loggedShard) requireSame(fresh *testShard) {
 	require.Len(l.t, fresh.s.keys.byID, len(l.s.keys.byID))
 	for id, want := range l.s.keys.byID {
 		got := fresh.s.keys.byID[id]
-		require.Equal(l.t, []any{want.keyName, want.added, want.until, want.over, want.unasked}, []any{got.keyName, got.added, got.until, got.over, got.unasked})
+		require.Equal(l.t, []any{want.keyName, want.added, want.until, want.over}, []any{got.keyName, got.added, got.until, got.over})
 	}
 	require.Len(l.t, fresh.s.tokens, len(l.s.tokens))
 	for id, want := range l.s.tokens {

@@ -22,17 +22,6 @@ func (s *Shard) Relink(now int64, changed Set) {
 	s.catchUp.add(changed)
 	s.expiry.absentAt = now
 	s.watches.hurry()
-	if s.keys.alone && !s.view.Known.Empty() { // this node has joined a cluster, which may have jobs with the same keys
-		s.keys.alone = false
-		for _, o := range s.keys.byID {
-			if !o.over {
-				s.setUnasked(o, s.view.Known)
-			}
-		}
-	}
-	if s.keys.unasked.Len() > 0 {
-		s.keys.askAt, s.claims.askPos = min(s.keys.askAt, now+askLater), ID{}
-	}
 	s.search.pos = 0 // questions may be lost
 	if !s.view.Ending {
 		s.refusers = s.refusers.Minus(changed) // they refused jobs because they stopped, and have restarted

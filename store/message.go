@@ -83,9 +83,6 @@ const FlagVoid = FlagForced
 // FlagDeleted says in SETACK that the job was deleted, not done.
 const FlagDeleted = FlagCheck
 
-// FlagBeaten says in DROPPED that another job has the key: drop your copy too, unless a consumer may have got it.
-const FlagBeaten = FlagWaiting
-
 // FlagDoubt says in HOLDERS that these nodes may not hold the job: ask them.
 const FlagDoubt = FlagKnown
 
@@ -110,7 +107,6 @@ type Message struct {
 	Token      int64       // the latest one of the job; in SETACK without holders: that of the acknowledged delivery; 0: none
 	Key        string      // in CLAIM, and of Job; "": it has none; in SCHEDULE: the text
 	KeyLeft    int64       // milliseconds for which the key stays taken at least; 0: as long as the job lives
-	Unasked    Set         // nodes that may have another job with the key
 	Done       ID          // in CLAIMED with FlagDone: the job that had the key
 }
 
@@ -157,11 +153,11 @@ func partsOf(k Kind) byte {
 		return partState | partNumber | partHolders
 	case MsgSetAck, MsgHolders, MsgDropped, MsgSurplus:
 		return partHolders
-	case MsgNeedJobs, MsgPause:
+	case MsgNeedJobs:
 		return partQueue
 	case MsgUpdate, MsgGotUpdate:
 		return partCounts | partHolders
-	case MsgPurge:
+	case MsgPause, MsgPurge:
 		return partState | partQueue
 	case MsgAbsent:
 		return partNumber | partHolders
@@ -188,9 +184,6 @@ func appendMessage(dst []byte, now int64, m *Message, index NodeIndex) []byte {
 	}
 	if m.Attributes != nil {
 		parts |= partAttributes
-	}
-	if m.Kind == MsgPause {
-		parts |= partState // version 0.1 does not need it
 	}
 	dst = append(dst, parts, m.Flags, m.Turn)
 	dst = append(dst, m.ID[:]...)
@@ -229,7 +222,7 @@ func appendMessage(dst []byte, now int64, m *Message, index NodeIndex) []byte {
 		dst = le.AppendUint64(dst, uint64(m.Token))
 	}
 	if m.Key != "" {
-		dst = appendSet(le.AppendUint64(dst, uint64(m.KeyLeft)), m.Unasked, index)
+		dst = appendSet(le.AppendUint64(dst, uint64(m.KeyLeft)), Set{}, index)
 		dst = append(le.AppendUint16(dst, uint16(len(m.Key))), m.Key...)
 	}
 	return dst
@@ -350,7 +343,7 @@ func (m *Message) cutKey(src []byte, index NodeIndex) (err error) {
 		return corrupt("the key of a %s is cut short", m.Kind)
 	}
 	m.KeyLeft = int64(le.Uint64(src))
-	if m.Unasked, src, err = cutSet(src[8:], index); err != nil {
+	if _, src, err = cutSet(src[8:], index); err != nil {
 		return err
 	}
 	if len(src) < 2 || len(src)-2 < int(le.Uint16(src)) || !possible(m.KeyLeft) {

@@ -77,7 +77,7 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 	add(300, 1, 1, false, 0)
 	add(0, 1, 1, false, 0)
 	add(300, 3, 1, false, 0)
-	r.s.setKey(&shared, keyName{"q", "key"}, t0, 0, SetOf(2), &r.fx)
+	r.s.setKey(&shared, keyName{"q", "key"}, t0, 0, &r.fx)
 	claim := r.spec("q", "x")
 	claim.Unique = []byte("other")
 	require.NoError(t, errorOf(r.s.Add(r.now, claim, &r.fx)))
@@ -95,7 +95,7 @@ func encodedMessages(k Kind, id ID, index NodeIndex) (list [5][]byte) {
 		m.Key = "key"
 	}
 	list[0] = appendMessage(nil, t0, &m, index)
-	m.Flags, m.Key, m.KeyLeft, m.Unasked = FlagBackingOff|FlagKnown|FlagForced, "key", 5, SetOf(1, 2)
+	m.Flags, m.Key, m.KeyLeft = FlagBackingOff|FlagKnown|FlagForced, "key", 5
 	for generation := range uint32(4) {
 		m.Attributes = &Attributes{Priority: 3 + generation%2, MaxTries: 2, Tries: 1, PriorityChanges: 1, Generation: generation, Reason: []byte("r")}
 		list[1+generation] = appendMessage(nil, t0, &m, index)
@@ -173,7 +173,7 @@ func checkReceive(t *testing.T, kind, from, which uint8, wait uint16, data []byt
 		require.Equal(t, [3]int64{was.Created, was.Expires, was.NextQueue}, [3]int64{again.Job.Created, again.Job.Expires, again.Job.NextQueue})
 	}
 	require.Equal(t, m.Attributes, again.Attributes)
-	require.Equal(t, []any{m.Key, m.KeyLeft, m.Unasked}, []any{again.Key, again.KeyLeft, again.Unasked})
+	require.Equal(t, []any{m.Key, m.KeyLeft}, []any{again.Key, again.KeyLeft})
 	for range 2 {
 		_ = r.s.Receive(r.now, sender, m, &r.fx)
 		r.checkAfterMessage(t)

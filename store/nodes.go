@@ -31,7 +31,6 @@ type View struct {
 	Full      Set  // of these, nodes that are short of memory and take no copies
 	Lost      Set  // nodes that failed so long ago that their copies are replaced
 	Unheard   Set  // nodes that have restarted and have no link to this one yet: they cannot answer, and what they needed is outdated
-	Older     Set  // nodes with a link, of version 0.1
 	Complete  bool // this node has all jobs that it ever had
 	Leaving   bool // this node is leaving the cluster
 	Ending    bool // this node is about to stop; see Retire

@@ -12,7 +12,6 @@ package store
 //	failures.go           a delivery fails: the job is queued again, backs off or dies
 //	protocol_claims.go    ADDJOB with a key: has another node a job with it?
 //	protocol_calm.go      whether one round of answers about a key is enough
-//	protocol_rivals.go    two jobs with the same key, after a partition
 //	protocol_copies.go    ADDJOB: get the job onto enough nodes
 //	protocol_location.go  which node has the job
 //	leases.go             a consumer of this or another node has the job
@@ -68,7 +67,7 @@ func (s *protocol) send(now int64, to Set, safe bool, m *Message, fx *Effects) {
 	}
 	if m.Job != nil && m.Kind != MsgMoved {
 		if o := s.keys.byID[m.ID]; o != nil {
-			m.Key, m.Unasked = o.key, o.unasked
+			m.Key = o.key
 			if o.until > 0 {
 				m.KeyLeft = max(1, o.until-now)
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 // A node that gets an ADDJOB with a key claims the key: it asks all nodes with a link whether they have a job with it.
-// If nobody has, it adds the job.
+// If nobody has, it adds the job. Nodes without a link are not asked, so each side of a partition may add one. Both run.
 //
 // Two nodes may claim the same key at the same time. Each hears of the other's claim before it can have all answers, and
 // the one with the lower id goes first. The other one waits, and asks again.
@@ -57,11 +57,9 @@ const (
 
 // claims are the claims of this node.
 type claims struct {
-	byID   map[ID]*claim
-	first  map[keyName]*claim // the first one for each key
-	next   int64              // when one has something to do, at the earliest
-	askPos ID                 // the job whose key comes next when unasked nodes are asked
-	found  bool               // there is somebody to ask, in this round
+	byID  map[ID]*claim
+	first map[keyName]*claim // the first one for each key
+	next  int64              // when one has something to do, at the earliest
 }
 
 const (
@@ -69,21 +67,11 @@ const (
 	claimPause = 5   // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
 	claimTries = 5   // so often it is tried again if the key was free a moment ago
 	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is calm
-	askBatch   = 256 // questions about keys with unasked nodes that are sent at a time
-	askPause   = 5   // milliseconds between two batches
-	askAgain   = 1000
-	askLater   = 2000 // until nodes with a new link are asked: by then they know which jobs are done
-)
-
-// Flags of CLAIM.
-const (
-	FlagAdded = FlagKnown  // the job was added: the key should have been free
-	FlagBegun = FlagForced // a consumer has got the job
 )
 
 // Flags of CLAIMED.
 const (
-	FlagTaken = FlagKnown   // the key belongs to the job Origin; with FlagBegun, a consumer has got it
+	FlagTaken = FlagKnown   // the key belongs to the job Origin
 	FlagBusy  = FlagWaiting // it is not settled who gets the key: ask again
 	FlagDone  = FlagEnding  // the job Done had the key, and is done
 	FlagKept  = FlagCheck   // the key stays taken for a time, also if the job Origin is done
@@ -147,7 +135,7 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 		case taken && !s.mayBeDone(now, Set{}):
 			return false, &Taken{id}
 		case !taken && !known.busy:
-			return s.addClaimed(now, spec, name, Set{}, fx)
+			return s.addClaimed(now, spec, name, fx)
 		}
 	}
 	c := &claim{spec: *spec, name: name}
@@ -161,20 +149,19 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 // mayBeDone reports whether the job that has a key may be done, and the nodes that know were not asked. That is so for
 // a moment after a start. If a new job were refused then, its work would be lost.
 func (s *protocol) mayBeDone(now int64, asked Set) bool {
-	return now < s.keys.oldUntil && !s.view.Known.In(asked.Or(s.view.Older))
+	return now < s.keys.oldUntil && !s.view.Known.In(asked)
 }
 
 // claimable returns the nodes that are asked about keys. Producers of a leaving node may still add jobs.
-func (s *protocol) claimable() Set { return s.view.Linked.Or(s.view.Leavers).Minus(s.view.Older) }
+func (s *protocol) claimable() Set { return s.view.Linked.Or(s.view.Leavers) }
 
-// addClaimed adds a job whose key is free. asked has the nodes that said so.
-func (s *protocol) addClaimed(now int64, spec *Spec, name keyName, asked Set, fx *Effects) (waits bool, err error) {
+// addClaimed adds a job whose key is free.
+func (s *protocol) addClaimed(now int64, spec *Spec, name keyName, fx *Effects) (waits bool, err error) {
 	until := int64(0)
 	if spec.For > 0 {
 		until = now + int64(spec.For)*1000
 	}
-	s.keys.alone = s.keys.alone || s.view.Known.Empty()
-	s.noteKey(now, &spec.ID, name, now, until, s.view.Known.Minus(asked), fx) // the copies of the job need it
+	s.setKey(&spec.ID, name, now, until, fx) // the copies of the job need it
 	if waits, err = s.addPlain(now, spec, fx); err != nil {
 		s.freeKey(&spec.ID, fx)
 	}
@@ -192,7 +179,7 @@ func (s *protocol) claimKey(now int64, c *claim, fx *Effects) {
 	if c.sure == 0 {
 		c.before = len(c.next)
 	}
-	c.round = c.round%math.MaxUint8 + 1 // 0 is for jobs that were added
+	c.round = c.round%math.MaxUint8 + 1 // never 0; see onClaim
 	c.stage, c.told, c.waiting, c.answers = claimAsks, Set{}, s.claimable(), s.keyState(now, c.name, ID{})
 	c.began = now
 	if s.deleted(&c.owner) {
@@ -289,7 +276,7 @@ func (s *Shard) AddClaimed(now int64, id *ID, refused error, fx *Effects) {
 	}
 	waits := false
 	if refused == nil {
-		waits, refused = s.addClaimed(now, &c.spec, c.name, c.told, fx)
+		waits, refused = s.addClaimed(now, &c.spec, c.name, fx)
 	}
 	if waits {
 		s.dropClaim(now, c, fx)
@@ -298,12 +285,9 @@ func (s *Shard) AddClaimed(now int64, id *ID, refused error, fx *Effects) {
 	}
 }
 
-// tickClaims does what is due for the claims, and asks about keys.
+// tickClaims does what is due for the claims.
 func (s *protocol) tickClaims(now int64, fx *Effects) {
 	s.dropOldKeys(now)
-	if s.keys.askAt <= now {
-		s.askUnasked(now, fx)
-	}
 	if s.claims.next > now {
 		return
 	}
@@ -328,8 +312,7 @@ func (s *protocol) deleted(id *ID) bool { return s.is(id, Acked) && s.keys.byID[
 // onClaim is called when another node asks about a key.
 func (s *protocol) onClaim(now int64, from uint16, m *Message, fx *Effects) {
 	name, answer := keyName{string(m.Queue), m.Key}, &Message{Kind: MsgClaimed, ID: m.ID, Turn: m.Turn}
-	if m.Flags&FlagAdded != 0 {
-		s.meetRival(now, from, name, rival{m.ID, m.Flags&FlagBegun != 0}, answer, fx)
+	if m.Turn == 0 { // version 0.2 asks so about a job that it has added, and would delete it if the key were taken
 		s.send(now, SetOf(from), false, answer, fx)
 		return
 	}
@@ -366,10 +349,6 @@ func (s *protocol) onClaim(now int64, from uint16, m *Message, fx *Effects) {
 
 // onClaimed is called when another node has answered.
 func (s *protocol) onClaimed(now int64, from uint16, m *Message, fx *Effects) {
-	if m.Turn == 0 {
-		s.onRival(now, from, m, fx)
-		return
-	}
 	c := s.claims.byID[m.ID]
 	if c == nil || c.stage != claimAsks || c.round != m.Turn || !c.waiting.Has(from) {
 		return
@@ -393,16 +372,8 @@ func (s *protocol) onClaimed(now int64, from uint16, m *Message, fx *Effects) {
 	}
 }
 
-// noteKey notes that a job of this node has a key. unasked has the nodes that may have another job with it.
-func (s *protocol) noteKey(now int64, id *ID, name keyName, added, until int64, unasked Set, fx *Effects) {
-	s.setKey(id, name, added, until, unasked, fx)
-	if !unasked.Empty() {
-		s.keys.askAt = min(s.keys.askAt, now+askLater)
-	}
-}
-
 // hearKey notes the key of a job that another node sends.
-func (s *protocol) hearKey(now int64, from uint16, m *Message, fx *Effects) {
+func (s *protocol) hearKey(now int64, m *Message, fx *Effects) {
 	name, until := keyName{m.Job.Queue, m.Key}, int64(0)
 	if m.Key == "" {
 		name = s.keys.byID[m.ID].keyName
@@ -410,9 +381,5 @@ func (s *protocol) hearKey(now int64, from uint16, m *Message, fx *Effects) {
 	if m.KeyLeft > 0 {
 		until = min(now+m.KeyLeft, maxTime-1)
 	}
-	unasked := m.Unasked.Without(Self)
-	if !s.view.Linked.Has(from) { // it may be gone, and the key may have been given to another job
-		unasked = unasked.Or(s.view.Linked)
-	}
-	s.noteKey(now, &m.ID, name, m.Job.Created/1e6, until, unasked, fx)
+	s.setKey(&m.ID, name, m.Job.Created/1e6, until, fx)
 }

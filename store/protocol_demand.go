@@ -21,7 +21,6 @@ const (
 	needLasts    = 5000    // milliseconds after the last consumer, in which a queue still needs jobs
 	refusedPause = 1000    // milliseconds until a node that refused a job may be given another one
 	needIsFresh  = 500     // milliseconds after the last consumer, in which a queue takes jobs of other nodes
-	olderPause   = 5000    // milliseconds between requests to nodes of an older version, which forget them
 	rateInterval = 1000    // milliseconds in which imports are counted together
 	rateLasts    = 5000
 	patienceMax  = 60_000 // milliseconds for which a job is kept at most for a consumer that polls
@@ -39,7 +38,6 @@ type imports struct {
 	untaken         bool  // a job came since then
 	patience        int64 // for how long after that the last job is kept from nodes whose consumers poll
 	notBefore       int64 // no requests before
-	toldOlder       int64 // when nodes of an older version were told
 	givers          []nodeTime
 	start, previous int64 // when the present interval began, and the one before
 	count, before   int   // jobs that came in them
@@ -71,9 +69,6 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 	}
 	im := q.imports
 	im.needed = now
-	if !s.view.Older.Empty() && now-im.toldOlder > olderPause {
-		im.told, im.toldOlder = im.told.Minus(s.view.Older), now
-	}
 	if im.polls && q.waiters.len > 0 {
 		im.told = Set{} // a consumer that waits is more urgent
 	}

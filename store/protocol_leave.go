@@ -87,7 +87,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 // onDropped is called when a node holds a job no longer.
 func (s *protocol) onDropped(now int64, from uint16, m *Message, fx *Effects) {
 	h := s.index.find(&m.ID)
-	if h == 0 || m.Flags&FlagBeaten != 0 && s.dropBeaten(now, h, fx) {
+	if h == 0 {
 		return
 	}
 	s.onHolders(now, h, from, m, fx)

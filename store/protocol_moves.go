@@ -101,9 +101,6 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, fx *Effects)
 	s.insert(h, j, q)
 	s.putInQueue(now, h, j)
 	s.logJob(h, fx)
-	if older := others.And(s.view.Older); !older.Empty() {
-		s.sendCopy(now, h, older, fx) // they do not know MOVED
-	}
 	return h
 }
 
@@ -150,11 +147,11 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		j.Body, j.Delay, j.NextQueue = nil, 0, 0
 		to.addHolders(newH, m.To, fx)
 		to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
-		from.send(now, m.To.Minus(from.view.Older), true, &Message{Kind: MsgMoved, ID: m.New, Origin: m.Old, Holders: message.Holders, Job: &j}, fx)
+		from.send(now, m.To, true, &Message{Kind: MsgMoved, ID: m.New, Origin: m.Old, Holders: message.Holders, Job: &j}, fx)
 		if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
 			to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
 		}
-		m.To = m.To.And(from.view.Older)
+		return
 	}
 	from.send(now, m.To, true, message, fx)
 }

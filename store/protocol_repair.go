@@ -198,10 +198,9 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, asked bool, fx *Eff
 	}
 }
 
-// sendDoubt tells nodes that some others may not hold a job. Nodes of an older version would take that for the
-// opposite.
+// sendDoubt tells nodes that some others may not hold a job.
 func (s *protocol) sendDoubt(now int64, h uint32, to, doubtful Set, fx *Effects) {
-	s.send(now, to.Minus(doubtful).Minus(s.view.Older), false, &Message{Kind: MsgHolders, Flags: FlagDoubt | FlagCheck, ID: s.slots.get(h).id, Holders: doubtful}, fx)
+	s.send(now, to.Minus(doubtful), false, &Message{Kind: MsgHolders, Flags: FlagDoubt | FlagCheck, ID: s.slots.get(h).id, Holders: doubtful}, fx)
 }
 
 // askAll lets the first of the living holders of a job ask the others whether they hold it. The others ask the first
@@ -216,7 +215,7 @@ func (s *protocol) askAll(now int64, h uint32, living Set, fx *Effects) {
 
 // sendCheck asks nodes whether they hold a job. It names only this node as a holder, since others may hold no copy.
 func (s *protocol) sendCheck(now int64, h uint32, to Set, fx *Effects) {
-	to = to.And(s.view.Linked).Minus(s.view.Older)
+	to = to.And(s.view.Linked)
 	s.send(now, to, false, &Message{Kind: MsgHolders, Flags: FlagCheck, ID: s.slots.get(h).id, Holders: SetOf(Self)}, fx)
 }
 
@@ -247,7 +246,7 @@ func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (
 
 // dropSurplus asks a node that came back late to drop its copy of a job, because the others have enough.
 func (s *protocol) dropSurplus(now int64, h uint32, living Set, fx *Effects) {
-	late := living.And(s.repair.returned).And(s.view.Linked).Minus(s.view.Older)
+	late := living.And(s.repair.returned).And(s.view.Linked)
 	if rest := living.Minus(late); !late.Empty() && rest.Len() >= int(s.slots.get(h).repl) && s.firstOf(h, rest) == Self {
 		s.send(now, late, false, &Message{Kind: MsgSurplus, ID: s.slots.get(h).id, Holders: rest}, fx)
 	}

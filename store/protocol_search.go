@@ -72,7 +72,7 @@ func (s *protocol) searchJob(now int64, h uint32, fx *Effects) {
 // that has begun stays open meanwhile: holders that have answered wait for this node, and do not answer one that loses
 // the tie against it.
 func (s *protocol) askWhere(now int64, h uint32, to, absent Set, fx *Effects) {
-	if !to.In(s.view.Linked) || !to.And(s.view.Older).Empty() {
+	if !to.In(s.view.Linked) {
 		if _, searching := s.search.absent[h]; searching {
 			s.search.absent[h] = absent
 		}

@@ -18,7 +18,7 @@ func (s *Shard) Receive(now int64, from uint16, m *Message, fx *Effects) (err er
 		s.freeKey(&m.ID, fx)
 	}
 	if m.Job != nil && (m.Key != "" || s.keys.byID[m.ID] != nil) {
-		s.hearKey(now, from, m, fx) // the job may leave at once, and its key with it
+		s.hearKey(now, m, fx) // the job may leave at once, and its key with it
 		defer func() {
 			if !s.lives(&m.ID) {
 				s.endKey(&m.ID, s.index.find(&m.ID) == 0)

@@ -106,7 +106,7 @@ func (s *protocol) noteSchedule(now int64, sc *schedule, to Set, fx *Effects) {
 
 // sendSchedule waits for the log: the other nodes count a run, so its job must survive a crash of this one.
 func (s *protocol) sendSchedule(now int64, sc *schedule, to Set, fx *Effects) {
-	s.send(now, to.Minus(s.view.Older), true, &Message{
+	s.send(now, to, true, &Message{
 		Kind: MsgSchedule, Who: Self, Left: sc.At, Number: sc.Runs, Queue: []byte(sc.Name), Key: sc.Text, Token: sc.Ran,
 	}, fx)
 }

@@ -83,16 +83,13 @@ func (s *protocol) sendPause(now int64, to Set, name []byte, st *setting, fx *Ef
 	s.send(now, to, false, &Message{Kind: MsgPause, Queue: name, Count: uint32(st.pause), Who: Self, Left: st.pausedAt}, fx)
 }
 
-// onPause is called when another node says PAUSE for all. Version 0.1 does not say when that was.
+// onPause is called when another node says PAUSE for all.
 func (s *Shard) onPause(now int64, m *Message, fx *Effects) error {
 	var last setting
 	if st := s.settings.find(string(m.Queue)); st != nil {
 		last = *st
 	}
 	p, at := Pause(m.Count)&(PauseIn|PauseOut), m.Left
-	if at == 0 {
-		at = max(now, last.pausedAt+1)
-	}
 	if at < last.pausedAt || at == last.pausedAt && p <= last.pause {
 		return nil
 	}
@@ -167,7 +164,6 @@ func (s *protocol) tellSetting(now int64, to Set, name string, st *setting, fx *
 	if now-st.latest() <= settingNews {
 		to = to.Or(s.view.Linked)
 	}
-	to = to.Minus(s.view.Older)
 	if st.pausedAt != 0 {
 		s.sendPause(now, to, []byte(name), st, fx)
 	}

@@ -50,22 +50,6 @@ func TestPauseAtANodeWhoseClockIsBehind(t *testing.T) {
 	require.Equal(t, []Pause{0, 0, 0}, m.pauses("q"))
 }
 
-// Version 0.1 does not say when a PAUSE was. It wins over all that this node has heard.
-func TestPauseOfOldVersion(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 2)
-	n := m.nodes[1]
-	for _, p := range []Pause{PauseIn, PauseOut, 0, PauseIn} {
-		n.apply(func(s *Shard) {
-			require.NoError(t, s.Receive(m.now, 1, &Message{Kind: MsgPause, Queue: []byte("q"), Count: uint32(p)}, &n.fx))
-		})
-		require.Equal(t, p, n.s.PauseState([]byte("q")))
-	}
-	m.pass(5)
-	m.pauseAt(0, "q", 0)
-	m.pass(5)
-	require.Zero(t, n.s.PauseState([]byte("q")), "a later one of this version")
-}
 
 // purgeAll is QPURGE bcast at a node.
 func (m *mesh) purgeAll(node int, queue string) {

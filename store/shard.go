@@ -90,7 +90,7 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if len(s.orphanAcks) > 0 {
 		at = min(at, s.orphanNext)
 	}
-	if at = min(at, s.claims.next, s.keys.askAt); s.keys.over.Len() > 0 {
+	if at = min(at, s.claims.next); s.keys.over.Len() > 0 {
 		first, _ := s.keys.over.Min()
 		at = min(at, first.until)
 	}

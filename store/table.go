@@ -242,9 +242,6 @@ func (s *jobTable) putInQueue(now int64, h uint32, j *slot) *queue {
 		s.slots.copies(h).setOwn(locationQueued)
 	})
 	q.jobs.Load(h)
-	if s.keys.unasked.Len() > 0 {
-		s.keys.askAt = min(s.keys.askAt, now+askLater)
-	}
 	q.atime = now
 	s.countEvent(q, EventQueued)
 	return q

@@ -17,7 +17,7 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 	keep := func(queue string) func(r *testShard, i int) {
 		return func(r *testShard, i int) {
 			id := r.id(queue, false)
-			r.s.setKey(&id, keyName{strings.Clone(queue), string(name(i, 12))}, r.now, r.now+60_000, Set{}, &r.fx)
+			r.s.setKey(&id, keyName{strings.Clone(queue), string(name(i, 12))}, r.now, r.now+60_000, &r.fx)
 			r.s.endKey(&id, true)
 		}
 	}

@@ -312,7 +312,7 @@ func (s *Shard) verifyOthers() error {
 
 // verifyKeys checks the keys of jobs, and the claims for keys.
 func (s *Shard) verifyKeys() error {
-	k, named, unasked, over, listed := s.keys, 0, 0, 0, 0
+	k, named, over, listed := s.keys, 0, 0, 0
 	for name, o := range k.byName {
 		for ; o != nil; o = o.next {
 			if named++; o.keyName != name || k.byID[o.id] != o {
@@ -323,9 +323,6 @@ func (s *Shard) verifyKeys() error {
 	for id, o := range k.byID {
 		if o.over && o.until != 0 {
 			over++
-		}
-		if !o.unasked.Empty() {
-			unasked++
 		}
 		live := s.lives(&id)
 		if !s.loading && (live == o.over || o.over && o.until == 0 && s.index.find(&id) == 0) {
@@ -339,8 +336,8 @@ func (s *Shard) verifyKeys() error {
 		}
 		last = max(last, o.recordedIn)
 	}
-	if all := len(k.byID); all != named || all != listed || over != k.over.Len() || over != k.kept.Len() || unasked != k.unasked.Len() {
-		return broken("%d keys: %d by name, %d records, %d over of %d, %d unasked of %d", all, named, listed, over, k.over.Len(), unasked, k.unasked.Len())
+	if all := len(k.byID); all != named || all != listed || over != k.over.Len() || over != k.kept.Len() {
+		return broken("%d keys: %d by name, %d records, %d over of %d", all, named, listed, over, k.over.Len())
 	}
 	for id, c := range s.claims.byID {
 		if c.spec.ID != id || c.due < s.claims.next || c.stage != claimPaused && s.claims.first[c.name] != c {

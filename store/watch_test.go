@@ -196,7 +196,7 @@ func TestWithdrawnJobsAreNotDone(t *testing.T) {
 			m.partition([]int{0, 1}, []int{2})
 			sp := m.spec("q", "b", 3, 3, 50)
 			id, _ := a.add(sp)
-			a.apply(func(s *Shard) { s.setKey(&id, keyName{"q", "key"}, m.now, m.now+60_000, Set{}, &a.fx) })
+			a.apply(func(s *Shard) { s.setKey(&id, keyName{"q", "key"}, m.now, m.now+60_000, &a.fx) })
 			m.pass(5)
 			require.Equal(t, Lives, b.watch(id))
 			m.pass(5)

@@ -119,7 +119,7 @@ func TestLookupWithOlderNodes(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3)
 	n, old := c.nodes[0], c.nodes[2]
-	old.kinds = uint8(lastKindOf02)
+	old.kinds = uint8(store.MsgSchedule)
 	twin := sameHash("billing")
 	old.addAlone(twin)
 	c.run(10 * time.Second)

@@ -13,10 +13,6 @@ import (
 // slowPing is how long a peer may take to answer a ping before the node prefers other peers, in milliseconds.
 const slowPing = 1000
 
-// lastKindOf02 is the highest kind of message that version 0.2 knows. A peer that knows fewer has version 0.1, and is in
-// View.Older. Later kinds are sent only to the peers that know each of them.
-const lastKindOf02 = store.MsgSchedule
-
 // updateView finds out which peers can be reached. The shards use the result from their next change on.
 func (n *Node) updateView() {
 	if n.peers.links != nil {
@@ -42,7 +38,7 @@ func (n *Node) readLinks() {
 		}
 	}
 	p.viewTime = now
-	var known, reachable, linked, leavers, older, full, lost []uint16
+	var known, reachable, linked, leavers, full, lost []uint16
 	var asked lookupPeers
 	for id, m := range p.members {
 		st := p.links.State(id)
@@ -67,9 +63,6 @@ func (n *Node) readLinks() {
 			}
 		}
 		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
-		if answers && st.Kinds < uint8(lastKindOf02) {
-			older = append(older, m.number)
-		}
 		asked.add(m.number, answers, store.Kind(st.Kinds))
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
@@ -91,7 +84,7 @@ func (n *Node) readLinks() {
 		}
 	}
 	v.Known, v.Reachable, v.Linked = store.SetOf(known...), store.SetOf(reachable...), store.SetOf(linked...)
-	v.Leavers, v.Older = store.SetOf(leavers...), store.SetOf(older...)
+	v.Leavers = store.SetOf(leavers...)
 	v.Full, v.Lost = store.SetOf(full...), store.SetOf(lost...)
 	if !v.Linked.Minus(v.Full).In(old.Linked.Minus(old.Full)) {
 		p.resumeNeeded.Store(true)
@@ -192,4 +185,9 @@ func (n *Node) SettleLinks() {
 		}
 	}
 	n.RenewLinks(func(net.Conn) bool { return true }) // connections end when everything is read
+}
+
+// knows reports whether a peer understands messages of a kind. Every peer knows those of the previous release.
+func (n *Node) knows(peer store.NodeID, kind store.Kind) bool {
+	return n.peers.links.State(peer).Kinds >= uint8(kind)
 }

@@ -47,7 +47,7 @@ func TestOlderNodeCannotForgeEnds(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
 	n, old := c.nodes[0], c.nodes[1]
-	old.kinds = uint8(lastKindOf02)
+	old.kinds = uint8(store.MsgSchedule)
 	var got []string
 	n.peers.bus.Published = func(channel, message []byte) { got = append(got, string(channel)+" "+string(message)) }
 	living, dead := old.addAlone("q"), old.addAlone("q")

@@ -32,7 +32,6 @@ const (
 	OldToken             // a consumer acknowledges a job that another one has got since
 	OneSidedKey          // a node does not ask the others whether the key of a new job is free
 	SharedRun            // all runs of a schedule have the same key
-	BothRemoved          // each of two jobs with the same key gives way to the other
 	numBugs
 )
 
@@ -40,7 +39,7 @@ var names = [numBugs]string{
 	"none", "ack before sync", "unlink early", "skip directory sync", "ignore short write", "stale replay start", "message before log",
 	"lost wake", "double hand-off", "forget WILLQUEUE", "no retry of SETACK", "one copy less", "clock in store", "dropped NACK", "resurrect",
 	"hasty death", "untold death", "lost for good", "forgotten need", "no search", "silent pause",
-	"old token", "one-sided key", "shared run", "both removed",
+	"old token", "one-sided key", "shared run",
 }
 
 // String returns the fault in a few words.

@@ -8,13 +8,12 @@ import (
 
 // clients are all producers and consumers of the cluster. They remember what they were told about each job.
 type clients struct {
-	s           *sim
-	jobs        []*job
-	openJobs    []*job
-	ackedJobs   []*job // acknowledged, but still known to a node
-	removedJobs []*job // a node has removed them for another job with their key; some copies may have stayed
-	byID        map[store.ID]*job
-	loadOver    bool // the plan is over: consumers only acknowledge
+	s         *sim
+	jobs      []*job
+	openJobs  []*job
+	ackedJobs []*job // acknowledged, but still known to a node
+	byID      map[store.ID]*job
+	loadOver  bool // the plan is over: consumers only acknowledge
 
 	waitsSince  map[string]int64      // queues with a waiting consumer at one node and a job at another, and since when
 	deliveredAt map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned

@@ -28,7 +28,7 @@ func (c *clients) command(p *proc, op Op, j *job) {
 	case opPromote:
 		ok, err = p.node.Promote(&j.id, uint32(mix(c.s.o.Seed, uint64(j.number), 61)%2000), &pos)
 	case opDelete:
-		j.deleted, j.removedFor = true, nil
+		j.deleted = true
 		ok, err = p.node.Delete(&j.id, &pos)
 	case opFastAck:
 		j.deleted = true

@@ -72,8 +72,7 @@ func (s *sim) restartAll() {
 	}
 	s.advance(s.now + searchTime)
 	for _, j := range queued {
-		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried, or that another
-		// one has its key.
+		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
 		if s.now < j.expires && !j.deleted && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
 			s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
 		}
@@ -184,7 +183,6 @@ func (s *sim) failDrain() {
 // checkLost checks that no job has been lost.
 func (s *sim) checkLost() {
 	for _, j := range s.clients.jobs {
-		s.clients.checkOneStays(j)
 		if j.answered && !j.atMostOnce && s.violates("lost", j, !j.settled() && !j.ackSent && s.now < j.expires, excuse("copies lost").when(j.mayBeLost())) {
 			s.fail("lost", j, "%v is lost, although ADDJOB returned its ID; %d nodes lost their copy", j, j.lost)
 		}

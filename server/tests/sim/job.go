@@ -43,7 +43,6 @@ type job struct {
 	key           string // UNIQUE; "": it has none, or was moved
 	reserved      int64  // until when the key stays taken at least
 	keyWait       int64  // how long its ADDJOB may have waited for the key; the TTL begins after that
-	removedFor    *job   // the job with the same key that stayed when this one was removed
 	nacked        int64  // when the last NACK was sent
 	buries        int    // BURYs that were sent
 	kicks         int    // KICKs that may have queued it
@@ -120,7 +119,6 @@ func (c *clients) checkDelivery(p *proc, d *delivery) *job {
 	}
 	j.rename(d.id, d.queue)
 	if j.delivered == 0 {
-		c.checkUnique(p, j, d.sentAt)
 		j.firstDelivery = d.sentAt
 	} else {
 		s.result.Duplicates++
@@ -180,18 +178,13 @@ func (s *sim) slack(j *job) int64 {
 	return slack + s.profile.drift*20*minute/1_000_000
 }
 
-// heldBy returns the open and the removed jobs that a process has. Call it before a fault that may lose them.
+// heldBy returns the open jobs that a process has. Call it before a fault that may lose them.
 func (c *clients) heldBy(p *proc) (held []*job) {
 	c.eachOpenJob(func(j *job) {
 		if p.holds(j) {
 			held = append(held, j)
 		}
 	})
-	for _, j := range c.removedJobs {
-		if p.holds(j) {
-			held = append(held, j)
-		}
-	}
 	return held
 }
 
@@ -232,7 +225,7 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 // watchCopy calls receive, which gives a frame to a node. It notes if the node drops a copy because of that frame.
 func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	var m *store.Message
-	if kind := frameKind(frame); kind == store.MsgClaimed || kind == store.MsgSetAck {
+	if frameKind(frame) == store.MsgSetAck {
 		m, _ = decodeFrame(frame) // the node complains about a bad frame
 	}
 	had := m != nil && p.hasLive(m.ID)
@@ -240,11 +233,7 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 		return
 	}
 	c.checkOutcome(p, m.ID)
-	switch j := c.find(m.ID); {
-	case j == nil:
-	case m.Kind == store.MsgClaimed:
-		c.noteRemoval(p, j, m)
-	case j.movedAt > 0:
+	if j := c.find(m.ID); j != nil && j.movedAt > 0 {
 		c.noteMissedMove(p, j)
 	}
 }

@@ -26,7 +26,7 @@ func TestPlanted(t *testing.T) {
 		planted.AckBeforeSync, planted.GotJobBeforeLog, planted.SkipDirSync, planted.LostWake, planted.DoubleHandOff, planted.ForgetWillQueue,
 		planted.NoRetryOfSetAck, planted.OneCopyLess, planted.StaleReplayStart, planted.ClockInStore, planted.DroppedNack, planted.Resurrect,
 		planted.HastyDeath, planted.UntoldDeath, planted.LostForGood, planted.ForgottenNeed, planted.NoSearch, planted.SilentPause,
-		planted.OldToken, planted.OneSidedKey, planted.SharedRun, planted.BothRemoved,
+		planted.OldToken, planted.OneSidedKey, planted.SharedRun,
 	} {
 		t.Run(b.String(), func(t *testing.T) {
 			planted.Choose(b)

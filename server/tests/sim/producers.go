@@ -121,7 +121,7 @@ func (a *pendingAdd) answer() {
 	a.p.whenSynced(a.pos, func() {
 		j := a.j
 		j.answered = true
-		a.c.checkRivals(j)
+		a.c.checkOnlyOne(j)
 		a.c.s.result.Added++
 		a.c.writeHistory(j, "node %d replies to ADDJOB", a.p.num)
 		a.c.checkCopies(j)

@@ -72,7 +72,7 @@ func (c *clients) checkNotLast(p *proc) {
 		once := false
 		p.get(j, func(v *store.Job) { once = v.Repl < 2 || v.Retry == 0 })
 		if once || j.flushed || j.deleted {
-			j.deleted, j.removedFor = true, nil
+			j.deleted = true
 			c.writeHistory(j, "node %d is lost with the only copy", p.num)
 		}
 	}

@@ -1,17 +1,15 @@
 package sim
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/disqo/disqo/store"
 )
 
 // This file checks jobs with a key. As long as a node that has the job can be reached, its queue gets no other one with
 // the key. A job with one copy does not count, because its node may restart. A fault may separate nodes, so that both
-// sides add a job. Afterwards one of them is removed, unless consumers have got both. One of them is always done.
+// sides add a job. Then both run.
 
 // harmlessForKeys are the faults that separate no node from the others, and lose no job.
 var harmlessForKeys = []Op{opSlowDisk, opFullDisk, opLowMemory, opRewrite}
@@ -63,8 +61,8 @@ func (c *clients) lives(j *job) (live bool) {
 // over reports whether a client has ended a job. In a partition, the other side may not know or accept that.
 func (j *job) over() bool { return j.ackSent || j.deleted }
 
-// checkRivals is called when an ADDJOB gets its reply.
-func (c *clients) checkRivals(j *job) {
+// checkOnlyOne is called when an ADDJOB gets its reply.
+func (c *clients) checkOnlyOne(j *job) {
 	if j.key == "" {
 		return
 	}
@@ -75,48 +73,5 @@ func (c *clients) checkRivals(j *job) {
 		if o != j && o.key != "" && o.answered && !o.over() && !j.over() && o.added >= c.s.faults.wholeSince && o.sync > 1 && c.lives(o) {
 			c.s.fail("unique", j, "%v is added, although the queue has %v with the same key", j, o)
 		}
-	}
-}
-
-// checkUnique is called when a job is delivered for the first time.
-func (c *clients) checkUnique(p *proc, j *job, at int64) {
-	tried := false // the node takes it for possible that a consumer got the job before
-	p.get(j, func(v *store.Job) { tried = v.Nacks+v.Extra > 0 })
-	if j.key == "" || at < c.s.faults.wholeSince || tried {
-		return
-	}
-	for _, o := range c.byKey[j.key] {
-		revived := o.kicks > 0 // while a job is dead, others with its key are not removed
-		if o != j && o.key != "" && o.sync > 1 && o.delivered > 0 && !revived && !o.ackSent && !o.deleted && c.lives(o) {
-			c.s.fail("unique", j, "node %d delivers %v, although a consumer has %v with the same key", p.num, j, o)
-		}
-	}
-}
-
-// noteRemoval is called when a node has removed a job, because another node has answered that it has one with the same key.
-func (c *clients) noteRemoval(p *proc, j *job, m *store.Message) {
-	stays := c.find(m.Origin)
-	if stays == nil || !bytes.Equal(j.spec.Queue, stays.spec.Queue) || !bytes.Equal(j.spec.Unique, stays.spec.Unique) {
-		c.s.fail("unique", j, "node %d removes %v because of %v, which does not have its key", p.num, j, m.Origin)
-	}
-	if !j.deleted {
-		j.deleted, j.removedFor = true, stays
-		c.removedJobs = append(c.removedJobs, j)
-	}
-	c.writeHistory(j, "node %d removes it, because job %d has its key", p.num, stays.number)
-}
-
-// checkOneStays checks that jobs were not removed for each other before one of them was delivered. If holders disagree,
-// each may lose some copies, but not all.
-func (c *clients) checkOneStays(j *job) {
-	var seen []*job
-	for o := j; o != nil && o.delivered == 0; o = o.removedFor {
-		if o.lost > 0 || o.expires <= c.s.now || o.added <= c.purgedUntil[o.queue] {
-			return // that may have ended the copy that stayed
-		}
-		if slices.Contains(seen, o) {
-			c.s.fail("lost", o, "%v and %v were removed for each other", o, o.removedFor)
-		}
-		seen = append(seen, o)
 	}
 }
