@@ -37,26 +37,18 @@ var notByTestConsole = map[string]map[string]string{
 		"docker compose up -d --scale disqo=5": "needs Docker: see server/tests/compose",
 	},
 	"docs/deploy/README.md": {
-		"make build":                          "needs systemd and changes the machine: TestSystemd in docs checks the files",
-		"kubectl apply -f kubernetes.yaml":    "needs Kubernetes: TestKubernetes in docs checks the file",
-		"kubectl port-forward pod/disqo-4 77": "needs Kubernetes",
-	},
-	"docs/differences.md": {
-		"redis-cli -p 7711 SHUTDOWN REWRITE-AOF": "runs on Disque: see testdata/README.md in server/disqueaof",
+		"make build":                       "needs systemd and changes the machine: TestSystemd in docs checks the files",
+		"kubectl apply -f kubernetes.yaml": "needs Kubernetes: TestKubernetes in docs checks the file",
 	},
 	"docs/http.md": {
 		"curl -d 'hello' http://127.0.0.1:8711/v1/queues/mail/jobs": "TestCurl also checks the output",
 	},
 	"docs/operations.md": {
-		"redis-cli -p 7711 BACKUP backup-monday                          ": "TestBackupAsDocumented in server/tests/durable runs it with other directories",
-		"disqo-check-aof /mnt/backups/monday/backup-monday":                "the same",
-		"disqo top                                        # the broker on": "needs a terminal and other machines: the tests in cmd/disqo/top use each option",
+		"redis-cli -p 7711 BACKUP backup-monday":            "TestBackupAsDocumented in server/tests/durable runs it with other directories",
+		"disqo-check-aof /mnt/backups/monday/backup-monday": "the same",
 	},
 	"docs/performance.md": {
 		"make performance AGAINST=disque=path/to/disque-server,": "takes 25 minutes, and needs Disque",
-	},
-	"docs/security.md": {
-		"redis-cli -p 7712 --tls --cacert ca.pem": "is interactive and needs certificates: see TestTLSAndUsers",
 	},
 }
 

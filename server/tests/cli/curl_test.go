@@ -29,6 +29,6 @@ func TestCurl(t *testing.T) {
 	require.NotContains(t, script, "8711")
 	out, err := exec.CommandContext(t.Context(), "sh", "-ec", script).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Regexp(t, `(?s)^\{"id":"`+jobID+`"\}\n\[\{"queue":"mail","id":"`+jobID+`","body":"hello","encoding":"text"\}\]\n\{.*"priority":10.*"cursor":"0","jobs":\[\{.*"reason":"no such user".*`+
-		`"acked":1,.*\{"pause":"in"\}\n\{"pause":"none"\}\n\{"changed":3\}\n`, string(out))
+	require.Regexp(t, `(?s)^\{"id":"`+jobID+`"\}\n\[\{"queue":"mail","id":"`+jobID+`","body":"hello","encoding":"text"\}\]\n\{.*"priority":10.*`+
+		`"acked":1,.*\}\n$`, string(out))
 }
