@@ -12,12 +12,13 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/server/session"
 )
 
 // SCHEDULE name when queue body ms-timeout [options of ADDJOB] [CATCHUP]
-func schedule(s *session.Session, args [][]byte) {
-	sc := node.Schedule{Name: string(args[1]), When: string(args[2])}
+func setSchedule(s *session.Session, args [][]byte) {
+	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
 	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
 	if err := checkSchedule(&sc, cfg, s.Node.DefaultCopies()); err != nil {
@@ -33,7 +34,7 @@ func schedule(s *session.Session, args [][]byte) {
 		}
 		return nil
 	}, &s.Logged)
-	var wrong *node.WhenError
+	var wrong *schedule.WhenError
 	switch {
 	case errors.As(err, &wrong):
 		s.Fail(whenFault(sc.When, wrong))
@@ -45,7 +46,7 @@ func schedule(s *session.Session, args [][]byte) {
 }
 
 // whenFault returns the error for an expression that is not accepted.
-func whenFault(when string, wrong *node.WhenError) session.Fault {
+func whenFault(when string, wrong *schedule.WhenError) session.Fault {
 	text := "ERR '" + resp.Echo([]byte(when)) + "' " + wrong.Error()
 	if wrong.Reason != nil {
 		text += "; try '0 3 * * *' for 3:00 each day, '@hourly', or '@every 90s'"
@@ -90,7 +91,7 @@ const errOtherDatabase session.Fault = "ERR a schedule of another database has t
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
 
-func checkSchedule(sc *node.Schedule, cfg *config.Config, copies int) error {
+func checkSchedule(sc *schedule.Schedule, cfg *config.Config, copies int) error {
 	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
 		return session.Fault("ERR the name of a schedule has 1 to 400 bytes")
 	}
@@ -165,7 +166,7 @@ func schedules(s *session.Session, args [][]byte) {
 		}
 	}
 	u := s.User()
-	list, n, err := s.Node.Schedules(after, count, func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) })
+	list, n, err := s.Node.Scheduler().List(after, count, func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) })
 	if err != nil {
 		s.Fail(err)
 		return
@@ -177,7 +178,7 @@ func schedules(s *session.Session, args [][]byte) {
 }
 
 // writeSchedule writes a schedule as names and values. A warning comes last, so that the others keep their positions.
-func writeSchedule(s *session.Session, sc *node.Schedule) {
+func writeSchedule(s *session.Session, sc *schedule.Schedule) {
 	r := &s.Reply
 	r.Array(14 + 2*bit(sc.Warning != ""))
 	r.BulkString("name")

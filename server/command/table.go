@@ -95,7 +95,7 @@ func New(renames []config.Rename) (*session.Commands, error) {
 		"unsubscribe":  {Run: unsubscribe},
 		"working":      {Run: working},
 		"waitjob":      {Run: waitJob},
-		"schedule":     {Run: schedule, Queues: queuesOfSchedule},
+		"schedule":     {Run: setSchedule, Queues: queuesOfSchedule},
 		"unschedule":   {Run: unschedule},
 		"schedules":    {Run: schedules},
 	}, renames)

@@ -78,13 +78,17 @@ func (n *Node) fillCopies(spec *store.Spec) {
 	case spec.Repl == 0:
 		spec.Repl = uint16(n.DefaultCopies())
 		if spec.Sync == 0 {
-			linked := n.peers.view.Load().Linked.Len()
-			spec.Sync = uint16(min(int(spec.Repl), int(n.defaultSync.Load()), 1+linked))
+			spec.Sync = n.reachableSync()
 		}
 	case spec.Sync == 0:
 		spec.Sync = spec.Repl
 	}
 	spec.Sync = min(spec.Sync, spec.Repl)
+}
+
+// reachableSync returns the default of Sync, or the number of nodes that can confirm a job now if that is less.
+func (n *Node) reachableSync() uint16 {
+	return uint16(min(int(n.defaultSync.Load()), 1+n.peers.view.Load().Linked.Len()))
 }
 
 // GiveUp ends the wait for copies of a new job, because its producer does not wait any longer. The job is then treated

@@ -175,7 +175,7 @@ func (n *Node) settleRare(r *rareOutcome) {
 		n.onEnd(&r.ended[i])
 	}
 	for _, name := range r.scheduled {
-		n.scheduleChanged(name)
+		n.scheduler.Changed(name)
 	}
 	for i := range r.claimed {
 		n.addClaimed(&r.claimed[i])

@@ -33,6 +33,9 @@ type testNode struct {
 	boot    uint64 // how often it was started
 	stopped bool
 	waiting int // bytes in the outboxes of other nodes for this one
+
+	scheduledJob func(add [][]byte) (*store.Spec, error)
+	runsStarted  int
 }
 
 func newTestCluster(t *testing.T, size int) *testCluster {
@@ -42,7 +45,7 @@ func newTestCluster(t *testing.T, size int) *testCluster {
 		peers = append(peers, Peer{ID: fmt.Sprintf("%040x", 0x1234567*(i+1))})
 	}
 	for i, p := range peers {
-		m := &testNode{c: c, kinds: uint8(store.LastKind)}
+		m := &testNode{c: c, kinds: uint8(store.LastKind), scheduledJob: plainJob}
 		m.start(p.ID, uint64(i))
 		c.nodes = append(c.nodes, m)
 	}
@@ -58,6 +61,10 @@ func (m *testNode) start(id string, seed uint64) {
 	var err error
 	m.Node, err = New(Options{
 		ID: id, Shards: 2, Manual: true, Rand: rand.New(rand.NewPCG(seed, m.boot)).Uint64, Clock: Clock{Now: func() int64 { return m.c.now }},
+		ScheduledJob: func(add [][]byte) (*store.Spec, error) {
+			m.runsStarted++
+			return m.scheduledJob(add)
+		},
 		Bus: &Bus{
 			Address: func() (string, int, int) { return "", 0, 0 },
 			Timeout: func() time.Duration { return 5 * time.Second },

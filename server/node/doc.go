@@ -17,10 +17,7 @@
 //	lists.go            use a queue as a list of Redis
 //	purge.go            delete the jobs of a queue
 //	wait.go             wait for a job
-//	schedules.go        declare, delete and list schedules, which add jobs at certain times
-//	schedules_text.go   how a schedule is stored
-//	schedules_plan.go   when each one runs next
-//	schedules_run.go    add the job of a run, and count it
+//	schedules.go        what package schedule needs from the node
 //	timers.go           run what is due
 //	upkeep.go           the work that has no exact time
 //	clock.go            the node's time, which nobody can set
@@ -53,6 +50,6 @@
 // their mutexes, and without a reservation in the log. Node.logMu and peers.resetMu are taken before a gate, so the owner of
 // a Hold must not take them.
 //
-// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu, schedules.mu and that of package stats. These are never
+// These locks are taken before a shard's mutex: Node.logMu, peers.resetMu, and those of packages schedule and stats. These are never
 // held together with it: peers.mu and compactor.mu.
 package node

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
 )
@@ -37,7 +38,8 @@ type state struct {
 	defaultRepl atomic.Int64 // see SetDefaults
 	defaultSync atomic.Int64
 
-	timers timers
+	timers    timers
+	scheduler *schedule.Scheduler
 
 	journal       atomic.Pointer[journal] // nil while there is no log
 	onLogFailure  func(error)
@@ -50,10 +52,6 @@ type state struct {
 	loading       progress
 	reclaimRule   reclaimRule
 	wakeCompactor chan struct{} // gets a value when the log may have segments to delete
-
-	schedules       schedules
-	scheduledJob    func(add [][]byte) (*store.Spec, error)
-	onScheduleError func(name string, err error)
 
 	peers    peers
 	leaving  atomic.Bool // the node leaves the cluster or ends
@@ -71,7 +69,6 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{state: &state{
 		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, onLogFailure: o.OnFail, onEnd: o.OnEnd, watched: o.Watched,
-		scheduledJob: o.ScheduledJob, onScheduleError: o.OnScheduleError,
 		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards),
 	}}
 	n.hashShift = uint(16 - bits.TrailingZeros(uint(o.Shards)))
@@ -92,7 +89,9 @@ func New(o Options) (*Node, error) {
 		n.shards[i].nextTimer.Store(never)
 	}
 	n.timers.init()
-	n.initSchedules()
+	n.scheduler = schedule.New(scheduleNode{Node: n}, schedule.Options{
+		Job: o.ScheduledJob, OnError: o.OnScheduleError, Log: n.peers.bus.Log, Clustered: o.Bus != nil,
+	})
 	n.stats = stats.New(statsNode{n})
 	return n, nil
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
@@ -33,8 +32,7 @@ type Options struct {
 	OnEnd func(*store.Ended)
 	// Watched reports whether a client waits for the end of a job.
 	Watched func(*store.ID) bool
-	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB. OnScheduleError is called if
-	// that, or adding the job, fails, but not for the further tries. The defaults let a node run no schedules.
+	// ScheduledJob and OnScheduleError are Job and OnError of schedule.Options. The defaults let a node run no schedules.
 	ScheduledJob    func(add [][]byte) (*store.Spec, error)
 	OnScheduleError func(name string, err error)
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
@@ -72,12 +70,6 @@ func (o *Options) fill() error {
 	o.Clock.fill()
 	if o.OnEnd == nil {
 		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*store.ID) bool { return false }
-	}
-	if o.ScheduledJob == nil {
-		o.ScheduledJob = func([][]byte) (*store.Spec, error) { return nil, errors.ErrUnsupported }
-	}
-	if o.OnScheduleError == nil {
-		o.OnScheduleError = func(string, error) {}
 	}
 	if o.Rand == nil {
 		o.Rand = rand.Uint64

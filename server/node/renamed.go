@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
 )
@@ -18,3 +19,9 @@ func (n *Node) ClusterQueue(name []byte) (q stats.Queue, nodes int, ok bool) {
 func (n *Node) receiveFigures(from store.NodeID, payload []byte) error {
 	return n.stats.Receive(from, payload)
 }
+
+// Schedule is schedule.Schedule.
+type Schedule = schedule.Schedule
+
+// HasSchedule is Scheduler().Has.
+func (n *Node) HasSchedule(name string) bool { return n.scheduler.Has(name) }

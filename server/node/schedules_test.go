@@ -1,136 +1,310 @@
 package node
 
 import (
-	"strings"
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 )
 
-// scheduleClock is a node's clock, and the system's, which somebody can set.
-type scheduleClock struct {
-	now   int64
-	ahead int64
+func declare(t *testing.T, n *Node, name, when string, add ...string) {
+	s := &schedule.Schedule{Name: name, When: when}
+	for _, word := range add {
+		s.Add = append(s.Add, []byte(word))
+	}
+	require.NoError(t, n.SetSchedule(s, nil, &LogPos{}))
 }
 
-// scheduler returns a node whose schedules note when they run, by the system's clock.
-func scheduler(t *testing.T, c *scheduleClock, zone string) (n *Node, runs *[]string) {
-	at, err := time.LoadLocation(zone)
+func listed(t *testing.T, n *Node) []*schedule.Schedule {
+	list, _, err := n.scheduler.List("", 1<<30, func(string) bool { return true })
 	require.NoError(t, err)
-	runs = new([]string)
-	n, err = New(Options{
-		ID: testID, Manual: true,
-		Clock: Clock{Now: func() int64 { return c.now }, System: func() int64 { return c.now + c.ahead }},
+	return slices.Collect(list)
+}
+
+// plainJob makes the job of a schedule. A third argument is MAXLEN.
+func plainJob(add [][]byte) (*store.Spec, error) {
+	spec := &store.Spec{Queue: add[0], Body: add[1], TTL: 1_000_000, Retry: 100_000}
+	if len(add) > 2 {
+		spec.MaxLen, _ = strconv.Atoi(string(add[2]))
+	}
+	return spec, nil
+}
+
+// loneNode is a node without peers, with virtual time.
+type loneNode struct {
+	*Node
+	now     int64
+	jobTime int64    // milliseconds that each run takes
+	failed  []string // the names that OnScheduleError got
+}
+
+func loneScheduler(t *testing.T) (*Node, *loneNode) {
+	m := &loneNode{now: time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}
+	var err error
+	m.Node, err = New(Options{
+		ID: testID, Manual: true, Clock: Clock{Now: func() int64 { return m.now }},
 		ScheduledJob: func(add [][]byte) (*store.Spec, error) {
-			*runs = append(*runs, time.UnixMilli(c.now+c.ahead).In(at).Format("Jan 2 15:04"))
-			return &store.Spec{Queue: add[0], Body: add[1], TTL: 60, Retry: 1}, nil
+			m.now += m.jobTime
+			return plainJob(add)
 		},
+		OnScheduleError: func(name string, _ error) { m.failed = append(m.failed, name) },
 	})
 	require.NoError(t, err)
-	return n, runs
+	return m.Node, m
 }
 
-// pass lets the node do what is due until a time.
-func (c *scheduleClock) pass(n *Node, d time.Duration) {
-	for end := c.now + d.Milliseconds(); ; {
-		next := max(c.now, n.Due())
-		if next > end {
-			c.now = end
-			return
+// pass lets time pass, and runs what is due.
+func (m *loneNode) pass(d time.Duration) {
+	end := m.now + d.Milliseconds()
+	for max(m.now, m.Due()) <= end {
+		m.now = max(m.now, m.Due())
+		m.RunDue()
+	}
+	m.now = end
+}
+
+// schedulers returns a cluster whose nodes may run schedules.
+func schedulers(t *testing.T, size int) *testCluster {
+	c := newTestCluster(t, size)
+	c.run(4 * time.Second)
+	return c
+}
+
+// inOrder returns the nodes in the order in which they run a schedule.
+func (c *testCluster) inOrder(name string) []*testNode {
+	rank := func(m *testNode) int { return scheduleNode{Node: m.Node}.Rank(name) }
+	return slices.SortedFunc(slices.Values(c.nodes), func(a, b *testNode) int { return rank(a) - rank(b) })
+}
+
+// requireRuns checks that the nodes agree on the runs of the only schedule, and that each run has a job with its copies.
+func requireRuns(t *testing.T, runs int, nodes ...*testNode) {
+	t.Helper()
+	for _, m := range nodes {
+		require.EqualValues(t, runs, listed(t, m.Node)[0].Runs)
+		require.Equal(t, runs, m.Jobs())
+	}
+}
+
+// requireFirstRunInFlight checks that a node has started the first run of the only schedule, and has no result yet.
+func requireFirstRunInFlight(t *testing.T, m *testNode) {
+	t.Helper()
+	s := listed(t, m.Node)[0]
+	require.Equal(t, []any{1, uint32(0), ""}, []any{m.runsStarted, s.Runs, s.Warning})
+}
+
+func TestManySchedulesAtOnce(t *testing.T) { manySchedulesAtOnce(t, 5000) }
+
+// The node needs longer than a minute for them, and its other timers go on meanwhile.
+func manySchedulesAtOnce(t *testing.T, count int) {
+	t.Parallel()
+	n, c := loneScheduler(t)
+	for i := range count {
+		declare(t, n, strconv.Itoa(i), "TZ=UTC 1 0 * * *", "q"+strconv.Itoa(i%100), "b")
+	}
+	add(t, n, &store.Spec{Queue: []byte("later"), Body: []byte("b"), Delay: 61, TTL: 1000, Retry: 100})
+	c.jobTime = 100_000 / int64(count)
+	c.pass(62 * time.Second)
+	require.Less(t, n.Jobs(), count/10)
+	require.Len(t, fetch(t, n, 1, "later"), 1)
+	declare(t, n, "99", "TZ=UTC 1 0 * * *", "q", "another job")
+	c.pass(10 * time.Minute)
+	require.Equal(t, count+1, n.Jobs())
+	require.False(t, slices.ContainsFunc(listed(t, n), func(s *schedule.Schedule) bool { return s.Runs != 1 }))
+}
+
+// More runs are due than may be in flight, so the nodes begin to take over each other's.
+func TestManySchedulesInACluster(t *testing.T) {
+	t.Parallel()
+	const count = 3072
+	c := schedulers(t, 3)
+	for i := range count {
+		declare(t, c.nodes[i%3].Node, strconv.Itoa(i), "@every 20s", "q", "b")
+	}
+	c.run(33 * time.Second)
+	for _, m := range c.nodes {
+		require.Equal(t, count, m.Jobs())
+		require.False(t, slices.ContainsFunc(listed(t, m.Node), func(s *schedule.Schedule) bool { return s.Runs != 1 }))
+	}
+}
+
+func TestRunOfADyingNode(t *testing.T) {
+	t.Parallel()
+	for steps := range 7 { // it dies at each stage of the run
+		c := schedulers(t, 3)
+		order := c.inOrder("s")
+		declare(t, order[0].Node, "s", "@every 10s", "q", "b")
+		c.run(10*time.Second + time.Duration(steps)*50*time.Millisecond)
+		order[0].stopped = true
+		c.run(7 * time.Second)
+		requireRuns(t, 1, order[1:]...)
+	}
+}
+
+// No other node gets the job, so the run does not count. The node does not wait for ever.
+func TestRunWithoutAnswers(t *testing.T) {
+	t.Parallel()
+	for _, after := range []time.Duration{0, 100 * time.Millisecond} { // they are not asked for the key, or get no copy
+		c := schedulers(t, 2)
+		order := c.inOrder("s")
+		declare(t, order[0].Node, "s", "@every 1m", "q", "b")
+		order[1].scheduledJob = func([][]byte) (*store.Spec, error) { return nil, store.ErrFull }
+		c.run(time.Minute + after)
+		receive := order[1].receive
+		order[1].receive = func(store.NodeID, uint64, byte, []byte) {}
+		c.run(20 * time.Second)
+		s := listed(t, order[0].Node)[0]
+		require.Zero(t, s.Runs)
+		require.Contains(t, s.Warning, "did not answer")
+		order[1].receive = receive
+		c.run(35 * time.Second)
+		requireRuns(t, 1, order...)
+	}
+}
+
+// The second node hears late. It begins the run when the first node's job is done, and the job's own key is free again.
+func TestLateNodeDoesNotRepeatARun(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 2)
+	order := c.inOrder("s")
+	for _, m := range order {
+		m.scheduledJob = func(add [][]byte) (*store.Spec, error) {
+			return &store.Spec{Queue: add[0], Body: add[1], TTL: 1000, Retry: 100, Repl: 1, Unique: []byte("key")}, nil
 		}
-		c.now = next
-		n.RunDue()
+	}
+	declare(t, order[0].Node, "s", "@every 10s", "q", "b")
+	c.run(10*time.Second + 100*time.Millisecond)
+	var late []func()
+	receive := order[1].receive
+	order[1].receive = func(from store.NodeID, session uint64, typ byte, payload []byte) {
+		late = append(late, func() { receive(from, session, typ, payload) })
+	}
+	c.run(time.Second)
+	_, err := order[0].Ack(&order[0].fetch("q", 1)[0], 0, &LogPos{})
+	require.NoError(t, err)
+	c.run(1500 * time.Millisecond)
+	requireFirstRunInFlight(t, order[1])
+	order[1].receive, c.wire = receive, append(late, c.wire...)
+	c.run(5 * time.Second)
+	require.Zero(t, order[0].Jobs()+order[1].Jobs())
+	require.EqualValues(t, 1, listed(t, order[1].Node)[0].Runs)
+}
+
+func TestNextNodeRunsIfOneCannot(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 3)
+	order := c.inOrder("s")
+	require.NoError(t, order[0].SetPause([]byte("q"), store.PauseIn, false, &LogPos{}))
+	declare(t, order[0].Node, "s", "@every 1s", "q", "b")
+	c.run(12500 * time.Millisecond)
+	requireRuns(t, 10, order[1:]...)
+}
+
+// The key of a job that the other nodes have refused must not pass for the job.
+func TestRunWhoseCopiesAreRefused(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 2)
+	order := c.inOrder("s")
+	require.NoError(t, order[1].SetPause([]byte("q"), store.PauseIn, false, &LogPos{}))
+	declare(t, order[0].Node, "s", "@every 1m", "q", "b")
+	c.run(70 * time.Second)
+	require.Zero(t, listed(t, order[0].Node)[0].Runs)
+	require.NoError(t, order[1].SetPause([]byte("q"), 0, false, &LogPos{}))
+	c.run(30 * time.Second)
+	requireRuns(t, 1, order...)
+}
+
+// A run waits for as long as the node is full. Then one job stands for all runs of that time.
+func TestRunOfAFullNode(t *testing.T) {
+	t.Parallel()
+	n, c := loneScheduler(t)
+	declare(t, n, "daily", "TZ=UTC 1 0 * * *", "q", "b")
+	declare(t, n, "often", "@every 1s", "q", "b")
+	n.SetMaxMemory(1)
+	c.pass(10 * time.Minute)
+	require.Equal(t, []string{"often", "daily"}, c.failed)
+	for _, s := range listed(t, n) {
+		require.Zero(t, s.Runs)
+		require.Contains(t, s.Warning, "out of memory")
+	}
+	n.SetMaxMemory(0)
+	c.pass(10 * time.Second)
+	list := listed(t, n)
+	require.Equal(t, []any{uint32(1), uint32(10), "", 11}, []any{list[0].Runs, list[1].Runs, list[0].Warning, n.Jobs()})
+}
+
+func TestMaxLenLeavesRunsOut(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 3)
+	declare(t, c.nodes[0].Node, "s", "@every 3s", "q", "b", "2")
+	c.run(30 * time.Second)
+	requireRuns(t, 2, c.nodes...)
+}
+
+func TestChangeWhileARunIsInFlight(t *testing.T) {
+	t.Parallel()
+	for when, runs := range map[string]uint32{"@every 10s": 1, "@every 1h": 0, "": 0} {
+		c := schedulers(t, 3)
+		first := c.inOrder("s")[0]
+		n := first.Node
+		declare(t, n, "s", "@every 10s", "q", "b")
+		c.run(10*time.Second + 50*time.Millisecond)
+		requireFirstRunInFlight(t, first)
+		if when == "" {
+			_, err := n.DropSchedule("s", nil, &LogPos{})
+			require.NoError(t, err)
+		} else {
+			declare(t, n, "s", when, "other", "b")
+		}
+		c.run(8 * time.Second)
+		for _, m := range c.nodes {
+			require.Equal(t, 1, m.Jobs(), when)
+			list := listed(t, m.Node)
+			require.True(t, when == "" && len(list) == 0 || list[0].Runs == runs, when)
+		}
 	}
 }
 
-func millis(t *testing.T, text, zone string) int64 {
-	at, err := time.LoadLocation(zone)
-	require.NoError(t, err)
-	parsed, err := time.ParseInLocation("2006-01-02 15:04", text, at)
-	require.NoError(t, err)
-	return parsed.UnixMilli()
+// The job of a run disappears without a word.
+func TestFlushWhileARunIsInFlight(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 2)
+	order := c.inOrder("s")
+	declare(t, order[0].Node, "s", "@every 10s", "q", "b")
+	c.run(10*time.Second + 50*time.Millisecond)
+	require.NoError(t, order[0].Flush(&LogPos{}))
+	c.run(15 * time.Second)
+	require.EqualValues(t, 2, listed(t, order[0].Node)[0].Runs)
 }
 
-func TestScheduleTimes(t *testing.T) {
+// A node starts without a log, and a program declares the schedule there before the node has heard of it.
+func TestDeclaredAgainAtANewNode(t *testing.T) {
 	t.Parallel()
-	const berlin = "Europe/Berlin"
-	for name, test := range map[string]struct {
-		when, from string
-		long       time.Duration
-		want       []string
-	}{
-		"each day":            {"30 4 * * *", "2026-05-01 12:00", 72 * time.Hour, []string{"May 2 04:30", "May 3 04:30", "May 4 04:30"}},
-		"clocks go forward":   {"30 2 * * *", "2026-03-27 12:00", 72 * time.Hour, []string{"Mar 28 02:30", "Mar 29 03:30", "Mar 30 02:30"}},
-		"clocks go back":      {"30 2 * * *", "2026-10-23 12:00", 72 * time.Hour, []string{"Oct 24 02:30", "Oct 25 02:30", "Oct 26 02:30"}},
-		"hours, clocks back":  {"0 * * * *", "2026-10-25 01:30", 3 * time.Hour, []string{"Oct 25 02:00", "Oct 25 02:00", "Oct 25 03:00"}},
-		"leap day":            {"0 0 29 2 *", "2028-02-20 00:00", 20 * 24 * time.Hour, []string{"Feb 29 00:00"}},
-		"the end of a month":  {"0 0 31 * *", "2026-01-30 00:00", 65 * 24 * time.Hour, []string{"Jan 31 00:00", "Mar 31 00:00"}},
-		"the last day":        {"0 0 L * *", "2028-02-20 00:00", 42 * 24 * time.Hour, []string{"Feb 29 00:00", "Mar 31 00:00"}},
-		"the second Friday":   {"0 9 * * FRI#2", "2026-12-01 00:00", 31 * 24 * time.Hour, []string{"Dec 11 09:00"}},
-		"seconds":             {"30 0 12 * * *", "2026-01-01 00:00", 24 * time.Hour, []string{"Jan 1 12:00"}},
-		"an interval":         {"@every 7h", "2026-01-01 00:00", 24 * time.Hour, []string{"Jan 1 07:00", "Jan 1 14:00", "Jan 1 21:00"}},
-		"as people write it":  {" @Every  7 h ", "2026-01-01 00:00", 10 * time.Hour, []string{"Jan 1 07:00"}},
-		"never more than one": {"@yearly", "2026-01-01 00:00", 20 * 24 * time.Hour, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := &scheduleClock{now: millis(t, test.from, berlin)}
-			n, runs := scheduler(t, c, berlin)
-			s := &Schedule{Name: "s", When: "CRON_TZ=" + berlin + " " + test.when, Add: [][]byte{[]byte("q"), []byte("b")}}
-			if strings.Contains(strings.ToLower(test.when), "@every") {
-				s.When = test.when
+	for _, age := range []time.Duration{5 * time.Second, 25 * time.Second} { // before and after the first run
+		for _, deletes := range []bool{false, true} {
+			c := schedulers(t, 3)
+			declare(t, c.nodes[0].Node, "s", "@every 20s", "q", "b")
+			c.run(age)
+			want, m := listed(t, c.nodes[0].Node), c.nodes[2]
+			m.start(m.ID(), 2)
+			m.Node.SetPeers([]Peer{{ID: c.nodes[0].ID()}, {ID: c.nodes[1].ID()}})
+			declare(t, m.Node, "s", "@every 20s", "q", "b")
+			if deletes {
+				want = nil
+				_, err := m.DropSchedule("s", nil, &LogPos{})
+				require.NoError(t, err)
 			}
-			require.NoError(t, n.SetSchedule(s, nil, &LogPos{}))
-			c.pass(n, test.long)
-			require.Equal(t, test.want, *runs)
-		})
-	}
-}
-
-// The system's clock is an hour ahead, and is set right later. A schedule that runs often goes on, and one that runs each
-// day does not run twice at the same time.
-func TestScheduleWithAWrongClock(t *testing.T) {
-	t.Parallel()
-	c := &scheduleClock{now: millis(t, "2026-05-01 01:30", "UTC")}
-	often, runs := scheduler(t, c, "UTC")
-	add := [][]byte{[]byte("q"), []byte("b")}
-	require.NoError(t, often.SetSchedule(&Schedule{Name: "often", When: "*/20 * * * *", Add: add}, nil, &LogPos{}))
-	c.pass(often, 15*time.Minute)
-	c.ahead = time.Hour.Milliseconds()
-	c.pass(often, 30*time.Minute)
-	c.ahead = 0
-	c.pass(often, 30*time.Minute)
-	require.Equal(t, []string{"May 1 01:40", "May 1 03:00", "May 1 02:20", "May 1 02:40"}, *runs)
-
-	c = &scheduleClock{now: millis(t, "2026-05-01 01:30", "UTC"), ahead: time.Hour.Milliseconds()}
-	daily, runs := scheduler(t, c, "UTC")
-	require.NoError(t, daily.SetSchedule(&Schedule{Name: "daily", When: "0 3 * * *", Add: add}, nil, &LogPos{}))
-	c.pass(daily, 40*time.Minute)
-	c.ahead = 0
-	c.pass(daily, 30*time.Hour)
-	require.Equal(t, []string{"May 1 03:00", "May 2 03:00"}, *runs)
-}
-
-// After a long stop, a missed run is made up for once, or not at all. There is never a burst.
-func TestMissedRuns(t *testing.T) {
-	t.Parallel()
-	for catchUp, want := range map[bool][]string{
-		false: {"May 1 01:00", "May 1 05:00"},
-		true:  {"May 1 01:00", "May 1 04:30", "May 1 05:00"},
-	} {
-		c := &scheduleClock{now: millis(t, "2026-05-01 00:30", "UTC")}
-		n, runs := scheduler(t, c, "UTC")
-		require.NoError(t, n.SetSchedule(&Schedule{Name: "s", When: "@hourly", CatchUp: catchUp, Add: [][]byte{[]byte("q"), []byte("b")}}, nil, &LogPos{}))
-		c.pass(n, time.Hour)
-		c.now += 3 * time.Hour.Milliseconds() // the node is down
-		restarted, later := scheduler(t, c, "UTC")
-		stored := n.storedSchedule("s")
-		setStored(t, restarted, "s", stored.Text, stored.Ran)
-		c.pass(restarted, time.Hour)
-		require.Equal(t, want, append(*runs, *later...))
+			c.run(time.Second)
+			for _, m := range c.nodes {
+				require.Equal(t, want, listed(t, m.Node))
+			}
+		}
 	}
 }
 
@@ -146,4 +320,22 @@ func TestRunsAfterOthersFailed(t *testing.T) {
 	declare(t, order[0].Node, "s", "@every 7s", "q", "b")
 	c.run(79 * time.Second)
 	requireRuns(t, 10, order[4])
+}
+
+// Used counts what schedules take, also if each has an expression of its own with a time zone. This test is not parallel,
+// because it measures the heap.
+func TestMemoryOfSchedules(t *testing.T) {
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	n, _ := loneScheduler(t)
+	before := heap()
+	for i := range 10_000 {
+		declare(t, n, strconv.Itoa(i), fmt.Sprintf("TZ=Europe/Berlin %d %d %d * *", i%60, i/60%24, 1+i/1440), "q", "b")
+	}
+	grown := heap() - before
+	require.Less(t, grown, n.Used())
 }

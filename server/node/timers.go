@@ -78,16 +78,16 @@ func (n *Node) RunDue() time.Duration {
 	t, now := &n.timers, n.clock.Now()
 	if t.nextRun != 0 && now-t.nextRun > minStall {
 		n.extendLeases(t.nextRun, now)
-		n.schedulesStalled(now - t.nextRun)
+		n.scheduler.Stalled(now-t.nextRun, n.Size() > 1)
 	}
 	if now-t.lastUpkeep >= upkeepEvery.Milliseconds() {
 		n.recordClock(false)
 		n.dropIdleQueues()
 		n.upkeep()
-		n.checkScheduleClock()
+		n.scheduler.CheckClock()
 		t.lastUpkeep = now
 	}
-	n.runSchedules(now)
+	n.scheduler.Run(now)
 	wait := t.runDue(n, now)
 	t.nextRun = n.clock.Now() + wait.Milliseconds()
 	return wait
@@ -151,7 +151,7 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 		if !n.fireTimers(now) {
 			return fullLogRetry
 		}
-		if now = n.clock.Now(); n.schedules.due.Load() <= now || now-began >= upkeepEvery.Milliseconds() {
+		if now = n.clock.Now(); n.scheduler.Due() <= now || now-began >= upkeepEvery.Milliseconds() {
 			t.wakeAt.Store(now)
 			return 0
 		}
@@ -160,7 +160,7 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 
 // firstTimer returns when the next timer of any shard ends, or never.
 func (n *Node) firstTimer() int64 {
-	first := n.schedules.due.Load()
+	first := n.scheduler.Due()
 	for i := range n.shards {
 		first = min(first, n.shards[i].nextTimer.Load())
 	}

@@ -1,0 +1,73 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+)
+
+const (
+	listingMax   = 64 << 20 // bytes of the schedules that one call lists
+	listingEach  = 120      // bytes that it counts for each, besides name and text
+	listingBatch = 1024     // schedules that it visits before it releases the mutex for a moment
+)
+
+// ErrListTooLong is the error of List for a result that is too large for one reply.
+var ErrListTooLong = fmt.Errorf("these schedules have more than %d MiB, which is the limit for one reply: "+
+	"list them in parts, with COUNT n and AFTER name", listingMax>>20)
+
+// List returns up to count schedules in the order of their names, which are greater than after, and their number. It skips
+// those whose queue is not visible.
+func (s *Scheduler) List(after string, count int, visible func(queue string) bool) (iter.Seq[*Schedule], int, error) {
+	var found []state
+	size := 0
+	for more := true; more && len(found) < count; {
+		left := listingBatch
+		s.mu.Lock()
+		s.byName.Ascend(after+"\x00", func(name string, e *entry) bool {
+			if after = name; visible(e.queue) {
+				found = append(found, e.state)
+				size += listingEach + len(name) + len(e.Text)
+			}
+			left--
+			return left > 0 && len(found) < count
+		})
+		s.mu.Unlock()
+		if more = left == 0; size > listingMax {
+			return nil, 0, ErrListTooLong
+		}
+	}
+	return func(yield func(*Schedule) bool) {
+		for i := range found {
+			if !yield(s.describe(&found[i])) {
+				return
+			}
+		}
+	}, len(found), nil
+}
+
+// Has reports whether there is a schedule with a name.
+func (s *Scheduler) Has(name string) bool { return s.node.Stored(name).Text != "" }
+
+func (s *Scheduler) describe(st *state) *Schedule {
+	text, _ := decode(st.Text) // the warning has the error
+	out := &Schedule{Name: st.Name, When: cmp.Or(text.Cron, text.When), CatchUp: text.CatchUp, Add: text.Add, Runs: st.Runs}
+	if st.next != never {
+		out.Next = time.UnixMilli(st.next)
+	}
+	if st.Runs > 0 {
+		out.Last = time.UnixMilli(st.Ran)
+	}
+	switch {
+	case st.times == nil:
+		out.Warning = s.cache.unreadable(st.Text)
+	case st.failure != nil:
+		out.Warning = "this node could not add the job of the next run, and tries again: " +
+			strings.TrimPrefix(st.failure.Error(), "store: ")
+	default:
+		out.Warning = st.times.Warning()
+	}
+	return out
+}
