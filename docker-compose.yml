@@ -1,41 +1,69 @@
-# Three nodes that find each other by the service's name. See docs/cluster.md.
+# A cluster of three nodes on this machine. See docs/cluster.md, and .env.example for the optional settings.
 #
-#     cp .env.example .env                      # and set DISQO_CLUSTER_SECRET
-#     docker compose up -d                      # or docker-compose, from 1.29 on
-#     docker compose up -d --scale disqo=5      # five
+#     docker compose up         # or docker-compose, from 1.29 on
+#     docker compose down       # keeps the jobs; down -v deletes them
+#
+# Are your containers named like disqo-disqo-1? Then they belong to docker/docker-compose.yml, and so do their jobs.
+# Do not remove them as orphans. The first lines of that file say how to go on.
+x-node: &node
+  image: ${DISQO_IMAGE:-disqo}
+  # The cluster bus is not published, so it needs no secret: whoever reaches it also reaches the port for clients, which
+  # has no password. If you add --requirepass, set DISQO_CLUSTER_SECRET too.
+  command:
+    - --appendonly
+    - "yes"
+    - --join
+    - disqo
+    - --cluster-protected-mode
+    - "no"
+    - --cluster-secret
+    - "${DISQO_CLUSTER_SECRET:-}"
+  networks:
+    default:
+      aliases: [disqo] # one host name for all nodes
+  # A node is healthy when it has loaded its jobs and joined the others. up --wait waits for that.
+  healthcheck:
+    test: ["CMD", "/disqo", "--readycheck", "/etc/disqo.conf"]
+    interval: 5s
+    timeout: 5s
+    start_period: 30s
+    retries: 6
+  restart: unless-stopped
+  stop_grace_period: 20s # twice shutdown-timeout
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+# Each node has a port for clients and one for HTTP. They are published on this machine only, as there is no password.
 services:
-  disqo:
-    image: ${DISQO_IMAGE:-disqo}
-    build: .
-    scale: 3
-    command:
-      - --appendonly
-      - "yes"
-      - --join
-      - disqo
-      - --cluster-secret
-      - "${DISQO_CLUSTER_SECRET:?copy .env.example to .env and set it there}"
-    # Each container takes a free port of the range, on this machine only: there
-    # is no password. Set one before you publish it to others.
+  disqo1:
+    <<: *node
+    build: . # for all three
     ports:
-      - "127.0.0.1:${DISQO_PORTS:-7711-7720}:7711"
-      - "127.0.0.1:${DISQO_HTTP_PORTS:-8711-8720}:8711" # dashboard, metrics, gateway
-    # Healthy is who may be sent clients: up --wait waits until all have loaded and
-    # joined. One that leaves, or whose memory or disk is full, is not.
-    healthcheck:
-      test: ["CMD", "/disqo", "--readycheck", "/etc/disqo.conf"]
-      interval: 10s
-      timeout: 5s
-      start_period: 30s
-      retries: 3
-    # A volume without a name: one for each container, which stays with it when it
-    # is killed, restarted or replaced by a newer one; a name would be shared.
-    volumes:
-      - /data
-    restart: unless-stopped
-    stop_grace_period: 20s # twice shutdown-timeout
-    read_only: true
-    cap_drop:
-      - ALL
-    security_opt:
-      - no-new-privileges:true
+      - "127.0.0.1:${DISQO_PORTS:-7711}:7711"
+      - "127.0.0.1:${DISQO_HTTP_PORTS:-8711}:8711"
+    volumes: ["data1:/data"]
+  disqo2:
+    <<: *node
+    ports:
+      - "127.0.0.1:${DISQO_PORTS:-7712}:7711"
+      - "127.0.0.1:${DISQO_HTTP_PORTS:-8712}:8711"
+    volumes: ["data2:/data"]
+  disqo3:
+    <<: *node
+    ports:
+      - "127.0.0.1:${DISQO_PORTS:-7713}:7711"
+      - "127.0.0.1:${DISQO_HTTP_PORTS:-8713}:8711"
+    volumes: ["data3:/data"]
+
+volumes:
+  data1:
+  data2:
+  data3:
+
+# Docker ignores this option, but Compose sees that a network of docker/docker-compose.yml lacks it. So it stops, instead
+# of starting an empty cluster beside the one that has the jobs.
+networks:
+  default:
+    driver_opts:
+      "STOP: your jobs belong to the other Compose file, see docker/docker-compose.yml": "1"

@@ -18,11 +18,19 @@ const (
 	pollEvery  = 100 * time.Millisecond // between two checks of a condition
 )
 
-// cluster has the current addresses of the nodes. The port of a container changes with each start, and when it connects
-// to its network again.
+// cluster has the current addresses of the nodes. A port from a range changes with each start of the container, and when
+// it connects to its network again.
 type cluster struct {
 	p    *project
 	list atomic.Pointer[[]container]
+}
+
+// newCluster returns the cluster of a fresh clone. Its image is built, and nothing runs yet.
+func newCluster(t *testing.T) *cluster {
+	p := newProject(t)
+	p.checkOut()
+	p.build(root)
+	return &cluster{p: p}
 }
 
 // refresh returns the nodes that Docker has now.

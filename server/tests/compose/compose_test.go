@@ -9,8 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -42,27 +40,29 @@ type noLogger struct{}
 
 func (noLogger) Printf(context.Context, string, ...any) {}
 
-// Without a cluster secret, Compose starts nothing, and says what to do.
+func init() { redis.SetLogger(noLogger{}) }
+
+// useScalable returns the lines of .env that select scalableFile.
+func (p *project) useScalable() string {
+	return "COMPOSE_FILE=" + scalableFile + "\nCOMPOSE_PROJECT_NAME=" + p.name + "\n"
+}
+
+// Without a cluster secret, scalableFile starts nothing, and says what to do.
 func TestSecretIsNeeded(t *testing.T) {
-	compose := needDocker(t)
-	root, err := filepath.Abs("../../..")
-	require.NoError(t, err)
-	p := &project{t: t, name: "disqotest", root: root, compose: compose}
-	example, err := os.ReadFile(filepath.Join(root, ".env.example"))
-	require.NoError(t, err)
-	for name, text := range map[string]string{"unchanged example": string(example), "empty file": ""} {
-		env := filepath.Join(t.TempDir(), "env")
-		require.NoError(t, os.WriteFile(env, []byte(text), 0o600))
-		_, complaint, err := p.try(nil, compose[0], p.composeArgs(env, "config")...)
+	p := newProject(t)
+	p.checkOut()
+	for name, text := range map[string]string{"unchanged example": read(t, root, ".env.example"), "empty file": ""} {
+		p.write(".env", text+p.useScalable())
+		out, err := p.tryCompose("config")
 		require.Error(t, err, name)
-		require.Contains(t, complaint, "copy .env.example to .env and set it there", name)
+		require.Contains(t, out, "set it in .env", name)
 	}
 }
 
-// The nodes of docker-compose.yml are a healthy cluster, and keep their jobs when their containers are replaced.
+// The nodes of scalableFile are a healthy cluster, and keep their jobs when their containers are replaced.
 func TestCompose(t *testing.T) {
-	redis.SetLogger(noLogger{})
-	f := &cluster{p: newProject(t)}
+	f := newCluster(t)
+	f.p.write(".env", settings+f.p.useScalable())
 	f.p.up()
 	t.Logf("3 nodes are connected after %.1fs", f.waitConnected(3, startTimeout).Seconds())
 	oneNodeToAnother(t, f)
@@ -102,19 +102,12 @@ func checkFaults(t *testing.T, f *cluster) {
 
 // checkRecreated replaces all containers, and checks that the nodes keep their IDs and jobs.
 func checkRecreated(t *testing.T, f *cluster) {
-	id := must(t, f.node(1).addr, "ADDJOB", "kept", "hello", 0, "DELAY", 3600)
-	was := map[int]container{}
-	nodes := map[int]string{}
-	for _, c := range f.refresh() {
-		was[c.number], nodes[c.number] = c, must(t, c.addr, "CLUSTER", "MYID")
-	}
+	k, was := f.keep(), f.refresh()
 	f.p.up("--force-recreate", "--scale", fmt.Sprintf("%s=%d", service, len(was)))
-	f.waitConnected(len(was), startTimeout)
-	for _, c := range f.refresh() {
-		require.NotEqual(t, was[c.number].id, c.id, "the container must be new")
-		require.Equal(t, nodes[c.number], must(t, c.addr, "CLUSTER", "MYID"), "the node must be the same")
+	k.check(t, f)
+	for i, c := range f.refresh() {
+		require.NotEqual(t, was[i].id, c.id, "the container must be new")
 	}
-	require.Contains(t, must(t, f.node(1).addr, "SHOW", id), id)
 }
 
 // oneNodeToAnother adds a job at one node and fetches it at another, with redis-cli and with go-redis.

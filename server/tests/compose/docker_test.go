@@ -4,6 +4,7 @@ package compose_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,20 +23,24 @@ import (
 )
 
 const (
-	toolTimeout = 90 * time.Second // for one call of docker or Compose
-	service     = "disqo"
-	portRange   = "21711-21760"       // wider than needed, because Docker uses the next port at each start
-	httpRange   = "22711-22760"       // for HTTP
-	oldBuilder  = "DOCKER_BUILDKIT=0" // the old builder needs no plugin
+	toolTimeout  = 90 * time.Second // for one call of docker or Compose
+	root         = "../../.."       // of the repository
+	scalableFile = "docker/docker-compose.yml"
+	service      = "disqo"             // of scalableFile, and the host name of all nodes
+	oldBuilder   = "DOCKER_BUILDKIT=0" // the old builder needs no plugin
+
+	// settings is a .env. Its ranges are wider than needed, because Docker uses the next port at each start.
+	settings = "DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS=21711-21760\nDISQO_HTTP_PORTS=22711-22760\n"
 )
 
-// project is the cluster of docker-compose.yml with its own project name.
+// project is a user's copy of the repository, with the containers that Compose creates there. Compose runs without
+// options, so it finds its file, .env and the name of the project as it does for a user.
 type project struct {
 	t       *testing.T
-	name    string
-	root    string   // of the repository
+	name    string // of the project, its directory and its image
+	dir     string
 	compose []string // the command
-	env     string   // the file with the environment variables
+	images  []string // IDs
 	volumes map[string]bool
 }
 
@@ -70,33 +75,48 @@ func needDocker(t *testing.T) []string {
 	return nil
 }
 
-// newProject builds the program and the image. All that belongs to the project is removed at the end of the test.
+// newProject returns a project with an empty directory. All that belongs to it is removed at the end of the test.
 func newProject(t *testing.T) *project {
-	compose := needDocker(t)
-	root, err := filepath.Abs("../../..")
-	require.NoError(t, err)
-	p := &project{t: t, name: fmt.Sprintf("disqotest%d", os.Getpid()), root: root, compose: compose, volumes: map[string]bool{}}
-	dir := t.TempDir()
-	p.env = filepath.Join(dir, "env")
-	require.NoError(t, os.WriteFile(p.env, []byte("DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS="+portRange+"\nDISQO_HTTP_PORTS="+httpRange+"\nDISQO_IMAGE="+p.name+"\n"), 0o600))
+	p := &project{t: t, name: fmt.Sprintf("disqo%s%d", strings.ToLower(t.Name()), os.Getpid()), compose: needDocker(t), volumes: map[string]bool{}}
+	p.dir = filepath.Join(t.TempDir(), p.name)
+	require.NoError(t, os.Mkdir(p.dir, 0o755))
 	t.Cleanup(p.remove)
-
-	// These files are what "make build" leaves in the repository for the image.
-	for _, name := range []string{"Dockerfile.prebuilt", ".dockerignore", "docker/disqo.conf", "docker/data/.keep", "LICENSE", "THIRD_PARTY_NOTICES"} {
-		text, err := os.ReadFile(filepath.Join(root, name))
-		require.NoError(t, err)
-		if name == "docker/disqo.conf" {
-			text = fmt.Appendf(text, "procs %d\n", threads.Count)
-		}
-		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, "src", name)), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "src", name), text, 0o644))
-	}
-	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-ldflags=-w", "-o", filepath.Join(dir, "src", "bin", "disqo"), "./cmd/disqo")
-	p.run([]string{oldBuilder}, "docker", "build", "-t", p.name, "-f", filepath.Join(dir, "src", "Dockerfile.prebuilt"), filepath.Join(dir, "src"))
 	return p
 }
 
-// run runs a program in the repository, and returns what it prints.
+// checkOut copies the files that Docker reads from the repository, as git clone or git pull would.
+func (p *project) checkOut() {
+	for _, name := range []string{"docker-compose.yml", scalableFile, ".env.example", "Dockerfile.prebuilt", ".dockerignore",
+		"docker/disqo.conf", "docker/data/.keep", "LICENSE", "THIRD_PARTY_NOTICES"} {
+		p.write(name, read(p.t, root, name))
+	}
+}
+
+// build makes the image as "make image" does, with the program from the sources in dir.
+func (p *project) build(dir string) {
+	p.write("docker/disqo.conf", read(p.t, p.dir, "docker/disqo.conf")+fmt.Sprintf("procs %d\n", threads.Count))
+	dir, err := filepath.Abs(dir)
+	require.NoError(p.t, err)
+	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-C", dir, "-trimpath", "-ldflags=-w", "-o", filepath.Join(p.dir, "bin", "disqo"), "./cmd/disqo")
+	p.run([]string{oldBuilder}, "docker", "build", "-t", p.name, "-f", "Dockerfile.prebuilt", ".")
+	p.images = append(p.images, p.docker("images", "-q", p.name))
+}
+
+func read(t *testing.T, dir, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func (p *project) write(name, text string) {
+	p.t.Helper()
+	path := filepath.Join(p.dir, name)
+	require.NoError(p.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(p.t, os.WriteFile(path, []byte(text), 0o644))
+}
+
+// run runs a program in the project's directory, and returns what it prints.
 func (p *project) run(env []string, name string, args ...string) string {
 	p.t.Helper()
 	out, complaint, err := p.try(env, name, args...)
@@ -109,8 +129,9 @@ func (p *project) try(env []string, name string, args ...string) (stdout, stderr
 	defer cancel()
 	var out, complaint bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = p.root, &out, &complaint
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "DISQO_") }), env...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, &out, &complaint
+	isSetting := func(v string) bool { return strings.HasPrefix(v, "DISQO_") || strings.HasPrefix(v, "COMPOSE_") }
+	cmd.Env = slices.Concat(slices.DeleteFunc(cmd.Environ(), isSetting), []string{"DISQO_IMAGE=" + p.name}, env)
 	err = cmd.Run()
 	return out.String(), complaint.String(), err
 }
@@ -132,15 +153,23 @@ func (p *project) start(id string) {
 	})
 }
 
-// composeArgs returns the arguments of Compose for this project.
-func (p *project) composeArgs(env string, args ...string) []string {
-	return slices.Concat(p.compose[1:], []string{"-p", p.name, "-f", "docker-compose.yml", "--env-file", env}, args)
+// tryCompose runs Compose, and returns all that it prints.
+func (p *project) tryCompose(args ...string) (string, error) {
+	out, complaint, err := p.try(nil, p.compose[0], slices.Concat(p.compose[1:], args)...)
+	return out + complaint, err
+}
+
+// mustCompose is tryCompose for a command that must succeed.
+func (p *project) mustCompose(args ...string) {
+	p.t.Helper()
+	out, err := p.tryCompose(args...)
+	require.NoError(p.t, err, "%q: %s", args, out)
 }
 
 // up starts the cluster.
 func (p *project) up(flags ...string) {
 	p.t.Helper()
-	p.run(nil, p.compose[0], p.composeArgs(p.env, append([]string{"up", "-d", "--no-build"}, flags...)...)...)
+	p.mustCompose(append([]string{"up", "-d"}, flags...)...)
 }
 
 // scale adds or removes nodes until there are n.
@@ -155,8 +184,7 @@ func (p *project) network() string { return p.name + "_default" }
 // containers returns all nodes, ordered by number. It also remembers their volumes.
 func (p *project) containers() []container {
 	p.t.Helper()
-	ids := strings.Fields(p.docker("ps", "-aq", "--filter", "label=com.docker.compose.project="+p.name,
-		"--filter", "label=com.docker.compose.service="+service))
+	ids := strings.Fields(p.docker("ps", "-aq", "--filter", p.label()))
 	if len(ids) == 0 {
 		return nil
 	}
@@ -176,7 +204,9 @@ func (p *project) containers() []container {
 	require.NoError(p.t, json.Unmarshal([]byte(p.docker(append([]string{"inspect"}, ids...)...)), &found))
 	var list []container
 	for _, f := range found {
-		number, err := strconv.Atoi(f.Config.Labels["com.docker.compose.container-number"])
+		// The number is in the name of the service, as in disqo2. If it is not, it is that of the scaled container.
+		inName := strings.TrimPrefix(f.Config.Labels["com.docker.compose.service"], service)
+		number, err := strconv.Atoi(cmp.Or(inName, f.Config.Labels["com.docker.compose.container-number"]))
 		require.NoError(p.t, err)
 		c := container{id: f.ID, name: strings.TrimPrefix(f.Name, "/"), number: number, running: f.State.Running,
 			health: f.State.Health.Status, ip: f.NetworkSettings.Networks[p.network()].IPAddress}
@@ -185,6 +215,9 @@ func (p *project) containers() []container {
 				require.Equal(p.t, "127.0.0.1", ports[0].HostIP)
 				*addr = ports[0].HostIP + ":" + ports[0].HostPort
 			}
+		}
+		for port, published := range f.NetworkSettings.Ports {
+			require.False(p.t, strings.HasPrefix(port, "17711/") && len(published) > 0, "the cluster bus must not be published")
 		}
 		for _, m := range f.Mounts {
 			if m.Type == "volume" {
@@ -199,28 +232,30 @@ func (p *project) containers() []container {
 
 // remove removes everything that belongs to the project. If the test has failed, it first logs the output of the nodes.
 func (p *project) remove() {
-	if p.t.Failed() {
-		out, complaint, _ := p.try(nil, p.compose[0], p.composeArgs(p.env, "logs", "--no-color", "--tail", "20")...)
-		p.t.Logf("the last lines of the nodes:\n%s%s", out, complaint)
-	}
 	_, _, _ = p.try(nil, "docker", "rm", "-f", "-v", p.addressHolder())
-	if out, complaint, err := p.try(nil, p.compose[0], p.composeArgs(p.env, "down", "-v", "-t", "1")...); err != nil {
-		p.t.Errorf("removing the cluster: %v: %s%s", err, out, complaint)
-	}
-	for v := range p.volumes { // Compose does not remove the volumes of nodes that were removed earlier
-		_, _, _ = p.try(nil, "docker", "volume", "rm", "-f", v)
-	}
-	_, _, _ = p.try(nil, "docker", "rmi", p.name)
-	for what, args := range map[string][]string{
-		"containers": {"ps", "-aq", "--filter", "name=" + p.name},
-		"networks":   {"network", "ls", "-q", "--filter", "name=" + p.name},
-		"images":     {"images", "-q", p.name},
-	} {
-		if left, _, err := p.try(nil, "docker", args...); err != nil || left != "" {
-			p.t.Errorf("%s remain: %v %s", what, err, left)
+	for _, c := range p.containers() {
+		if p.t.Failed() {
+			_, log, _ := p.try(nil, "docker", "logs", "--tail", "20", c.id)
+			p.t.Logf("the last lines of %s:\n%s", c.name, log)
 		}
+		p.docker("rm", "-f", c.id)
+	}
+	for _, id := range strings.Fields(p.docker("network", "ls", "-q", "--filter", p.label())) {
+		p.docker("network", "rm", id)
+	}
+	for _, v := range strings.Fields(p.docker("volume", "ls", "-q", "--filter", p.label())) {
+		p.volumes[v] = true
+	}
+	for v := range p.volumes {
+		p.docker("volume", "rm", "-f", v)
+	}
+	for _, id := range p.images {
+		p.docker("rmi", id)
 	}
 }
+
+// label returns the filter for what Compose created for this project.
+func (p *project) label() string { return "label=com.docker.compose.project=" + p.name }
 
 // addressHolder returns the name of a container that takes the IP address of a disconnected node.
 func (p *project) addressHolder() string { return p.name + "-address-holder" }
