@@ -31,11 +31,6 @@ var notByTestConsole = map[string]map[string]string{
 	"client/README.md": {
 		"go get github.com/disqo/disqo/client": "needs the public repository: .ci/packages runs it with a clone",
 	},
-	"docs/cluster.md": {
-		`echo "DISQO_CLUSTER_SECRET=$(openssl rand -hex 32)" >.env`: "needs Docker: see server/tests/compose",
-		"make build":                           "needs Docker: see server/tests/compose",
-		"docker compose up -d --scale disqo=5": "needs Docker: see server/tests/compose",
-	},
 	"docs/deploy/README.md": {
 		"make build":                       "needs systemd and changes the machine: TestSystemd in docs checks the files",
 		"kubectl apply -f kubernetes.yaml": "needs Kubernetes: TestKubernetes in docs checks the file",
@@ -138,7 +133,7 @@ func TestConsole(t *testing.T) {
 			if block.lang != "console" {
 				continue
 			}
-			if !listed(elsewhere, block.text) {
+			if !listed(elsewhere, block.text) && !needsDocker(page, block.text) {
 				script += block.text
 				tested++
 			}
@@ -163,6 +158,11 @@ func TestConsole(t *testing.T) {
 		})
 	}
 	require.GreaterOrEqual(t, tested, 12, "blocks")
+}
+
+// needsDocker reports whether a block is left to server/tests/compose.
+func needsDocker(page, block string) bool {
+	return (page == "README.md" || page == "docs/cluster.md") && strings.Contains(block, "docker ")
 }
 
 // listed reports whether a block starts with a key of the list.
