@@ -3,9 +3,11 @@
 package released
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,11 +32,17 @@ func sources(t *testing.T, release string) string {
 	return dir
 }
 
-// releasedBinary builds the broker of a release.
+// building lets one test at a time build a release.
+var building sync.Mutex
+
+// releasedBinary returns the broker of a release. It builds that once for all tests.
 func releasedBinary(t *testing.T, release string) string {
 	t.Helper()
-	dir := sources(t, release)
-	path := filepath.Join(dir, "disqo")
-	servertest.Build(t, dir, path, "./cmd/disqo")
+	building.Lock()
+	defer building.Unlock()
+	path := filepath.Join(sharedDir, "disqo-"+release)
+	if _, err := os.Stat(path); err != nil {
+		servertest.Build(t, sources(t, release), path, "./cmd/disqo")
+	}
 	return path
 }

@@ -1,9 +1,20 @@
 package released
 
 import (
+	"os"
 	"testing"
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-func TestMain(m *testing.M) { servertest.Main(m) }
+// sharedDir is for files that several tests use.
+var sharedDir string
+
+func TestMain(m *testing.M) {
+	var err error
+	if sharedDir, err = os.MkdirTemp("", "disqo-released"); err != nil {
+		panic(err)
+	}
+	servertest.Main(m)
+	_ = os.RemoveAll(sharedDir)
+}

@@ -97,6 +97,8 @@ func keyLoad() *load {
 }
 
 // addTwice repeats an ADDJOB with a key until it has two replies, if need be at other nodes. Both must name one job.
+// It does not change nodes without need, because a node that has just started may add a second job. lasting.check asks
+// all nodes.
 func (l *load) addTwice(ctx context.Context, c *upgradeClient) {
 	n, first := l.check.Send(false), ""
 	for c.await(ctx) {

@@ -29,10 +29,9 @@ type fenced struct {
 	outdated, current int64 // tokens
 }
 
-// add leaves one more of each kind.
-func (s *lasting) add(t *testing.T, nodes []*servertest.Client, phase string) {
+// add leaves one more of each kind at a node.
+func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 	t.Helper()
-	c := nodes[len(s.deliveries)%len(nodes)]
 	if s.keys == nil {
 		s.keys, s.schedules = map[string]string{}, map[string]map[any]any{}
 		// 0.2 wants both the 28th and a Tuesday, unlike cron. What it stored keeps that meaning.
@@ -86,7 +85,7 @@ func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
 	return all
 }
 
-// check verifies that each node has the schedules, the keys and the latest tokens.
+// check verifies that each node has the schedules, the keys and the latest tokens that add has left in earlier phases.
 func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	for _, c := range nodes {
@@ -96,7 +95,7 @@ func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 		for _, key := range slices.Sorted(maps.Keys(s.keys)) {
 			require.Equal(t, s.keys[key], c.Job("unique", "again", "UNIQUE", key), key)
 		}
-		for _, d := range s.deliveries[:len(s.deliveries)-1] { // news of the last one may be on its way
+		for _, d := range s.deliveries {
 			require.Equal(t, ":0\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.outdated)))
 		}
 	}

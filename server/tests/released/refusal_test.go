@@ -1,0 +1,175 @@
+//go:build integration
+
+package released
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+const (
+	// refusedRelease is the release that this version refuses.
+	refusedRelease = "1a4eecd"
+	upgradePath    = "upgrade every 0.1 node to 0.2 first, or, with appendonly yes, stop all nodes and start them with this version"
+)
+
+// awaitRefusal waits until the log of a node names the upgrade path in a line about another node.
+func awaitRefusal(t *testing.T, at, about *node) {
+	t.Helper()
+	id := about.dial(t).Self().ID
+	servertest.Until(t, "the log names the upgrade path", upgradeWithin, func() bool {
+		return slices.ContainsFunc(strings.Split(at.Log(), "\n"), func(line string) bool {
+			return strings.Contains(line, upgradePath) && strings.Contains(line, id)
+		})
+	})
+}
+
+// upgradeAtOnce stops all nodes, and then starts them with this version.
+func upgradeAtOnce(t *testing.T, nodes cluster) {
+	t.Helper()
+	for _, n := range nodes {
+		require.NoError(t, n.Stop())
+	}
+	for _, n := range nodes {
+		n.start(t, servertest.Binary(t))
+	}
+	nodes.awaitLinks(t)
+}
+
+// Nodes of 0.1 keep all their jobs if they are stopped together and started with this version.
+func TestUpgradeAtOnce(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, refusedRelease)
+	nodes := startCluster(t, withLog, old, old, old)
+	kept := keep(t, nodes.dial(t), "before")
+	upgradeAtOnce(t, nodes)
+	fetchKept(t, nodes.dial(t), kept)
+	awaitEmpty(t, nodes.dial(t), "kept", "dead")
+	for _, n := range nodes {
+		require.NotContains(t, n.Log(), upgradePath)
+	}
+}
+
+// An operator begins a rolling upgrade from 0.1 by mistake. Both sides say what is wrong and go on working. After either
+// way out, each job comes once, and none that was acknowledged meanwhile.
+func TestSkippedRelease(t *testing.T) {
+	t.Parallel()
+	throughLatest := func(t *testing.T, nodes cluster) {
+		nodes[1].restart(t, releasedBinary(t, latest))
+		nodes[:2].awaitLinks(t)
+		nodes[1:].awaitLinks(t)
+		nodes[2].restart(t, releasedBinary(t, latest))
+		nodes.awaitLinks(t)
+		for _, n := range nodes[1:] {
+			n.restart(t, servertest.Binary(t))
+			nodes.awaitLinks(t)
+		}
+	}
+	for name, c := range map[string]struct {
+		directives []string
+		wayOut     func(*testing.T, cluster)
+	}{
+		"through 0.2":               {withLog, throughLatest},
+		"through 0.2 without a log": {withoutLog, throughLatest},
+		"all at once":               {withLog, upgradeAtOnce},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			old := releasedBinary(t, refusedRelease)
+			nodes := startCluster(t, c.directives, old, old, old)
+			kept := keep(t, nodes.dial(t), "before")
+			var done []string
+			for range 2 {
+				done = append(done, nodes[1].dial(t).Job("done", "done", "REPLICATE", "3"))
+			}
+			nodes[0].restart(t, servertest.Binary(t))
+			checkRefusal(t, nodes)
+			kept = append(kept, keep(t, nodes.dial(t), "meanwhile")...)
+			for i, id := range done {
+				nodes[i].dial(t).Do("ACKJOB", id)
+			}
+			c.wayOut(t, nodes)
+			fetchKept(t, nodes.dial(t), kept)
+			awaitEmpty(t, nodes.dial(t), "kept", "dead", "done")
+		})
+	}
+}
+
+// checkRefusal checks a cluster whose first node has this version, and the others 0.1.
+func checkRefusal(t *testing.T, nodes cluster) {
+	t.Helper()
+	c := nodes[0].dial(t)
+	for _, old := range nodes[1:] {
+		awaitRefusal(t, nodes[0], old)
+		awaitRefusal(t, old, nodes[0])
+	}
+	servertest.Until(t, "the old nodes count as failed", upgradeWithin, func() bool { return reachable(t, c) == 0 })
+	rows := c.Rows()
+	require.Len(t, rows, len(nodes), "they stay members")
+	for _, r := range rows {
+		require.True(t, r.Is("myself") || r.Is("fail") && !r.Connected && r.Pong == 0, "%+v", r)
+	}
+	for _, entry := range servertest.Decode(t, c.Do("HELLO")).([]any)[3:] {
+		require.Equal(t, "100", entry.([]any)[3], "HELLO sends clients elsewhere")
+	}
+	require.Contains(t, c.Do("ADDJOB", "q", "refused", "0", "REPLICATE", "2"), "-NOREPL")
+	require.LessOrEqual(t, strings.Count(nodes[0].Log(), upgradePath), 2*len(nodes), "the line is not repeated at each try")
+}
+
+// A node of 0.1 does not become a member, whichever side says MEET. After its upgrade, it does.
+func TestMeetOutdatedNode(t *testing.T) {
+	t.Parallel()
+	for _, at := range []string{"0.1", "today"} {
+		t.Run("at "+at, func(t *testing.T) {
+			t.Parallel()
+			today, old := startNode(t, servertest.Binary(t), withLog), startNode(t, releasedBinary(t, refusedRelease), withLog)
+			c := today.dial(t)
+			if at == "0.1" {
+				old.dial(t).Meet(c)
+			} else {
+				r := old.dial(t).Self()
+				servertest.Until(t, "MEET names the upgrade path", upgradeWithin, func() bool { // a slow answer is only logged
+					return strings.Contains(c.Do("CLUSTER", "MEET", "127.0.0.1", r.Port, r.Bus), upgradePath)
+				})
+			}
+			awaitRefusal(t, today, old)
+			awaitRefusal(t, old, today)
+			servertest.Until(t, "the node is alone", upgradeWithin, func() bool { return c.Linked(0) })
+			require.Equal(t, int64(1), jobFields(t, c, c.Job("q", "alone"))["repl"])
+
+			old.restart(t, releasedBinary(t, latest))
+			old.dial(t).Meet(c)
+			cluster{today, old}.awaitLinks(t)
+		})
+	}
+}
+
+// A node joins a cluster in which one node still runs 0.1, and hears of that from a node of 0.2. It works with the node
+// of 0.2 only, and the old one still hears of its acknowledgements.
+func TestGossipAboutOutdatedNode(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, withLog, releasedBinary(t, refusedRelease), releasedBinary(t, latest))
+	old, between := nodes[0], nodes[1]
+	id := between.dial(t).Job("q", "held by 0.1", "REPLICATE", "2")
+	today := startNode(t, servertest.Binary(t), withLog)
+	c := today.dial(t)
+	c.Meet(between.dial(t))
+	cluster{between, today}.awaitLinks(t)
+	awaitRefusal(t, today, old)
+	servertest.Until(t, "the node has one peer", upgradeWithin, func() bool { return c.Linked(1) })
+	require.Len(t, servertest.Decode(t, c.Do("HELLO")), 2+2)
+	require.Equal(t, int64(2), jobFields(t, c, c.Job("other", "two copies"))["repl"])
+
+	got, _ := fetch(t, c, "q")
+	require.Equal(t, id, got)
+	require.Equal(t, one, c.Do("ACKJOB", id))
+	old.restart(t, releasedBinary(t, latest))
+	nodes = append(nodes, today)
+	nodes.awaitLinks(t)
+	awaitEmpty(t, nodes.dial(t), "q")
+}
