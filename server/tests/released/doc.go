@@ -1,6 +1,7 @@
 // Package released tests that everything that programs and users can rely on since a release still works the same: the
 // broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
-// (TestClientPackages) and a rolling upgrade (TestUpgrade). It also tests that the archives contain all licences.
+// (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with nodes of the latest release (TestMixedCluster), and
+// the refusal of older ones (TestSkippedRelease). It also tests that the archives contain all licences.
 // The tests that need the Git history or other languages have the build tag integration.
 //
 // testdata has a folder for each release. Its lists have one line for each fact: a command and its reply, a directive

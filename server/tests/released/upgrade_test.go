@@ -29,7 +29,7 @@ func TestUpgrade(t *testing.T) {
 		state.add(t, nodes[changed], step+" here")
 		state.add(t, nodes[(changed+1)%len(nodes)], step+" elsewhere")
 	}
-	u.afterRestart(0, "released")
+	state.add(t, u.cluster[0].dial(t), "released")
 	u.roll(t, servertest.Binary(t), old)
 	state.check(t, u.dial(t))
 	state.finish(t, u.dial(t))
