@@ -1,54 +1,85 @@
 package docs
 
 import (
+	"flag"
 	"io/fs"
 	"net/url"
 	"os"
-	"path/filepath"
+	"os/exec"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 )
 
 const root = ".."
 
-// Every relative link of the README, the pages here and the DESIGNs leads to a file, and what
-// follows a # in it to a heading.
+var archive = flag.String("archive", "", "TestLinks: check this release archive instead of the repository, as .ci/release does")
+
+// Every relative link of every page leads to a file, and what follows a # in it to a heading.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	pages := markdown(t)
+	files, pages := os.DirFS(root), markdown(t)
+	if *archive != "" {
+		files = unpack(t, *archive)
+		pages = pagesIn(t, files)
+	}
 	require.Greater(t, len(pages), 15)
+	require.Contains(t, pages, "README.md")
+	require.Contains(t, pages, "CONTRIBUTING.md")
+	require.Empty(t, brokenLinks(files, pages))
+}
+
+// brokenLinks describes each link of the pages that leads nowhere in files.
+func brokenLinks(files fs.FS, pages map[string]string) (broken []string) {
 	for page, text := range pages {
 		for _, link := range links(text) {
 			target, fragment, _ := strings.Cut(link, "#")
 			file := page
 			if target != "" {
-				file = filepath.Join(filepath.Dir(page), filepath.FromSlash(target))
+				file = path.Join(path.Dir(page), target)
 			}
-			_, err := os.Stat(filepath.Join(root, file))
-			require.NoError(t, err, "%s has the link %s", page, link)
-			if fragment != "" {
-				require.Contains(t, headings(pages[file]), fragment, "%s has the link %s", page, link)
+			_, err := fs.Stat(files, file)
+			lacksHeading := fragment != "" && !slices.Contains(headings(pages[file]), fragment)
+			if err != nil || lacksHeading {
+				broken = append(broken, page+" has the link "+link)
 			}
 		}
 	}
+	return broken
+}
+
+// unpack returns the files of a release archive, without the directory that they are in.
+func unpack(t *testing.T, name string) fs.FS {
+	t.Helper()
+	dir := t.TempDir()
+	out, err := exec.CommandContext(t.Context(), "tar", "-xzf", name, "--strip-components=1", "-C", dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return os.DirFS(dir)
 }
 
 // markdown returns the pages of the repository by their path from its root.
 func markdown(t *testing.T) map[string]string {
 	t.Helper()
+	return pagesIn(t, os.DirFS(root))
+}
+
+// pagesIn returns the pages among files by their path.
+func pagesIn(t *testing.T, files fs.FS) map[string]string {
+	t.Helper()
 	pages := make(map[string]string)
-	require.NoError(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".md" {
+	require.NoError(t, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" {
 			if d != nil && d.IsDir() && (d.Name() == ".git" || d.Name() == "testdata") {
 				return fs.SkipDir
 			}
 			return err
 		}
-		text, err := os.ReadFile(path)
-		name, _ := filepath.Rel(root, path)
+		text, err := fs.ReadFile(files, name)
 		pages[name] = string(text)
 		return err
 	}))
@@ -87,4 +118,15 @@ func TestLinksAreFound(t *testing.T) {
 	const text = "# A [page](b.md#x-y)\n```\n[no](no)\n# no\n```\n![p](p.png) [out](https://example.org/) [self](#z)\n<img src=\"i.png\">\n## Health, and `x`\n"
 	require.Equal(t, []string{"b.md#x-y", "p.png", "#z", "i.png"}, links(text))
 	require.Equal(t, []string{"a-pagebmdx-y", "health-and-x"}, headings(text))
+}
+
+func TestBrokenLinksAreFound(t *testing.T) {
+	t.Parallel()
+	files := fstest.MapFS{
+		"README.md": {Data: []byte("# Top\n[ok](docs/a.md) [ok](docs) [ok](#top) [no](CONTRIBUTING.md)")},
+		"docs/a.md": {Data: []byte("[ok](../README.md#top) [no](../README.md#end) [no](../../README.md)")},
+	}
+	require.ElementsMatch(t, []string{
+		"README.md has the link CONTRIBUTING.md", "docs/a.md has the link ../README.md#end", "docs/a.md has the link ../../README.md",
+	}, brokenLinks(files, pagesIn(t, files)))
 }
