@@ -1,33 +1,39 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
 // clients are all producers and consumers of the cluster. They remember what they were told about each job.
 type clients struct {
-	s         *sim
-	jobs      []*job
-	openJobs  []*job
-	ackedJobs []*job // acknowledged, but still known to a node
-	byID      map[store.ID]*job
-	loadOver  bool // the plan is over: consumers only acknowledge
+	s             *sim
+	jobs          []*job
+	openJobs      []*job
+	ackedJobs     []*job // acknowledged, but still known to a node
+	forgottenJobs []*job // acknowledged, and known to no node
+	newcomer      *job   // is about to get an id, which nodes may use before the command returns it
+	byID          map[store.ID]*job
+	loadOver      bool // the plan is over: consumers only acknowledge
 
-	waitsSince  map[string]int64      // queues with a waiting consumer at one node and a job at another, and since when
-	deliveredAt map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
-	latest      map[store.ID]delivery // the one with the largest token
-	runs        map[string]*job       // the latest job that was added for each run of the schedule
-	scheduled   []*job                // the jobs of the schedule
-	runTimes    []int64               // when these were added
-	byKey       map[string][]*job     // jobs with a key, in the order of their ADDJOBs
-	purgedUntil map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
+	waitsSince   map[wait]int64        // since when each wait has lasted
+	lostRequests map[wait]bool         // the network has lost the job that was sent for this wait
+	deliveredAt  map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
+	latest       map[store.ID]delivery // the one with the largest token
+	runs         map[string]*job       // the latest job that was added for each run of the schedule
+	scheduled    []*job                // the jobs of the schedule
+	runTimes     []int64               // when these were added
+	byKey        map[string][]*job     // jobs with a key, in the order of their ADDJOBs
+	purgedUntil  map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
 }
 
 func (c *clients) init(s *sim) {
 	c.s, c.byID, c.purgedUntil, c.deliveredAt = s, map[store.ID]*job{}, map[string]int64{}, map[store.ID][]int64{}
 	c.latest, c.byKey, c.runs = map[store.ID]delivery{}, map[string][]*job{}, map[string]*job{}
+	c.lostRequests = map[wait]bool{}
 }
 
 // delivery is a job as a client receives it.
@@ -38,14 +44,33 @@ type delivery struct {
 	turn        uint8
 	token       int64 // 0: none
 	sentAt      int64 // when the node delivered it
+	by          *proc // nil: this is no delivery
+	boot        int   // of that process
+	number      int   // among the deliveries of the job
 }
 
-// newDelivery records that a node is about to deliver a job. That can happen before the producer knows the job's ID.
-func (c *clients) newDelivery(j *store.Job) delivery {
-	c.deliveredAt[j.ID] = append(c.deliveredAt[j.ID], c.s.now)
-	d := delivery{j.ID, j.Queue, string(j.Body), j.NextQueue, j.Turn, j.Token, c.s.now}
-	c.checkToken(&d)
+// newDelivery checks a job that a node is about to deliver. That can happen before the producer knows the job's ID. The
+// node holds a lock.
+func (c *clients) newDelivery(p *proc, v *store.Job) delivery {
+	c.deliveredAt[v.ID] = append(c.deliveredAt[v.ID], c.s.now)
+	d := delivery{id: v.ID, queue: v.Queue, body: string(v.Body), lease: v.NextQueue, turn: v.Turn, token: v.Token, sentAt: c.s.now, by: p, boot: p.boot}
+	j := cmp.Or(c.find(v.ID), c.newcomer)
+	if j == nil {
+		return d // checkDelivery fails
+	}
+	c.writeHistory(j, "node %d delivers it, token %d, lease until %.3f s", p.num, d.token, float64(p.simTime(d.lease))/second)
+	d.number = j.lease.number + 1
+	j.holder(p)
+	c.checkOver(p, j, "delivers")
+	c.checkQueue(p, j, &d)
+	c.checkLease(j, &d)
+	c.checkToken(j, &d)
 	return d
+}
+
+// named returns how a command at a node names the delivery: by its token, or by the connection that got it.
+func (d *delivery) named(p *proc) node.Delivery {
+	return node.Delivery{Known: d.by == p && d.boot == p.boot, Turn: d.turn, Token: d.token}
 }
 
 func (c *clients) queueName(arg uint64) string {
@@ -89,7 +114,7 @@ func (s *sim) doStep(step *Step) {
 			c.purge(p, step)
 		default:
 			if j := c.randomJob(step.Arg); j != nil {
-				c.command(p, step.Op, j)
+				c.command(p, step.Op, j, delivery{id: j.id})
 			}
 		}
 	})

@@ -11,7 +11,7 @@ func (c *clients) getJob(p *proc, queues [][]byte, count int, timeout int64) {
 	var jobs []delivery
 	var pos node.LogPos
 	take := func(j *store.Job) bool {
-		jobs = append(jobs, c.newDelivery(j))
+		jobs = append(jobs, c.newDelivery(p, j))
 		return true
 	}
 	from, side := queues, node.Side(mix(c.s.o.Seed, uint64(c.s.now))%3)
@@ -77,8 +77,8 @@ func (w *waiter) leave() bool {
 
 // Deliver implements store.Waiter.
 func (w *waiter) Deliver(j *store.Job) {
-	if w.deliveries = append(w.deliveries, w.c.newDelivery(j)); len(w.deliveries) > 1 || w.left {
-		w.c.s.failAfterEvent("hand-off", "node %d delivers %v to a client that has stopped waiting", w.p.num, j.ID)
+	if w.deliveries = append(w.deliveries, w.c.newDelivery(w.p, j)); len(w.deliveries) > 1 || w.left {
+		w.c.s.failAfterEvent("hand-off", nil, "node %d delivers %v to a client that has stopped waiting", w.p.num, j.ID)
 	}
 }
 
@@ -102,22 +102,19 @@ func (w *waiter) Wake() {
 // back.
 func (c *clients) reply(p *proc, jobs []delivery, pos node.LogPos) {
 	s := c.s
-	for i := range jobs {
-		if j := c.byID[jobs[i].id]; j != nil {
-			c.writeHistory(j, "node %d delivers it, lease until %.3f s", p.num, float64(p.simTime(jobs[i].lease))/second)
-		}
-	}
 	if mix(s.o.Seed, uint64(s.now), uint64(p.num))%50 == 0 {
 		for i := range jobs {
 			g := &jobs[i]
-			if j := c.byID[g.id]; j != nil {
-				j.touched = true
+			finish := func(bool) {}
+			if j := c.find(g.id); j != nil {
 				c.writeHistory(j, "node %d takes it back, because the client has disconnected", p.num)
+				finish = c.endLease(j, g)
 			}
 			all := c.deliveredAt[g.id]
 			i := slices.Index(all, g.sentAt)
 			c.deliveredAt[g.id] = slices.Delete(all, i, i+1)
 			p.node.Return(&g.id, g.lease, g.turn)
+			finish(true)
 		}
 		return
 	}
@@ -148,24 +145,29 @@ func (c *clients) consume(p *proc, j *job, d delivery) {
 		later(min(soon, 2*second), func() { c.ack(at, j, d) })
 		return
 	}
-	switch draw(44) % 9 {
+	switch draw(44) % 12 {
 	case 7:
 		at = p
 		later(soon, func() { c.disconnect(p, j, d) })
 	case 0: // the consumer crashes
 	case 1, 2:
-		later(soon, func() { c.command(at, opNack, j) })
+		later(soon, func() { c.command(at, opNack, j, d) })
 	case 3:
 		later(soon, func() {
-			c.command(at, opWorking, j)
-			later(soon+j.retry/2, func() { c.ack(at, j, d) })
+			c.command(at, opWorking, j, d)
+			later(j.retry*9/10, func() { c.ack(at, j, d) })
 		})
 	case 4:
 		later(j.retry+soon, func() { c.ack(at, j, d) })
 	case 5:
-		later(soon, func() { c.command(at, opFastAck, j) })
+		later(soon, func() { c.command(at, opFastAck, j, d) })
 	case 6:
 		later(soon, func() { c.ack(at, j, d); c.ack(p, j, d) })
+	case 8:
+		later(soon, func() { c.command(at, opBury, j, d) })
+	case 9, 10: // the consumer was frozen
+		op := []Op{opNack, opBury, opWorking}[draw(45)%3]
+		later(j.retry+3*soon, func() { c.command(at, op, j, d) })
 	default:
 		later(j.retry*2+soon, func() { c.ack(at, j, d) })
 	}
@@ -174,17 +176,22 @@ func (c *clients) consume(p *proc, j *job, d delivery) {
 // ack acknowledges a delivery, and repeats that until it succeeds.
 func (c *clients) ack(p *proc, j *job, d delivery) {
 	var pos node.LogPos
-	j.ackSent = true
+	checkStale, known, stale := c.expectRefusal(p, j, &d), p.hasLive(d.id), c.isStale(&d)
 	ok, err := p.node.Ack(&d.id, d.token, &pos)
 	if err != nil {
 		p.in(second, func() { c.ack(p, j, d) })
 		return
 	}
+	if checkStale("ACKJOB", ok); !known {
+		j.holder(p)
+		j.orphanAck = true
+	}
+	// A node that does not know the job passes the token on. If that is stale, watchCopy sees whether a holder accepts it.
+	j.ackSent = j.ackSent || ok || !known && !stale
 	if d.token != 0 && !ok {
-		c.writeHistory(j, "node %d does not know the delivery that ACKJOB means", p.num)
+		c.writeHistory(j, "node %d does not know the delivery that ACKJOB means, token %d", p.num, d.token)
 		return
 	}
-	c.checkAckOf(p, j, &d)
 	c.writeHistory(j, "node %d runs ACKJOB", p.num)
 	p.whenSynced(pos, func() {
 		if j.acked <= j.movedAt && d.id == j.id { // otherwise the job was moved after its lease had ended, and lives on

@@ -47,19 +47,30 @@ func drawRefusal(seed uint64, j *job) *store.Refusal {
 
 // kick runs KICK for a queue.
 func (c *clients) kick(p *proc, queue string, limit int) {
-	for _, j := range c.openJobs {
-		if j.queue == queue {
-			c.checkMayBeDead(p, j)
-			j.kicks++
-			j.buried, j.touched = 0, true
-			if !j.settled() {
-				c.writeHistory(j, "node %d runs KICK", p.num)
-			}
-		}
-	}
+	c.noteKick(p, queue)
 	var pos node.LogPos
 	_, _ = p.node.Kick([]byte(queue), limit, &pos) // a full log returns an error
 	p.whenSynced(pos, func() {})
+}
+
+// noteKick notes that a node is about to put back the dead jobs of a queue, or some of them.
+func (c *clients) noteKick(p *proc, queue string) {
+	var dead []*job
+	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		if v.State == store.Dead && v.Queue == queue {
+			dead = append(dead, c.find(v.ID))
+		}
+		return true
+	})
+	for _, j := range dead {
+		c.writeHistory(j, "node %d runs KICK", p.num)
+		c.checkMayBeDead(p, j)
+		if j.buried > j.movedAt {
+			c.s.violates("dead", j, false) // it has stayed dead until now
+		}
+		j.kicks, j.buried = j.kicks+1, 0
+		j.faults.note(kicked, c.s.now+newsTime)
+	}
 }
 
 // purge runs QPURGE for a queue, on one node or on all.
@@ -82,11 +93,10 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 			tries = int(v.Attributes.Tries)
 		}
 	})
-	switch {
-	case !isDead || j.buries > 0 || j.kicks > 0:
-	case j.maxTries == 0:
-		c.s.fail("died", j, "%v is dead at node %d, although its tries are not limited", j, p.num)
-	case tries < j.maxTries, c.failed(j) < j.maxTries:
+	if !isDead || j.buries > 0 {
+		return
+	}
+	if c.s.violates("died", j, j.maxTries == 0 || tries < j.maxTries || c.failed(j) < j.maxTries) {
 		c.s.fail("died", j, "%v is dead at node %d after %d tries and %d deliveries, of which %d may have failed, but MAXTRIES is %d",
 			j, p.num, tries, len(c.deliveredAt[j.id]), c.failed(j), j.maxTries)
 	}
@@ -121,7 +131,7 @@ func (c *clients) checkDead(j *job) (isDead bool) {
 			if dead && o.alive && slices.Contains(holders, o.node.ID()) {
 				lives := false
 				o.node.Get(&id, func(v *store.Job) { lives = v.State != store.Dead })
-				if lives {
+				if c.s.violates("disagree", j, lives) {
 					c.s.fail("disagree", j, "%v is dead at node %d, but not at node %d: %s", j, p.num, o.num, c.s.describeCopies(j))
 				}
 			}
@@ -133,13 +143,10 @@ func (c *clients) checkDead(j *job) (isDead bool) {
 
 // kickAll makes all nodes queue their dead jobs again.
 func (c *clients) kickAll() {
-	for _, j := range c.openJobs {
-		j.kicks++
-	}
 	for _, p := range c.s.procs {
 		p.on(p.boot, func() {
 			for _, name := range c.queues() {
-				_, _ = p.node.Kick(name, 1<<20, &node.LogPos{})
+				c.kick(p, string(name), 1<<20)
 			}
 		})
 	}

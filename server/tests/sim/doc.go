@@ -14,6 +14,10 @@
 // called swarm testing (Groce and others, ISSTA 2012). After each event the nodes check their invariants. At the end
 // all faults stop, and the simulator checks what clients were promised.
 //
+// A check may be skipped only with an excuse. Most excuses are faults: one counts if it touched a holder of the job, a link
+// between two holders or a message about the job, and only until it is repaired. Each run prints how many checks it made,
+// and how many each excuse skipped.
+//
 // The report of a failure has only the steps that cause it. They are found by delta debugging (Zeller and Hildebrandt,
 // TSE 2002).
 //
@@ -24,19 +28,28 @@
 //	clients.go    runs the steps that are commands
 //	job.go        what must be true of a job, and the check of each delivery
 //	checks.go     counts the checks and their excuses
+//	excuses.go    which faults have touched a job, and when they were repaired
+//	holders.go    which nodes have a job, and which have lost it
 //	producers.go  ADDJOB
 //	consumers.go  GETJOB and ACKJOB
 //	commands.go   the other commands
+//	leases.go     the check that no job is delivered while a consumer has it
+//	tokens.go     the checks of tokens
+//	unique.go     jobs with a key
 //	moves.go      LMOVE
 //	dead.go       jobs that fail: NACK, BURY, KICK
+//	schedules.go  a schedule and its runs
 //	proc.go       a process with its clock, its disk and its node
 //	network.go    partitions, gossip, and the links of a node
 //	link.go       one link: connecting, and messages that are late or lost
 //	faults.go     causes faults and ends them
+//	crashes.go    kills, stops and freezes processes
 //	end.go        the checks after the last fault
 //	replaced.go   loses all nodes for good, one after the other
+//	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job
 //	revived.go    the check that acknowledged jobs stay away
+//	figures.go    the check that all nodes agree on the statistics
 //	history.go    writes the history of one job
 //	shrink.go     the report of a failure
 //	events.go     the queue of future events

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -24,21 +25,18 @@ const (
 func (s *sim) checkQueued() {
 	c := &s.clients
 	c.loadOver = true
+	s.profile.misdelivered = 0
 	s.resume()
 	s.advance(s.now + lateMessageTime)
-	s.resume() // while the network repeats messages, it may lose a PAUSE
+	s.resume() // a PAUSE may have been on its way
 	s.advance(s.now + noConsumersTime)
 	c.eachOpenJob(func(j *job) {
-		if !j.answered || j.atMostOnce || j.ackSent || j.mayBeLost() || s.now+minute > j.expires {
+		if !j.answered || j.atMostOnce || j.ackSent || s.now+minute > j.expires {
 			return
 		}
-		if c.checkDead(j) {
-			return
+		if s.violates("stuck", j, !c.checkDead(j) && !c.isIn(store.Queued, j), j.mayBeLost().when(!c.lives(j))) {
+			s.fail("stuck", j, "%v is in no queue, %d ms after the last fault: %s", j, noConsumersTime, s.describeCopies(j))
 		}
-		if c.isIn(store.Queued, j) {
-			return
-		}
-		s.fail("stuck", j, "%v is in no queue, %d ms after the last fault: %s", j, noConsumersTime, s.describeCopies(j))
 	})
 	c.checkMoved()
 	s.checkFigures()
@@ -48,7 +46,7 @@ func (s *sim) checkQueued() {
 // restartAll ends all nodes at the same time, and starts them again. The jobs that were in a queue must be in one again
 // soon, not only after their RETRY.
 func (s *sim) restartAll() {
-	if s.profile.misdelivered > 0 || slices.ContainsFunc(s.procs, func(p *proc) bool { return !p.alwaysSyncs() }) {
+	if slices.ContainsFunc(s.procs, func(p *proc) bool { return !p.alwaysSyncs() }) {
 		return
 	}
 	c, queued := &s.clients, []*job{}
@@ -59,6 +57,7 @@ func (s *sim) restartAll() {
 	})
 	inOrder := s.rng.IntN(2) == 0
 	for _, p := range s.procs {
+		p.faults.begin(nodeDown)
 		if down := s.rng.Int64N(5 * second); inOrder {
 			s.faults.stop(p, down, p.start)
 		} else {
@@ -73,7 +72,7 @@ func (s *sim) restartAll() {
 	s.advance(s.now + searchTime)
 	for _, j := range queued {
 		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
-		if s.now < j.expires && !j.deleted && !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j) {
+		if s.now < j.expires && !j.deleted && s.violates("hidden", j, !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j)) {
 			s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
 		}
 	}
@@ -117,7 +116,7 @@ func (s *sim) describeCopies(j *job) (text string) {
 func (s *sim) drain() {
 	c := &s.clients
 	for _, j := range c.jobs {
-		if j.delivered > 0 && j.acked == 0 && !j.deleted {
+		if j.atMostOnce && j.delivered > 0 && j.acked == 0 && !j.deleted {
 			p := s.procs[j.number%len(s.procs)]
 			p.on(p.boot, func() { c.ack(p, j, delivery{id: j.id}) })
 		}
@@ -144,7 +143,7 @@ func (s *sim) checkMemory() {
 	s.advance(s.now + queueIdleTime)
 	for _, p := range s.procs {
 		parts := p.node.MemoryParts() // settings and deleted schedules stay for a week
-		if used := p.node.Used() - parts.Settings - parts.Schedules; used != 0 || p.node.Queues() != 0 {
+		if used := p.node.Used() - parts.Settings - parts.Schedules; s.violates("memory", nil, used != 0 || p.node.Queues() != 0) {
 			s.fail("memory", nil, "node %d has no jobs, but still uses %d bytes and %d queues: %+v", p.num, used, p.node.Queues(), parts)
 		}
 	}
@@ -180,20 +179,29 @@ func (s *sim) failDrain() {
 	s.fail("drain", nil, "%d acknowledgements of unknown jobs remain", left)
 }
 
-// checkLost checks that no job has been lost.
+// checkLost checks that no job has been lost, and that those that were acknowledged have stayed away.
 func (s *sim) checkLost() {
+	const deleted, expired excuse = "deleted by a client", "TTL is over"
 	for _, j := range s.clients.jobs {
-		if j.answered && !j.atMostOnce && s.violates("lost", j, !j.settled() && !j.ackSent && s.now < j.expires, excuse("copies lost").when(j.mayBeLost())) {
+		if j.acked > j.movedAt {
+			s.violates("undone", j, false) // checkOver has seen the other cases
+		}
+		if !j.answered || j.atMostOnce {
+			continue
+		}
+		gone := j.acked == 0 && !j.ackSent
+		why := cmp.Or(deleted.when(j.deleted), expired.when(s.now >= j.expires), j.mayBeLost())
+		if s.violates("lost", j, gone, why.when(gone)) {
 			s.fail("lost", j, "%v is lost, although ADDJOB returned its ID; %d nodes lost their copy", j, j.lost)
 		}
+	}
+	for _, j := range s.clients.forgottenJobs {
+		s.clients.checkRevived(j, s.clients.lives(j))
 	}
 }
 
 // checkPause pauses a queue for all nodes. One node is down meanwhile, and another joins later. Both must hear of it.
 func (s *sim) checkPause() {
-	if s.profile.misdelivered > 0 {
-		return
-	}
 	queue, down := []byte("paused"), s.procs[len(s.procs)-1]
 	if len(s.procs) > 1 {
 		s.faults.kill(down, 2*second)
@@ -203,7 +211,7 @@ func (s *sim) checkPause() {
 	s.addNode()
 	s.advance(s.now + settleTime)
 	for _, p := range s.procs {
-		if got := p.node.PauseState(queue); got != store.PauseOut {
+		if got := p.node.PauseState(queue); s.violates("pause", nil, got != store.PauseOut) {
 			s.fail("pause", nil, "a queue is paused for all nodes, but at node %d its pause is %v", p.num, got)
 		}
 	}

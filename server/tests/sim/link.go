@@ -74,6 +74,13 @@ func (l *link) drop() {
 	}
 }
 
+// reset closes a connection because of a fault.
+func (l *link) reset() {
+	s := l.from.s
+	s.net.faultsOfLink(l.from.num, l.to.num).note(resetLink, s.now+recoveryTime)
+	l.drop()
+}
+
 // latency draws how long a message takes, in milliseconds.
 func (l *link) latency() int64 {
 	s := l.from.s
@@ -84,6 +91,7 @@ func (l *link) latency() int64 {
 	}
 	if lag := s.net.extraLatency[[2]int{l.from.num, l.to.num}]; lag > 0 {
 		ms += lag/2 + s.rng.Int64N(lag)
+		s.net.faultsOfLink(l.from.num, l.to.num).note(slowLink, s.now+ms+recoveryTime)
 	}
 	return ms
 }
@@ -95,9 +103,10 @@ func (l *link) send(data []byte) {
 	at := max(s.now+l.latency(), l.lastArrival)
 	l.lastArrival = at
 	if w.loss > 0 && at-s.now >= 150 {
-		s.clients.noteLate(data)
+		s.clients.noteLate(l, data, at)
 	}
 	if w.misdelivered > 0 && s.rng.IntN(1000) < w.misdelivered && mayMisdeliver(data) {
+		s.clients.noteMisdelivery(l, data)
 		switch s.rng.IntN(3) {
 		case 0: // it arrives twice
 			l.misdeliver(data)
@@ -130,10 +139,12 @@ func decodeFrame(data []byte) (*store.Message, error) {
 	return store.DecodeMessage(frameKind(data), data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
 }
 
+const longestMisdelivery = 2 * second
+
 // misdeliver makes a frame arrive at a random time, out of order.
 func (l *link) misdeliver(data []byte) {
 	s, session := l.from.s, l.session
-	s.in(1+s.rng.Int64N(2*second), func() {
+	s.in(1+s.rng.Int64N(longestMisdelivery), func() {
 		if l.up && l.session == session && s.net.unreachableSince(l.from, l.to) > s.now {
 			l.deliver(data)
 		}

@@ -19,16 +19,23 @@ func (c *clients) move(p *proc, step *Step) {
 	var old store.ID
 	var holders []string
 	var pos node.LogPos
-	moved, err := p.node.Move(m, func(v *store.Job) { old, holders = v.ID, p.node.Names(v.Holders) }, &pos)
+	moved, err := p.node.Move(m, func(v *store.Job) {
+		old, holders = v.ID, p.node.Names(v.Holders)
+		if c.newcomer = c.find(old); c.newcomer != nil {
+			c.checkOver(p, c.newcomer, "moves")
+			c.newcomer.movedAt, c.newcomer.key = c.s.now, ""
+			c.newcomer.rename(old, to)
+		}
+	}, &pos)
+	c.newcomer = nil
 	if err != nil || !moved {
 		return
 	}
 	if j := c.find(old); j != nil {
-		c.checkOver(p, j, c.s.now, "moves")
-		j.split = j.split || j.movedAt > 0 && old != j.movedTo || c.s.net.forgotten[p.num] // a forgotten node tells nobody
-		j.split = j.split || (j.lost > 0 || j.handedOverBy != nil) && !c.s.faults.unaffected(j) && c.hasStranger(old, holders)
+		j.split = j.split || j.movedTo != (store.ID{}) && old != j.movedTo || c.s.net.forgotten[p.num] // a forgotten node tells nobody
+		j.split = j.split || (j.lostAt > 0 || j.handedOverBy != nil) && c.hadFault(j) && c.hasStranger(old, holders)
 		j.rename(m.Moved, to)
-		j.movedAt, j.movedTo, j.key = c.s.now, m.Moved, ""
+		j.movedTo = m.Moved
 		c.byID[m.Moved] = j
 		p.node.Get(&m.Moved, func(v *store.Job) {
 			// A job that expires gets an earlier creation time if it is put in front of others.
@@ -37,6 +44,16 @@ func (c *clients) move(p *proc, step *Step) {
 		c.writeHistory(j, "node %d moves it to %s as %v", p.num, to, m.Moved)
 	}
 	p.whenSynced(pos, func() {})
+}
+
+// hadFault reports whether a fault has ever touched a job.
+func (c *clients) hadFault(j *job) bool { return c.s.faultAtHolder(j, anyFault, j.added) != "" }
+
+// checkQueue checks that a job that was moved is not delivered from an earlier queue.
+func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
+	if s := c.s; j.movedAt > 0 && s.violates("old queue", j, j.queue != d.queue, s.faultAtHolder(j, anyFault|requeuing, j.added)) {
+		s.failAfterEvent("moved", j, "node %d delivers %v from %s, where it was before", p.num, j, d.queue)
+	}
 }
 
 // hasStranger reports whether a node may have a job, and is not among the holders that another one knows. Usually the node
@@ -58,7 +75,7 @@ func (c *clients) noteForgotten(p *proc) {
 func (c *clients) noteUntoldMoves(p *proc) {
 	c.eachOpenJob(func(j *job) {
 		for _, id := range j.formerIDs {
-			p.node.Get(&id, func(v *store.Job) { j.split = j.split || v.State == store.Acked && !c.s.faults.unaffected(j) })
+			p.node.Get(&id, func(v *store.Job) { j.split = j.split || v.State == store.Acked && c.hadFault(j) })
 		}
 	})
 }
@@ -66,7 +83,7 @@ func (c *clients) noteUntoldMoves(p *proc) {
 // noteMissedMove is called when a node has dropped a job with its old id without getting the new one. That happens if it was
 // cut off, and the node that tells it has no copy any more. It counts as a lost copy, but never as the only loss of a job.
 func (c *clients) noteMissedMove(p *proc, j *job) {
-	if j.settled() || c.s.faults.unaffected(j) {
+	if j.settled() || !c.hadFault(j) {
 		return
 	}
 	if left := c.copiesElsewhere(j, p); left < j.sync-j.lost && left+j.lost > 0 {
@@ -85,15 +102,17 @@ func (j *job) rename(id store.ID, queue string) {
 	j.id, j.queue = id, queue
 }
 
+const missedMove excuse = "holder missed the move"
+
+// mayBeSplit returns an excuse if a job may live on under two ids.
+func (j *job) mayBeSplit() excuse { return missedMove.when(j.split && j.movedAt > 0) }
+
 // checkMoved checks that no job is in two queues. A move can be undone at one node if its log was not synced before a
 // loss of power. And if the node that moved a job is lost, its new copies may not know that the job was moved.
 func (c *clients) checkMoved() {
 	s := c.s
-	if s.profile.misdelivered > 0 {
-		return
-	}
 	c.eachOpenJob(func(j *job) {
-		if j.split || j.movedAt <= s.faults.lastUnsyncedLoss || j.movedAt <= j.lostAt {
+		if j.movedAt == 0 {
 			return
 		}
 		var found []store.ID
@@ -104,7 +123,8 @@ func (c *clients) checkMoved() {
 				}
 			}
 		}
-		if len(found) > 1 {
+		if s.violates("moved", j, len(found) > 1, j.mayBeSplit(), copyLost.when(j.movedAt <= j.lostAt),
+			s.faultAtHolder(j, unsyncedLoss, j.movedAt), s.faultAtHolder(j, misdelivery, j.added)) {
 			s.fail("moved", j, "%v was moved, and is in two places now: %v", j, found)
 		}
 	})

@@ -20,12 +20,13 @@ const (
 // network is the network between the nodes, and what gossip tells them.
 type network struct {
 	s            *sim
-	cuts         map[[2]int]int64 // from which node to which nothing arrives, and since when
-	extraLatency map[[2]int]int64 // from which node to which messages are slow, milliseconds
-	forgotten    map[int]bool     // nodes that are removed from the cluster
-	changed      bool             // gossip has news
-	lastPeers    []string         // what gossip last told each node
-	sessions     uint64           // connections so far
+	cuts         map[[2]int]int64     // from which node to which nothing arrives, and since when
+	extraLatency map[[2]int]int64     // from which node to which messages are slow, milliseconds
+	forgotten    map[int]bool         // nodes that are removed from the cluster
+	faults       map[[2]int]*faultLog // of each pair of nodes, the lower number first
+	changed      bool                 // gossip has news
+	lastPeers    []string             // what gossip last told each node
+	sessions     uint64               // connections so far
 
 	messages, bytes               int64 // sent so far, about jobs
 	figuresMessages, figuresBytes int64 // sent so far, about the figures of queues
@@ -33,6 +34,7 @@ type network struct {
 
 func (n *network) init(s *sim) {
 	n.s, n.cuts, n.extraLatency, n.forgotten = s, map[[2]int]int64{}, map[[2]int]int64{}, map[int]bool{}
+	n.faults = map[[2]int]*faultLog{}
 }
 
 // unreachableSince returns since when a node gets no reply from another one. It is never if it gets replies.
@@ -60,6 +62,7 @@ func (n *network) cut(from, to int) {
 		return
 	}
 	n.cuts[way] = n.s.now
+	n.faultsOfLink(from, to).begin(cutLink)
 	n.changed = true
 	n.s.in(nodeTimeout+n.s.rng.Int64N(second), func() {
 		for _, l := range n.linksBetween(from, to) {
@@ -73,6 +76,9 @@ func (n *network) cut(from, to int) {
 // endCut ends a cut. TCP then delivers what it has repeated.
 func (n *network) endCut(from, to int) {
 	delete(n.cuts, [2]int{from, to})
+	if _, back := n.cuts[[2]int{to, from}]; !back {
+		n.faultsOfLink(from, to).end(cutLink, n.s.now)
+	}
 	n.changed = true
 	for _, l := range n.linksBetween(from, to) {
 		l.endStall()
@@ -283,16 +289,16 @@ func (l *link) lastAnswer() int64 {
 func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) bool {
 	l := ls.peers[to]
 	ls.p.s.clients.writeMessage(l, frames, false)
-	if l == nil || !l.up {
-		return false
-	}
-	if l.inFlight > 0 && l.inFlight+int64(len(frames)) > ls.maxOutbox {
-		l.drop()
+	if l == nil {
 		return false
 	}
 	s := ls.p.s
-	if frameKind(frames) == store.MsgDropped {
-		s.clients.noteHandOver(ls.p, frames)
+	if s.clients.notePost(ls.p, l.to, frames); !l.up {
+		return false
+	}
+	if l.inFlight > 0 && l.inFlight+int64(len(frames)) > ls.maxOutbox {
+		l.reset()
+		return false
 	}
 	if frameKind(frames) == store.MsgFigures {
 		s.net.figuresMessages++

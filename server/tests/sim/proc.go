@@ -22,6 +22,7 @@ type proc struct {
 	node  *node.Node
 	links *links
 
+	faults          faultLog
 	boot            int   // how often it was started; it identifies a run of the process
 	alive           bool  // it runs, or is frozen
 	frozen          bool  // it is suspended, and will continue
@@ -117,6 +118,10 @@ func (p *proc) start() {
 		return
 	}
 	s.clients.writeEvent("node %d starts", p.num)
+	p.faults.begin(restarting) // also at its first start
+	for _, f := range []fault{nodeDown, frozen, restarting} {
+		p.faults.end(f, s.now)
+	}
 	s.clients.checkPromises(p)
 	s.clients.countMissing(p)
 	n.SetLeaving(p.leaving)
@@ -254,7 +259,9 @@ func (p *proc) whenSynced(m node.LogPos, then func()) {
 // diskLatency draws how long a write or sync takes now.
 func (p *proc) diskLatency() int64 {
 	if p.slowDiskLag > 0 {
-		return p.slowDiskLag/2 + p.s.rng.Int64N(p.slowDiskLag)
+		ms := p.slowDiskLag/2 + p.s.rng.Int64N(p.slowDiskLag)
+		p.faults.note(slowDisk, p.s.now+ms+recoveryTime)
+		return ms
 	}
 	return p.s.rng.Int64N(p.diskLag + 1)
 }

@@ -48,7 +48,10 @@ func (c *clients) addJob(p *proc, step *Step) {
 	spec.Body = []byte(j.body)
 	add := &pendingAdd{c: c, p: p, j: j, life: p.boot}
 	spec.Adder = add
+	j.holder(p)
+	c.newcomer = j
 	id, waits, err := addOrPush(p.node, spec, chance(w.asyncs, a, 34), &add.pos)
+	c.newcomer = nil
 	spec.Adder = nil // it would keep the node in memory after its process has ended
 	if err != nil {
 		j.refused = true
@@ -131,22 +134,22 @@ func (a *pendingAdd) answer() {
 
 // checkCopies checks that enough nodes have a job when its ADDJOB gets a reply.
 func (c *clients) checkCopies(j *job) {
-	if j.settled() || j.ackSent || j.atMostOnce || j.lost > 0 || j.touched || c.s.now >= j.expires {
+	s := c.s
+	if j.settled() || j.ackSent || j.atMostOnce || s.now >= j.expires {
 		return
 	}
 	n := 0
-	for _, p := range c.s.procs {
-		if !p.alive {
-			return // its disk may have a copy
-		}
-		if p.holds(j) {
+	for _, h := range j.holders {
+		if !h.p.alive || h.p.holds(j) { // the disk of a node that is down may have a copy
 			n++
 		}
 	}
-	if n < j.sync && c.s.faults.unaffected(j) {
-		c.s.fail("copies", j, "ADDJOB of %v has a reply, but only %d nodes have the job", j, n)
+	if s.violates("copies", j, n < j.sync, copyLost.when(j.lostAt > 0)) {
+		s.fail("copies", j, "ADDJOB of %v has a reply, but only %d nodes have the job", j, n)
 	}
 }
+
+const copyLost excuse = "copy lost"
 
 func (a *pendingAdd) giveUp() {
 	if a.answered {

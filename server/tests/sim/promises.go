@@ -40,7 +40,7 @@ func (c *clients) rememberPromises(p *proc) {
 func (c *clients) checkPromises(p *proc) {
 	s := c.s
 	for _, j := range p.kept {
-		if !p.holds(j) && s.now+2*s.profile.clockJump+minute < j.expires {
+		if s.now+2*s.profile.clockJump+minute < j.expires && s.violates("promise", j, !p.holds(j)) {
 			s.fail("promise", j, "node %d has confirmed its copy of %v, and has lost it in a crash", p.num, j)
 		}
 	}

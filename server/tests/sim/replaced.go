@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/store"
@@ -16,18 +17,21 @@ const (
 
 // replaceAll replaces all nodes in some of the simulations.
 func (s *sim) replaceAll() {
-	if s.profile.misdelivered > 0 || mix(s.o.Seed, 90)%3 != 0 {
+	if mix(s.o.Seed, 90)%3 != 0 {
 		return
 	}
 	for _, old := range slices.Clone(s.procs) {
 		s.waitForCopies()
 		s.clients.checkNotLast(old)
 		s.net.resetLinks(old)
+		old.faults.begin(nodeDown)
+		old.faults.note(dataLoss, s.now+recoveryTime)
 		old.end(old.disk.Kill())
 		s.addNode()
 		s.advance(s.now + lostTime + settleTime)
 		s.waitForCopies()
 		s.procs = slices.DeleteFunc(s.procs, func(p *proc) bool { return p == old }) // CLUSTER FORGET
+		old.faults.end(nodeDown, s.now)
 		s.net.changed = true
 		s.advance(s.now + 2*second)
 	}
@@ -37,20 +41,28 @@ func (s *sim) replaceAll() {
 func (s *sim) waitForCopies() {
 	c := &s.clients
 	for until := s.now + repairTime; ; s.advance(s.now + second) {
-		var lacking *job
+		var expected []*job
 		c.eachOpenJob(func(j *job) {
-			if j.answered && !j.flushed && !j.ackSent && !j.mayBeLost() && j.expires > s.now && c.copiesElsewhere(j, nil) < min(j.repl, s.alive()) {
-				lacking = j
+			if j.answered && !j.ackSent && j.expires > s.now {
+				expected = append(expected, j)
 			}
 		})
-		if lacking == nil {
-			return
+		lacks := func(j *job) bool { return c.copiesElsewhere(j, nil) < min(j.repl, s.alive()) }
+		why := func(j *job) excuse { return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost()) }
+		if s.now <= until && slices.ContainsFunc(expected, func(j *job) bool { return why(j) == "" && lacks(j) }) {
+			continue
 		}
-		if s.now > until {
-			s.fail("repair", lacking, "%v has too few copies, %d ms after its nodes could make them: %s", lacking, repairTime, s.describeCopies(lacking))
+		for _, j := range expected {
+			if s.violates("repair", j, lacks(j), why(j)) {
+				s.fail("repair", j, "%v has too few copies, %d ms after its nodes could make them: %s", j, repairTime, s.describeCopies(j))
+			}
 		}
+		return
 	}
 }
+
+// No node tells the others of a FLUSHALL.
+const flushedCopy excuse = "copy deleted by FLUSHALL"
 
 // alive returns how many nodes run.
 func (s *sim) alive() (n int) {

@@ -1,8 +1,10 @@
 package sim
 
+import "slices"
+
 // This file checks that acknowledged jobs do not come back. When no node knows such a job any more, no later fault may
-// revive it, unless a disk loses data. Messages about the job can still be on their way when the last node forgets it,
-// so the job is checked again after some time.
+// revive it, unless a holder loses the end of its log. Messages about the job can still be on their way when the last
+// node forgets it, so the job is checked again after some time.
 
 const ackedCheckTime = 10 * second
 
@@ -14,20 +16,18 @@ func (s *sim) watchAcked() {
 
 func (c *clients) checkAcked() {
 	s := c.s
-	for _, p := range s.procs {
-		if !p.alive || p.frozen || s.net.forgotten[p.num] || p.since > s.now-ackedCheckTime {
-			return // this node may know more jobs than it shows now
-		}
-	}
 	dying := c.ackedJobs[:0]
 	for _, j := range c.ackedJobs {
+		// Such a node may know more jobs than it shows now.
+		hidden := slices.ContainsFunc(j.holders, func(h holder) bool { return !h.p.alive || h.p.frozen || h.p.since > s.now-ackedCheckTime })
 		switch {
-		case c.isKnown(j):
+		case hidden, c.isKnown(j):
 			j.unknownSince = 0
 		case j.unknownSince == 0:
 			j.unknownSince = s.now
 		case s.now-j.unknownSince >= 2*ackedCheckTime:
 			j.forgottenAt = s.now
+			c.forgottenJobs = append(c.forgottenJobs, j)
 			continue
 		}
 		dying = append(dying, j)
@@ -35,12 +35,14 @@ func (c *clients) checkAcked() {
 	c.ackedJobs = dying
 }
 
+// checkRevived is called when a node delivers a job that was forgotten, and for all such jobs in the end.
+func (c *clients) checkRevived(j *job, back bool) {
+	if c.s.violates("revived", j, back, c.s.faultAtHolder(j, unsyncedLoss, j.forgottenAt)) {
+		c.s.fail("revived", j, "%v is back, although it was acknowledged and no node knew it: %s", j, c.s.describeCopies(j))
+	}
+}
+
 // isKnown reports whether any node knows a job.
 func (c *clients) isKnown(j *job) bool {
-	for _, p := range c.s.procs {
-		if p.holds(j) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(j.holders, func(h holder) bool { return h.p.holds(j) })
 }

@@ -141,16 +141,19 @@ func (s *sim) elapsed() time.Duration { return time.Duration(s.now) * time.Milli
 
 // fail ends the simulation.
 func (s *sim) fail(kind string, j *job, format string, a ...any) {
-	s.failAfterEvent(kind, format, a...)
-	if j != nil {
-		s.failure.Job = j.number
-	}
+	s.failAfterEvent(kind, j, format, a...)
 	panic(stop{})
 }
 
 // failAfterEvent ends the simulation after the current event. Use it where the tested code holds locks.
-func (s *sim) failAfterEvent(kind, format string, a ...any) {
+func (s *sim) failAfterEvent(kind string, j *job, format string, a ...any) {
+	if s.failure != nil {
+		return
+	}
 	s.failure = &Failure{Kind: kind, Text: fmt.Sprintf(format, a...), At: s.elapsed()}
+	if j != nil {
+		s.failure.Job = j.number
+	}
 	s.result.Simulated = s.elapsed()
 }
 
@@ -162,6 +165,7 @@ func (s *sim) run() {
 	s.gossip()
 	s.watchAcked()
 	s.watchWaits()
+	s.watchRepairs()
 	s.in(settleTime, s.clients.addSchedule)
 	next := 0
 	only := s.o.Only

@@ -5,33 +5,56 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// This file checks the tokens of deliveries. Half of the consumers want one, and acknowledge with it.
+// This file checks the tokens of deliveries. Half of the consumers want one, and name it in their commands.
 
-// checkToken checks that a delivery has a larger token than those that the node must know.
-func (c *clients) checkToken(d *delivery) {
+// laterDelivery returns a delivery with this token or a larger one, and why a node may not know it. A
+// node knows its own deliveries as long as it has the job, unless it loses the end of its log.
+func (c *clients) laterDelivery(p *proc, j *job, id store.ID, token int64) (later delivery, why excuse) {
+	if own := j.holder(p).last; own.id == id && own.token >= token && p.faults.since(unsyncedLoss, own.sentAt) == "" {
+		return own, ""
+	}
+	latest := c.latest[id]
+	return latest, c.s.mayNotKnow(j, latest.sentAt)
+}
+
+// checkToken checks that a delivery has a larger token than the earlier ones.
+func (c *clients) checkToken(j *job, d *delivery) {
 	if d.token == 0 {
 		return
 	}
-	before, j := c.latest[d.id], c.byID[d.id]
-	if d.token <= before.token && c.knownToAll(j, &before) {
-		c.s.failAfterEvent("token", "%v is delivered with token %d, after one with %d", j, d.token, before.token)
+	var why excuse
+	before := c.latest[d.id]
+	if before.token != 0 {
+		_, why = c.laterDelivery(d.by, j, d.id, min(d.token, before.token))
+	}
+	if c.s.violates("token grows", j, d.token <= before.token, why) {
+		c.s.failAfterEvent("token", j, "node %d delivers %v with token %d, after one with %d", d.by.num, j, d.token, before.token)
 	}
 	if d.token > before.token {
 		c.latest[d.id] = *d
 	}
 }
 
-// checkAckOf checks that a node did not accept the ACKJOB of a consumer although another one has got the job since.
-func (c *clients) checkAckOf(p *proc, j *job, d *delivery) {
-	if latest := c.latest[d.id]; d.token != 0 && d.token < latest.token && c.knownToAll(j, &latest) {
-		c.s.fail("token", j, "node %d acknowledges %v for a consumer that has lost it %d ms before", p.num, j, c.s.now-latest.sentAt)
-	}
-}
+// isStale reports whether a delivery has a token, and there was a later one.
+func (c *clients) isStale(d *delivery) bool { return d.token != 0 && d.token < c.latest[d.id].token }
 
-// knownToAll reports whether all nodes with a job know of a delivery, because there was no fault. Those that know may have
-// forgotten a job that was deleted, while a node that did not hear of that still has it.
-func (c *clients) knownToAll(j *job, d *delivery) bool {
-	return j != nil && !j.deleted && c.s.faults.unaffected(j) && c.s.now > c.s.toldUntil(d.sentAt)
+// expectRefusal is called before a node gets the command of a consumer. The function that it returns checks that the node
+// has refused the command, if another consumer had got the job before.
+func (c *clients) expectRefusal(p *proc, j *job, d *delivery) func(command string, accepted bool) {
+	if !c.isStale(d) || !p.hasLive(d.id) {
+		return func(string, bool) {}
+	}
+	later, why := c.laterDelivery(p, j, d.id, d.token+1)
+	check := "stale token, other holder"
+	if later.by == p {
+		check = "stale token, delivering node"
+	}
+	return func(command string, accepted bool) {
+		if c.s.violates(check, j, accepted, why) {
+			c.s.fail("token", j, "node %d accepts %s for %v from a consumer that has lost it %d ms before, to one at node %d",
+				p.num, command, j, c.s.now-later.sentAt, later.by.num)
+		}
+	}
 }
 
 // disconnect ends the connection of a consumer that holds a job. The job returns at once.
@@ -39,12 +62,13 @@ func (c *clients) disconnect(p *proc, j *job, d delivery) {
 	if d.token == 0 || !p.node.HasDelivery(&d.id, d.token) {
 		return
 	}
-	j.touched = true
-	ok, err := p.node.Nack(&d.id, node.Delivery{Token: d.token}, &store.Refusal{Delay: -1, Free: true}, &node.LogPos{})
 	c.writeHistory(j, "the connection of a consumer to node %d ends", p.num)
-	backingOff := false
-	p.get(j, func(v *store.Job) { backingOff = v.Attributes != nil && v.Attributes.BackingOff })
-	if !ok && err == nil && !j.atMostOnce && !backingOff && p.node.HasDelivery(&d.id, d.token) {
+	finish := c.endLease(j, &d)
+	ok, err := p.node.Nack(&d.id, node.Delivery{Token: d.token}, &store.Refusal{Delay: -1, Free: true}, &node.LogPos{})
+	if finish(ok); err != nil || j.atMostOnce {
+		return
+	}
+	if c.s.violates("held", j, !ok && p.node.HasDelivery(&d.id, d.token)) {
 		c.s.fail("held", j, "node %d does not take %v back when the connection of its consumer ends", p.num, j)
 	}
 }

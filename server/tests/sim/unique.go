@@ -1,18 +1,19 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/disqo/disqo/store"
 )
 
 // This file checks jobs with a key. As long as a node that has the job can be reached, its queue gets no other one with
-// the key. A job with one copy does not count, because its node may restart. A fault may separate nodes, so that both
-// sides add a job. Then both run.
+// the key. A fault may separate nodes, so that both sides add a job. Then both run. The key of a job that has ended is free.
 
-// harmlessForKeys are the faults that separate no node from the others, and lose no job.
-var harmlessForKeys = []Op{opSlowDisk, opFullDisk, opLowMemory, opRewrite}
+// separating is what can keep a node from asking another one about a key, or from getting the right answer.
+const separating = anyFault&^(slowDisk|fullDisk|lateMessages|deletion) | restarting
 
 const keysPerQueue = 8
 
@@ -27,7 +28,12 @@ func (c *clients) drawKey(j *job, spec *store.Spec, a uint64) {
 		spec.Repl = 1 // ADDJOB refuses copies of these
 	}
 	j.key = j.queue + " " + string(spec.Unique)
-	c.byKey[j.key] = append(c.byKey[j.key], j)
+	c.byKey[j.key] = append(slices.DeleteFunc(c.byKey[j.key], func(o *job) bool {
+		if o.answered && !c.lives(o) && !slices.ContainsFunc(o.holders, func(h holder) bool { return !h.p.alive }) {
+			o.goneAt = c.s.now
+		}
+		return o.goneAt != 0 || o.key == ""
+	}), j)
 }
 
 // checkTaken checks the answer that another job has the key: there must be one that was not done before.
@@ -38,21 +44,45 @@ func (c *clients) checkTaken(j *job, err error) {
 	}
 	j.key = ""
 	other := c.byID[taken.ID]
-	switch {
-	case other == nil:
+	if other == nil {
 		c.s.fail("unique", j, "%v is not added because of %v, which nobody added", j, taken.ID)
-	case other.atMostOnce, other.deleted: // a node may not hear that it is done
-	case other.reserved > 0 && !other.answered: // nobody knows since when it has the key
-	case other.acked > other.movedAt && other.acked < j.added && other.reserved+second < j.added && c.s.faults.unaffected(other):
-		c.s.fail("unique", j, "%v is not added because of %v, which was acknowledged %d ms before", j, other, j.added-other.acked)
 	}
+	s, ended := c.s, int64(never)
+	if other.acked > other.movedAt {
+		ended = other.acked
+	}
+	if other.goneAt != 0 {
+		ended = min(ended, other.goneAt-1)
+	}
+	if other.reserved > 0 { // if its ADDJOB has no reply, nobody knows since when it has the key
+		if ended = max(ended, other.reserved+second); !other.answered {
+			ended = never
+		}
+	}
+	var why excuse
+	if ended < j.added {
+		why = cmp.Or(s.faultAmong(nodesOf(j, other), anyFault, j.added), s.faultAtHolder(other, anyFault, other.agreedAt), s.faultAtHolder(j, anyFault, j.added))
+	}
+	if s.violates("key is freed", other, ended < j.added, why) {
+		s.fail("unique", other, "%v is not added because of %v, which had ended before", j, other)
+	}
+}
+
+// nodesOf returns the holders of some jobs.
+func nodesOf(jobs ...*job) (procs []*proc) {
+	for _, j := range jobs {
+		for _, h := range j.holders {
+			procs = append(procs, h.p)
+		}
+	}
+	return procs
 }
 
 // lives reports whether a node has a live copy of a job.
 func (c *clients) lives(j *job) (live bool) {
-	for _, p := range c.s.procs {
-		if p.alive {
-			p.get(j, func(v *store.Job) { live = live || v.State != store.Acked })
+	for _, h := range j.holders {
+		if h.p.alive {
+			h.p.get(j, func(v *store.Job) { live = live || v.State != store.Acked })
 		}
 	}
 	return live
@@ -70,8 +100,30 @@ func (c *clients) checkOnlyOne(j *job) {
 		j.reserved += j.keyWait // FOR begins when the job gets its key
 	}
 	for _, o := range c.byKey[j.key] {
-		if o != j && o.key != "" && o.answered && !o.over() && !j.over() && o.added >= c.s.faults.wholeSince && o.sync > 1 && c.lives(o) {
+		if o == j || o.key == "" || !o.answered || o.over() || j.over() || !c.lives(o) {
+			continue
+		}
+		if c.s.violates("unique", j, true, c.mayMissKey(j, o)) {
 			c.s.fail("unique", j, "%v is added, although the queue has %v with the same key", j, o)
 		}
+		return
 	}
+	c.s.violates("unique", j, false)
+}
+
+// mayMissKey returns why the node that has added j may not have heard of o, which has the same key.
+func (c *clients) mayMissKey(j, o *job) excuse {
+	s, since := c.s, j.added
+	if o.added+o.keyWait >= j.added { // both were added at the same time
+		since = min(j.added, o.added)
+	}
+	if why := cmp.Or(j.faults.since(misdelivery, j.added), o.faults.since(misdelivery, since)); why != "" {
+		return why
+	}
+	for _, h := range o.holders {
+		if h.copyAt < j.added && since == j.added && h.p.alive && h.p.hasLive(o.id) && s.faultAmong([]*proc{j.holders[0].p, h.p}, separating, since) == "" {
+			return "" // this one could answer all the time
+		}
+	}
+	return s.faultAmong(nodesOf(j, o), separating, since)
 }

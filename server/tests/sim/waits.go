@@ -1,5 +1,7 @@
 package sim
 
+import "cmp"
+
 // This file checks that a consumer does not wait while another node has a job for it.
 
 const (
@@ -7,53 +9,56 @@ const (
 	longestWait   = 2 * second // the job must come within this time
 )
 
+// wait says that a consumer waits for a queue at one node, and that another node has jobs in it.
+type wait struct {
+	queue      string
+	waits, has *proc
+}
+
 // watchWaits checks the waiting consumers every waitCheckTime.
 func (s *sim) watchWaits() {
 	s.clients.checkWaits()
 	s.in(waitCheckTime, s.watchWaits)
 }
 
-// checkWaits notes which queues have waiting consumers at one node, and jobs at another.
+// checkWaits checks for how long consumers have waited at one node while another one had jobs.
 func (c *clients) checkWaits() {
-	s, since := c.s, map[string]int64{}
-	if s.now >= s.faults.calmSince && s.faults.allConnected() {
-		for _, queue := range c.queues() {
-			name := string(queue)
-			waits, has := c.waitingNode(queue), c.nodeWithJobs(queue)
-			if waits == nil || has == nil {
-				continue
-			}
-			if since[name] = c.waitsSince[name]; since[name] == 0 {
-				since[name] = s.now
-			}
-			if waited := s.now - since[name]; waited > longestWait {
-				s.fail("waits", nil, "a consumer waits at node %d for a job of %s, and node %d has had one for %d ms", waits.num, name, has.num, waited)
+	s, since := c.s, map[wait]int64{}
+	for _, queue := range c.queues() {
+		for _, w := range c.waitsFor(queue) {
+			since[w] = cmp.Or(c.waitsSince[w], s.now)
+			why := cmp.Or(
+				s.faultAmong([]*proc{w.waits, w.has}, anyFault|restarting|leaving|lowMemory, s.now-longestWait),
+				faultNames[misdelivery.index()].when(c.lostRequests[w]),
+			)
+			if waited := s.now - since[w]; s.violates("waits", nil, waited > longestWait, why) {
+				s.fail("waits", nil, "a consumer waits at node %d for a job of %s, and node %d has had one for %d ms",
+					w.waits.num, w.queue, w.has.num, waited)
 			}
 		}
 	}
 	c.waitsSince = since
 }
 
-// waitingNode returns a node at which a consumer waits for jobs of a queue, or nil. It returns nil if a node has paused
-// the queue.
-func (c *clients) waitingNode(queue []byte) (found *proc) {
+// waitsFor returns the pairs of nodes of which one has a waiting consumer of a queue, and the other one has jobs. It leaves
+// out nodes that have paused the queue.
+func (c *clients) waitsFor(queue []byte) (list []wait) {
+	var waiting, having []*proc
 	for _, p := range c.s.procs {
-		if p.node.PauseState(queue) != 0 {
-			return nil
+		if !p.alive || p.node.PauseState(queue) != 0 {
+			continue
 		}
-		if st, ok := p.node.QueueStat(queue); ok && st.Blocked > 0 {
-			found = p
+		switch st, _ := p.node.QueueStat(queue); {
+		case st.Len > 0:
+			having = append(having, p)
+		case st.Blocked > 0:
+			waiting = append(waiting, p)
 		}
 	}
-	return found
-}
-
-// nodeWithJobs returns a node that has jobs in a queue, or nil.
-func (c *clients) nodeWithJobs(queue []byte) *proc {
-	for _, p := range c.s.procs {
-		if p.node.QueueLen(queue) > 0 {
-			return p
+	for _, waits := range waiting {
+		for _, has := range having {
+			list = append(list, wait{string(queue), waits, has})
 		}
 	}
-	return nil
+	return list
 }

@@ -1,0 +1,195 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/store"
+)
+
+// This file has the faults that end or suspend a process, and starts it again.
+
+// restarter returns a function that restarts a process unless something else has restarted it.
+func (n *faultInjector) restarter(p *proc) func() {
+	life := p.boot
+	return func() {
+		if !p.alive && p.boot == life {
+			n.restart(p)
+		}
+	}
+}
+
+// restart starts a process again. Its clock may have changed.
+func (n *faultInjector) restart(p *proc) {
+	s := n.s
+	s.net.dropLinksTo(p)
+	p.clockOffset += s.profile.drawClockJump(s.rng)
+	p.clockOffset = max(-s.profile.clockJump, min(p.clockOffset, s.profile.clockJump))
+	p.start()
+}
+
+func (n *faultInjector) kill(p *proc, down int64) {
+	if !p.alive {
+		return
+	}
+	s := n.s
+	var held []*job
+	if !p.logged {
+		held = n.loseData(p)
+	}
+	s.net.resetLinks(p)
+	n.endAndRestart(p, p.disk.Kill(), held, down)
+}
+
+// loseData is called before a node loses all that it knows. It returns the open jobs that the node has.
+func (n *faultInjector) loseData(p *proc) []*job {
+	p.faults.note(dataLoss, n.s.now+newsTime)
+	p.promised = nil
+	n.s.clients.noteUntoldMoves(p)
+	return n.s.clients.heldBy(p)
+}
+
+// allConnected reports whether all nodes run, have links to each other, and know that. Only then the next node may be
+// restarted.
+func (n *faultInjector) allConnected() bool {
+	for _, p := range n.s.procs {
+		if !p.alive || p.frozen || p.stopping || !p.links.allUp() {
+			return false
+		}
+	}
+	return !n.s.net.changed
+}
+
+const (
+	stopTimeout    = 10 * second // a process that stops hands its jobs over for this long at most
+	stopPollTime   = 20          // milliseconds between two checks whether all jobs are handed over
+	disconnectTime = 50          // milliseconds until its clients have disconnected
+)
+
+// stop ends a process in good order, as SIGTERM does, and calls again after some time.
+func (n *faultInjector) stop(p *proc, down int64, again func()) {
+	if !p.alive || p.stopping {
+		return
+	}
+	s := n.s
+	p.stopping, s.net.changed = true, true
+	p.faults.begin(restarting)
+	for _, w := range p.waiters {
+		w.leave()
+	}
+	until := s.now + stopTimeout
+	var look func()
+	look = func() {
+		left, whole := p.node.HandOverSome()
+		if s.now < until && (!whole || left > 0 || !p.links.allSent()) {
+			p.in(stopPollTime, look)
+			return
+		}
+		p.node.TakeBack()
+		n.closeNode(p, down, again)
+	}
+	p.in(disconnectTime, func() {
+		p.node.Retire()
+		look()
+	})
+}
+
+// closeNode ends a process that has handed over its jobs.
+func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
+	s := n.s
+	var held []*job
+	if !p.logged {
+		s.clients.noteUntoldMoves(p)
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
+			if j := s.clients.byID[v.ID]; j != nil {
+				j.faults.note(dataLoss, s.now+newsTime)
+			}
+			return true
+		})
+		held = slices.DeleteFunc(s.clients.heldBy(p), func(j *job) bool {
+			stale := j.movedAt > 0 && s.clients.hadFault(j) // the other copies may have the old id; see noteMissedMove
+			return !stale && s.clients.copiesElsewhere(j, p) >= j.sync-j.lost
+		})
+	}
+	s.net.resetLinks(p)
+	if err := p.node.Close(); err != nil && !p.logFailed && !p.diskFaulty {
+		s.fail("close", nil, "node %d does not stop: %v", p.num, err)
+	}
+	p.end(p.disk.Kill())
+	p.atRisk = append(p.atRisk, held...)
+	life := p.boot
+	s.in(down, func() {
+		if !p.alive && p.boot == life {
+			again()
+		}
+	})
+}
+
+// powerLoss switches a machine off. Data that was not synced may be lost.
+func (n *faultInjector) powerLoss(p *proc, down int64) {
+	if !p.alive {
+		return
+	}
+	s := n.s
+	var held []*job
+	if !p.alwaysSyncs() {
+		held = s.clients.heldBy(p)
+		if p.logged {
+			p.faults.note(unsyncedLoss, s.now+newsTime)
+		} else {
+			p.faults.note(dataLoss, s.now+newsTime)
+		}
+	}
+	s.clients.rememberPromises(p)
+	n.endAndRestart(p, p.disk.CrashRandom(s.rng), held, down)
+	s.net.dropSilentLinks(p)
+}
+
+// alwaysSyncs reports whether a node replies only when the data is synced. Then a power loss cannot lose it.
+func (p *proc) alwaysSyncs() bool { return p.logged && p.policy == aof.Always }
+
+// endAndRestart ends a process, which leaves disk behind, and starts it again after some time. The jobs in held that
+// the node does not have then are counted as lost.
+func (n *faultInjector) endAndRestart(p *proc, disk *memfs.FS, held []*job, down int64) {
+	p.faults.begin(nodeDown)
+	p.end(disk)
+	p.atRisk = append(p.atRisk, held...)
+	n.s.in(down, n.restarter(p))
+}
+
+// wipe ends a process and removes its data.
+func (n *faultInjector) wipe(p *proc, down int64) {
+	if !p.alive {
+		return
+	}
+	s := n.s
+	held := n.loseData(p)
+	s.net.resetLinks(p)
+	n.endAndRestart(p, memfs.New(), held, down)
+}
+
+func (n *faultInjector) freeze(p *proc, ms int64) {
+	if !p.alive || p.frozen {
+		return
+	}
+	p.frozen, p.since = true, n.s.now
+	p.faults.begin(frozen)
+	n.s.net.dropSilentLinks(p)
+	n.endAfter(ms, func() { n.unfreeze(p) })
+}
+
+// unfreeze continues a frozen process.
+func (n *faultInjector) unfreeze(p *proc) {
+	if !p.alive || !p.frozen {
+		return
+	}
+	p.frozen, p.since = false, n.s.now
+	p.faults.end(frozen, n.s.now)
+	n.s.net.changed = true
+	life, waiting := p.boot, p.postponed
+	p.postponed = nil
+	for _, do := range waiting {
+		p.on(life, do)
+	}
+}

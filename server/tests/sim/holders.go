@@ -1,0 +1,281 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/store"
+)
+
+// This file follows the copies of each job: which nodes have got one, which have lost it, and when that is repaired.
+
+// holder is a node that has had a job, was sent a copy, or has kept its acknowledgement for the others.
+type holder struct {
+	p      *proc
+	since  int64
+	copyAt int64    // when it got its present copy
+	last   delivery // the latest one with a token that a client has received from this copy
+}
+
+// holder returns the entry of a node among the holders of a job, which it adds if it is missing.
+func (j *job) holder(p *proc) *holder {
+	i := slices.IndexFunc(j.holders, func(h holder) bool { return h.p == p })
+	if i < 0 {
+		i, j.holders = len(j.holders), append(j.holders, holder{p: p, since: p.s.now, copyAt: p.s.now})
+	}
+	return &j.holders[i]
+}
+
+// bringsCopy reports whether messages of a kind give the receiver a copy of a job.
+func bringsCopy(k store.Kind) bool {
+	return k == store.MsgReplJob || k == store.MsgYourJob || k == store.MsgMoved
+}
+
+// jobIn returns the job that a frame is about, or nil.
+func (c *clients) jobIn(frame []byte) *job {
+	m, err := decodeFrame(frame)
+	if err != nil || m.ID == (store.ID{}) {
+		return nil
+	}
+	return cmp.Or(c.find(m.ID), c.newcomer)
+}
+
+// notePost is called when a node sends a frame to another one.
+func (c *clients) notePost(from, to *proc, frame []byte) {
+	kind := frameKind(frame)
+	if kind == store.MsgDropped {
+		c.noteHandOver(from, frame)
+	}
+	if !bringsCopy(kind) && kind != store.MsgSetAck {
+		return
+	}
+	m, err := decodeFrame(frame)
+	if err != nil {
+		return
+	}
+	j := cmp.Or(c.find(m.ID), c.newcomer)
+	if j == nil {
+		return
+	}
+	if kind == store.MsgYourJob {
+		delete(c.lostRequests, wait{j.queue, to, from})
+	}
+	j.holder(from)
+	if kind == store.MsgSetAck && m.Holders.Empty() {
+		j.orphanAck = true
+	}
+	if bringsCopy(kind) || from.stopping { // a node that stops leaves its acknowledgements to another one
+		j.holder(to)
+	}
+}
+
+// watchCopy calls receive, which gives a frame to a node. It notes if the node gets or drops a copy because of that.
+func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
+	var m *store.Message
+	if kind := frameKind(frame); bringsCopy(kind) || kind == store.MsgSetAck {
+		m, _ = decodeFrame(frame) // the node complains about a bad frame
+	}
+	if m == nil || c.find(m.ID) == nil {
+		receive()
+		return
+	}
+	j, had := c.find(m.ID), p.hasLive(m.ID)
+	if bringsCopy(m.Kind) && !had {
+		h := j.holder(p)
+		h.copyAt, h.last = c.s.now, delivery{}
+	}
+	checkStale := func(string, bool) {}
+	orphan := m.Kind == store.MsgSetAck && m.Holders.Empty() && m.Token != 0 && !j.ackSent
+	if orphan {
+		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: m.Token})
+	}
+	receive()
+	ended := m.Kind == store.MsgSetAck && had && !p.hasLive(m.ID)
+	if checkStale("ACKJOB at another node", ended); !ended {
+		return
+	}
+	j.ackSent = j.ackSent || orphan
+	c.checkOutcome(p, j, m.ID)
+	if j.movedAt > 0 {
+		c.noteMissedMove(p, j)
+	}
+}
+
+// checkOutcome checks that WAITJOB says done only for a job that a consumer has acknowledged.
+func (c *clients) checkOutcome(p *proc, j *job, id store.ID) {
+	if !p.node.Get(&id, func(*store.Job) {}) {
+		return
+	}
+	done := false
+	if !j.ackSent {
+		outcome, _ := p.node.Watch(&id)
+		done = outcome == store.Done
+	}
+	if c.s.violates("outcome", j, done) {
+		c.s.fail("outcome", j, "node %d says that %v is done, but nobody has acknowledged it", p.num, j)
+	}
+}
+
+// heldBy returns the open jobs that a process has. Call it before a fault that may lose them.
+func (c *clients) heldBy(p *proc) (held []*job) {
+	c.eachOpenJob(func(j *job) {
+		if p.holds(j) {
+			held = append(held, j)
+		}
+	})
+	return held
+}
+
+// copiesElsewhere returns how many other nodes have a copy of a job.
+func (c *clients) copiesElsewhere(j *job, but *proc) (n int) {
+	for _, p := range c.s.procs {
+		if p != but && p.holds(j) {
+			n++
+		}
+	}
+	return n
+}
+
+// countMissing counts the jobs that a process has lost, after its restart.
+func (c *clients) countMissing(p *proc) {
+	for _, j := range p.atRisk {
+		if !p.holds(j) {
+			c.countLoss(p, j)
+		}
+	}
+	p.atRisk = nil
+}
+
+// countLoss records that a process has lost its copy of a job.
+func (c *clients) countLoss(p *proc, j *job) {
+	j.lost++
+	j.lostAt = c.s.now
+	c.writeHistory(j, "node %d has lost its copy: %d lost and not replaced, SYNC %d", p.num, j.lost, j.sync)
+}
+
+// noteHandOver records that a leaving node has given its copy of a job to another node. If that node had a copy before,
+// there is one copy less.
+func (c *clients) noteHandOver(p *proc, frame []byte) {
+	m, err := decodeFrame(frame)
+	if err != nil {
+		return
+	}
+	j := c.byID[m.ID]
+	if j == nil || j.settled() || m.Holders.Empty() { // without holders, it never had a copy
+		return
+	}
+	if j.handedOverBy == p && j.handedOverAt == c.s.now {
+		return // count it once, although the node tells several others
+	}
+	j.handedOverBy, j.handedOverAt = p, c.s.now
+	if c.copiesElsewhere(j, p) < j.sync-j.lost {
+		c.countLoss(p, j)
+	}
+}
+
+const copiesLost excuse = "SYNC copies lost before a repair"
+
+// mayBeLost returns an excuse if as many nodes as the SYNC of a job have lost their copy, and none was replaced between.
+func (j *job) mayBeLost() excuse { return copiesLost.when(j.lost >= j.sync) }
+
+// repairCheckTime is the time between two looks at the jobs that a fault has touched.
+const repairCheckTime = second
+
+// watchRepairs notes every repairCheckTime which jobs have recovered from their faults.
+func (s *sim) watchRepairs() {
+	c := &s.clients
+	c.eachOpenJob(func(j *job) {
+		if j.lost > 0 && j.answered && c.safeCopies(j) >= j.sync {
+			j.lost = 0
+			c.writeHistory(j, "its lost copies are replaced")
+		}
+		switch {
+		case j.ackSent: // a holder that has forgotten the job seems to agree with everybody
+		case s.faultAtHolder(j, anyFault, j.agreedAt) == "":
+			j.agreedAt = s.now
+		case s.faultAtHolder(j, anyFault, s.now) == "" && c.holdersAgree(j):
+			j.agreedAt = s.now
+			c.writeHistory(j, "its faults are repaired, and its holders agree")
+		}
+	})
+	s.in(repairCheckTime, s.watchRepairs)
+}
+
+// safeCopies returns how many running members of the cluster have a copy of a job.
+func (c *clients) safeCopies(j *job) (n int) {
+	for _, h := range j.holders {
+		if h.p.alive && !c.s.net.forgotten[h.p.num] {
+			h.p.node.Get(&j.id, func(v *store.Job) {
+				if v.State != store.Acked && v.State != store.WaitRepl {
+					n++
+				}
+			})
+		}
+	}
+	return n
+}
+
+// holdersAgree reports whether the nodes with a copy of a job know each other and have it under the same id and
+// generation, and whether it is in one place at most: in a queue, or at a consumer.
+func (c *clients) holdersAgree(j *job) bool {
+	type version struct {
+		id         store.ID
+		generation uint32
+	}
+	var names []string
+	var known [][]string
+	versions, places := map[version]bool{}, 0
+	if c.s.now < j.lease.until {
+		places++
+	}
+	for _, h := range j.holders {
+		if !h.p.alive {
+			return false
+		}
+		h.p.get(j, func(v *store.Job) {
+			if v.State == store.Acked {
+				return
+			}
+			names, known = append(names, h.p.node.ID()), append(known, h.p.node.Names(v.Holders))
+			seen := version{id: v.ID}
+			if v.Attributes != nil {
+				seen.generation = v.Attributes.Generation
+			}
+			if versions[seen] = true; v.State == store.Queued {
+				places++
+			}
+		})
+	}
+	for _, list := range known {
+		if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(list, name) }) {
+			return false
+		}
+	}
+	return len(versions) <= 1 && places <= 1
+}
+
+// noteLate is called when a message will come late, because TCP must send it or an earlier one again.
+func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
+	j := c.jobIn(frame)
+	if j == nil {
+		return
+	}
+	c.writeHistory(j, "%v from node %d to node %d will take %d ms", frameKind(frame), l.from.num, l.to.num, arrives-c.s.now)
+	if j.lateArrival > 0 && c.s.now < j.lateArrival+newsTime {
+		j.faults.note(lateMessages, arrives+newsTime)
+	}
+	j.lateArrival = max(j.lateArrival, arrives)
+}
+
+// noteMisdelivery is called when a message is lost, repeated or out of order.
+func (c *clients) noteMisdelivery(l *link, frame []byte) {
+	j := c.jobIn(frame)
+	if j == nil {
+		return
+	}
+	c.writeHistory(j, "fault: %v from node %d to node %d is misdelivered", frameKind(frame), l.from.num, l.to.num)
+	j.faults.note(misdelivery, c.s.now+longestMisdelivery+newsTime)
+	if frameKind(frame) == store.MsgYourJob {
+		c.lostRequests[wait{j.queue, l.to, l.from}] = true
+	}
+}

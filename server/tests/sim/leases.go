@@ -1,0 +1,57 @@
+package sim
+
+import "cmp"
+
+// This file checks that no job is delivered while a consumer has it.
+
+// lease is what the consumer of the latest delivery of a job was promised.
+type lease struct {
+	delivery
+	until int64 // no other consumer gets the job before; 0: the consumer has given it back
+}
+
+// leaseSlack is how much too early a lease may end. It begins at each holder when the message about it arrives, and
+// clocks drift.
+const leaseSlack = 250
+
+// checkLease checks that the lease of the delivery before d has ended, and begins that of d.
+func (c *clients) checkLease(j *job, d *delivery) {
+	s, before := c.s, j.lease
+	j.lease = lease{*d, d.sentAt + j.retry}
+	if j.atMostOnce {
+		return
+	}
+	var why excuse
+	if before.by != nil {
+		why = cmp.Or(s.faultAtHolder(j, anyFault|requeuing, before.sentAt), disagreement.when(s.faultAtHolder(j, anyFault, j.agreedAt) != ""))
+	}
+	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
+		s.failAfterEvent("duplicate", j, "node %d delivers %v %d ms after node %d, whose consumer has it for another %d ms",
+			d.by.num, j, d.sentAt-before.sentAt, before.by.num, before.until-d.sentAt)
+	}
+}
+
+// isLatest reports whether no node has delivered a job since d.
+func (j *job) isLatest(d *delivery) bool { return d.by != nil && j.lease.number == d.number }
+
+// hasLease reports whether the consumer of a delivery has the job for long enough to tell all holders something.
+func (c *clients) hasLease(j *job, d *delivery) bool {
+	return j.isLatest(d) && c.s.now+leaseSlack < j.lease.until
+}
+
+// endLease is called before the consumer of a delivery gives the job back, because the node may deliver it again at
+// once. It returns a function that the caller must call with the outcome.
+func (c *clients) endLease(j *job, d *delivery) (finish func(accepted bool)) {
+	lease, faults := j.lease, j.faults
+	if !c.hasLease(j, d) {
+		j.faults.note(lateNack, c.s.now+newsTime)
+	}
+	if j.isLatest(d) {
+		j.lease.until = 0
+	}
+	return func(accepted bool) {
+		if !accepted {
+			j.lease, j.faults = lease, faults
+		}
+	}
+}
