@@ -138,6 +138,22 @@ func inOrder(sh, second *shard) (low, high *shard) {
 	return sh, second
 }
 
+// lock locks the shards of a change. second may be nil.
+func lock(sh, second *shard) {
+	low, high := inOrder(sh, second)
+	low.mu.Lock()
+	if high != nil {
+		high.mu.Lock()
+	}
+}
+
+func unlock(sh, second *shard) {
+	if second != nil {
+		second.mu.Unlock()
+	}
+	sh.mu.Unlock()
+}
+
 // carryOut does the steps 5 and 6 of apply. No shard is locked.
 func (n *Node) carryOut(out *outcome) {
 	if n.timers.wakeAt.Load() == never && n.hasUpkeep() { // the timers had nothing to wait for
@@ -195,6 +211,11 @@ type outcome struct {
 	nextTimer int64          // when the next timer of the shard ends, or never
 }
 
+// onlyTimers reports whether nothing is left to do but setting the timers.
+func (o *outcome) onlyTimers() bool {
+	return len(o.wakes)+len(o.added)+len(o.moved) == 0 && o.rare == nil
+}
+
 // rareOutcome is what few changes have, so that the others need not look at each part.
 type rareOutcome struct {
 	claimed   []store.Claimed // jobs whose keys are free
@@ -206,15 +227,10 @@ type rareOutcome struct {
 // applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errLogChanged, nothing has
 // changed. If do panics, the lock is released, and the records that do made are appended.
 func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do change, out *outcome) error {
-	low, high := inOrder(sh, second)
-	low.mu.Lock()
-	defer low.mu.Unlock()
-	if high != nil {
-		high.mu.Lock()
-		defer high.mu.Unlock()
-	}
+	lock(sh, second)
+	defer unlock(sh, second)
 	switch {
-	case low.held || high != nil && high.held:
+	case sh.held, second != nil && second.held:
 		return errHeld
 	case n.journal.Load() != j:
 		return errLogChanged

@@ -166,21 +166,16 @@ func (h *Hold) reserve(need reservation) error {
 
 // run runs a change and keeps its effects for later.
 func (h *Hold) run(sh, second *shard, do change) {
-	low, high := inOrder(sh, second)
-	low.mu.Lock()
-	defer low.mu.Unlock()
-	if high != nil {
-		high.mu.Lock()
-		defer high.mu.Unlock()
-	}
-	if !slices.Contains(h.shards, low) || high != nil && !slices.Contains(h.shards, high) {
+	if !slices.Contains(h.shards, sh) || !slices.Contains(h.shards, cmp.Or(second, sh)) {
 		panic("node: a Hold changes a shard that it does not have")
 	}
+	lock(sh, second)
+	defer unlock(sh, second)
 	defer h.keep(&sh.fx)
 	sh.fx.Postpone = !h.serving
 	var out outcome
 	h.outer.run(sh, second, h.journal, do, &out)
-	if last := len(h.outcomes) - 1; last >= 0 && len(out.wakes)+len(out.added)+len(out.moved) == 0 && out.rare == nil {
+	if last := len(h.outcomes) - 1; last >= 0 && out.onlyTimers() {
 		h.outcomes[last].nextTimer = min(h.outcomes[last].nextTimer, out.nextTimer)
 	} else {
 		h.outcomes = append(h.outcomes, out)
