@@ -13,7 +13,8 @@ const builtAtOnce = 256 << 10
 
 // errReplyTooLarge returns the refusal of a reply that would exceed the limit of the client. advice says what to do.
 func errReplyTooLarge(s *session.Session, advice string) error {
-	return session.Fault(fmt.Sprintf("ERR the reply would exceed %d bytes; %s (client-output-buffer-limit, 64mb at most)", s.ReplyLimit(), advice))
+	return session.LimitFault(fmt.Sprintf("ERR the reply would exceed %d bytes; %s (client-output-buffer-limit, 64mb at most)",
+		s.ReplyLimit(), advice))
 }
 
 // writeWhole writes all elements of a reply that must not end early, and returns their number. walk writes them from the

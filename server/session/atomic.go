@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/disqo/disqo/server/catalog"
@@ -149,10 +148,8 @@ func (s *Session) beginListSpan(span *listSpan) {
 	}
 }
 
-// limitRefusals are the beginnings of the errors with which a command about jobs is refused because of a limit.
-var limitRefusals = []string{"-OOM ", "-MISCONF ", "-PAUSED ", "-MAXLEN ", "-NOREPL ", "-ERR the reply would exceed", "-ERR the node has as many queues"}
-
-// runBesideLists runs a command of an EXEC that has list commands.
+// runBesideLists runs a command of an EXEC that has list commands. If a limit refuses a command about jobs, the later list
+// commands are not executed.
 func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
 	from := len(s.Reply.B)
 	if amplifiers[cmd.Name] && from > largeReply {
@@ -162,10 +159,10 @@ func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
 			return
 		}
 	}
+	s.hitLimit = false
 	s.run(cmd, args)
-	reply := s.Reply.B[from:]
-	span.largest = max(span.largest, len(reply))
-	if runsInHold(cmd) && slices.ContainsFunc(limitRefusals, func(r string) bool { return bytes.HasPrefix(reply, []byte(r)) }) {
+	span.largest = max(span.largest, len(s.Reply.B)-from)
+	if s.hitLimit && runsInHold(cmd) {
 		s.listRefused = true
 	}
 }

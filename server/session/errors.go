@@ -17,6 +17,13 @@ type Fault string
 
 func (f Fault) Error() string { return string(f) }
 
+// LimitFault is a Fault with which a command is refused because of a limit, and not because it is wrong.
+type LimitFault string
+
+func (f LimitFault) Error() string { return string(f) }
+
+const errOOM LimitFault = "OOM command not allowed when used memory > 'maxmemory'."
+
 // Errors that several commands use.
 const (
 	ErrSyntax     Fault = "ERR syntax error"
@@ -26,50 +33,53 @@ const (
 	ErrRightsLost Fault = "NOPERM the rights of this user have changed meanwhile"
 	ErrLeaving    Fault = "LEAVING This node is leaving the cluster, please connect to a different one"
 
-	errOOM          Fault = "OOM command not allowed when used memory > 'maxmemory'."
 	errTimeoutValue Fault = "ERR timeout is not an integer or out of range"
 	errTimeoutSign  Fault = "ERR timeout is negative"
 )
 
 // nodeErrors maps errors of the node to error replies.
-var nodeErrors = []struct {
-	err  error
-	text string
-}{
-	{node.ErrPaused, "PAUSED Queue paused in input, try later"},
-	{node.ErrMaxLen, "MAXLEN Queue is already longer than the specified MAXLEN count"},
-	{node.ErrTooManyQueues, "ERR the node has as many queues as max-queues allows; use existing ones or raise it"},
-	{node.ErrFull, "OOM the node cannot address more jobs; consume some or add a node"},
-	{node.ErrMemory, string(errOOM)},
-	{node.ErrNoMemory, "OOM " + node.ErrNoMemory.Error()},
-	{node.ErrTooManyAcks, "TRYAGAIN " + node.ErrTooManyAcks.Error()},
-	{node.ErrNoJob, "NOJOB Job not known in the context of this node."},
-	{node.ErrTooLate, "TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery."},
-	{node.ErrLogBusy, "MISCONF Errors writing to the AOF file: the disk does not keep up, try again later"},
-	{node.ErrBadID, string(ErrBadID)},
+var nodeErrors = []struct{ err, fault error }{
+	{node.ErrPaused, LimitFault("PAUSED Queue paused in input, try later")},
+	{node.ErrMaxLen, LimitFault("MAXLEN Queue is already longer than the specified MAXLEN count")},
+	{node.ErrTooManyQueues, LimitFault("ERR the node has as many queues as max-queues allows; use existing ones or raise it")},
+	{node.ErrFull, LimitFault("OOM the node cannot address more jobs; consume some or add a node")},
+	{node.ErrMemory, errOOM},
+	{node.ErrNoMemory, LimitFault("OOM " + node.ErrNoMemory.Error())},
+	{node.ErrTooManyAcks, Fault("TRYAGAIN " + node.ErrTooManyAcks.Error())},
+	{node.ErrNoJob, Fault("NOJOB Job not known in the context of this node.")},
+	{node.ErrTooLate, Fault("TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery.")},
+	{node.ErrLogBusy, LimitFault("MISCONF Errors writing to the AOF file: the disk does not keep up, try again later")},
+	{node.ErrBadID, ErrBadID},
 }
 
 // ErrorText returns the error reply for an error.
-func ErrorText(err error) string {
-	var f Fault
-	if errors.As(err, &f) {
-		return string(f)
-	}
-	var full *node.FullError
-	if errors.As(err, &full) {
-		return "MISCONF Errors writing to the AOF file: " + full.Error() +
-			". No job is added until there is space; acknowledging jobs goes on and makes some"
-	}
-	var short *node.Shortage
-	if errors.As(err, &short) {
-		return "NOREPL " + short.Error()
+func ErrorText(err error) string { return faultOf(err).Error() }
+
+// faultOf returns the Fault or LimitFault for an error.
+func faultOf(err error) error {
+	var (
+		fault Fault
+		limit LimitFault
+		full  *node.FullError
+		short *node.Shortage
+	)
+	switch {
+	case errors.As(err, &fault):
+		return fault
+	case errors.As(err, &limit):
+		return limit
+	case errors.As(err, &full):
+		return LimitFault("MISCONF Errors writing to the AOF file: " + full.Error() +
+			". No job is added until there is space; acknowledging jobs goes on and makes some")
+	case errors.As(err, &short):
+		return LimitFault("NOREPL " + short.Error())
 	}
 	for _, e := range nodeErrors {
 		if errors.Is(err, e.err) {
-			return e.text
+			return e.fault
 		}
 	}
-	return "ERR " + err.Error()
+	return Fault("ERR " + err.Error())
 }
 
 // UsageError returns the error for a wrong or missing argument args[i] of a command or subcommand. It adds a suggestion

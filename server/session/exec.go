@@ -148,7 +148,11 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 func (s *Session) memoryFull() bool { return s.Node.MemoryLevel() >= 2 && !s.Node.EvictDelivered() }
 
 // Fail replies with an error.
-func (s *Session) Fail(err error) { s.Reply.Error(ErrorText(err)) }
+func (s *Session) Fail(err error) {
+	fault := faultOf(err)
+	_, s.hitLimit = fault.(LimitFault)
+	s.Reply.Error(fault.Error())
+}
 
 // Errorf replies with an error. The text must begin with the error code.
 func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(format, a...)) }

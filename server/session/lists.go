@@ -57,7 +57,7 @@ func (s *Session) Pop(p *Pop) {
 		p.Queues, refusal = s.AdmitQueues(s.Node, p.Queues)
 	}
 	if len(p.Queues) == 0 {
-		s.RefuseList(Fault(refusal))
+		s.RefuseList(LimitFault(refusal))
 		return
 	}
 	oneStep := p.Count <= node.FetchBatch
@@ -69,7 +69,7 @@ func (s *Session) Pop(p *Pop) {
 	switch {
 	case replied:
 	case refusal != "":
-		s.RefuseList(Fault(refusal))
+		s.RefuseList(LimitFault(refusal))
 	default:
 		s.awaitElement(p)
 	}

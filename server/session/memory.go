@@ -50,7 +50,7 @@ func (s *Session) subscriptionBytes() int {
 
 // errClientMemory returns the refusal of a command that needs more memory than clients have left.
 func (s *Session) errClientMemory(what, advice string) error {
-	return Fault(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
+	return LimitFault(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
 		what, s.ClientMemory.Limit(), advice))
 }
 

@@ -52,6 +52,7 @@ type Session struct {
 	tx           *transaction     // the open transaction; nil if there is none
 	hold         *node.Hold       // see atomic.go; nil until it is needed
 	listRefused  bool             // the node has refused a list command of the current EXEC
+	hitLimit     bool             // the last error of Fail was a LimitFault
 	sent         []Delivery       // jobs in replies that may not have arrived completely
 	pops         int              // how many of them were popped from lists
 	held         []heldJob        // see held.go

@@ -42,7 +42,7 @@ func (s *Session) Get(req *GetJob) {
 		s.Fail(err)
 	case got > 0:
 	case refusal != "":
-		s.Reply.Error(refusal)
+		s.Fail(LimitFault(refusal))
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
 	case s.Node.Leaving() || s.stopped:
