@@ -58,6 +58,8 @@ export function schedules() {
     const r = row(columns)
     r.name = r.cells.name.appendChild(h('span', { class: 'clip' }))
     r.when = r.cells.when.appendChild(h('span', { class: 'clip mono' }))
+    r.warning = h('small', { class: 'warning' })
+    r.cells.when.append(r.warning)
     r.link = h('a')
     r.body = h('code')
     r.options = h('small')
@@ -70,6 +72,8 @@ export function schedules() {
     const { cells } = r
     cut(r.name, s.name)
     cut(r.when, s.when)
+    r.warning.hidden = !s.warning
+    text(r.warning, s.warning ? `Warning: ${s.warning}` : '')
     cut(r.link, s.queue)
     attr(r.link, 'href', `#/queue/${s.queueKey ?? key(s.queue)}`)
     cut(r.body, s.body === '' ? '""' : s.body)
