@@ -120,7 +120,8 @@ func (l *httpConns) hold(nc net.Conn, waits bool) (scarce, ok bool) {
 	defer l.mu.Unlock()
 	maxHeld := l.maxHeld()
 	place := l.all[nc]
-	if place == nil || len(l.all)-l.idle.Len() >= maxHeld || waits && l.waiting >= l.maxWaiting() {
+	tooManyWait := waits && l.waiting >= l.maxWaiting()
+	if place == nil || len(l.all)-l.idle.Len() >= maxHeld || tooManyWait {
 		return false, false
 	}
 	l.idle.Remove(place)

@@ -131,7 +131,7 @@ func (s *Server) stop() error {
 	return s.Close()
 }
 
-// handOver gives the jobs of this node to other nodes.
+// handOver hands the jobs of this node over to other nodes.
 func (s *Server) handOver(maxWait time.Duration) {
 	if s.Node.Size() == 1 {
 		return

@@ -62,7 +62,7 @@ func runBroker(args []string, stderr io.Writer) int {
 // setProcs sets how many threads run Go code at the same time (GOMAXPROCS). If n is 0, the environment variable
 // GOMAXPROCS decides. If that is not set either, setProcs leaves one processor to the clients, the network and the
 // disk. This is faster: if no processor is free for a thread, waking it costs more than it gains (docs/performance.md
-// has the figures).
+// has the measurements).
 func setProcs(n int) {
 	if n == 0 {
 		if os.Getenv("GOMAXPROCS") != "" {

@@ -73,10 +73,13 @@ func (b *Broker) publishEnd(e *node.Ended) {
 		b.PubSub.PublishTo(channel, message, withQueue(e.Queue))
 		return
 	}
-	// Another node has reported the end, or no node knows the job. A client that has named the id may hear that it is gone:
-	// it would hear the same about an id that it has made up. For anything else, the queue must be known first.
+	// Another node has reported the end, or no node knows the job. A client that has named the id may learn that it is gone:
+	// it would learn the same about an id that it has made up. For anything else, the queue must be known first.
 	gone := e.Outcome == node.Gone
-	atOnce := func(kind pubsub.Kind, r pubsub.Rights) bool { return r.Every() || gone && kind == pubsub.Channel }
+	atOnce := func(kind pubsub.Kind, r pubsub.Rights) bool {
+		revealsNothing := gone && kind == pubsub.Channel
+		return revealsNothing || r.Every()
+	}
 	b.PubSub.PublishTo(channel, message, atOnce)
 	if b.Node.LooksUp(&e.ID) {
 		_ = b.Node.WhenFound(&e.ID, func(queues []string) error { // after an error, those clients wait until their timeout

@@ -20,7 +20,8 @@ func (b *Broker) FitMemory(cfg *config.Config, used int64) {
 		debug.SetMemoryLimit(collectorLimit(maxMemory, used, cfg.ExtraClientMemory(), config.MachineMemory().Bytes))
 	}
 	machine := config.MachineMemory()
-	if safe := machine.Bytes - machine.Bytes/4; safe > 0 && (maxMemory == 0 || maxMemory > safe) {
+	safe := machine.Bytes - machine.Bytes/4
+	if tooHigh := maxMemory == 0 || maxMemory > safe; safe > 0 && tooHigh {
 		b.Log.Warn("maxmemory leaves too little for connections and for loading: the system may end the broker when jobs fill it; "+
 			"half of the limit is safe", "maxmemory", maxMemory, "limit", machine.Bytes, "of", machine.Source)
 	}

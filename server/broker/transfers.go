@@ -61,7 +61,8 @@ func (a *Account) Moved(bytes int) {
 func (a *Account) awaitTurn(more int64, timeout time.Duration) (done func()) {
 	m := a.all
 	defer func() { a.transferAt.Store(m.now()) }()
-	if neverFits := more > m.limit.Load()/8*7; neverFits || m.inLine.Load() == 0 && m.fits(more) {
+	neverFits, fitsNow := more > m.limit.Load()/8*7, m.inLine.Load() == 0 && m.fits(more)
+	if neverFits || fitsNow {
 		return func() {}
 	}
 	m.inLine.Add(1)

@@ -20,10 +20,13 @@ func (l *Login) Owner(cfg *config.Config) *acl.User {
 		name = acl.DefaultName
 	}
 	u := cfg.Account(name)
-	if u == nil || !u.On || !cfg.NeedsNone(u) && (l.Name == "" || !cfg.HasPassword(u, l.Password)) {
+	switch {
+	case u == nil || !u.On:
 		return nil
+	case cfg.NeedsNone(u), l.Name != "" && cfg.HasPassword(u, l.Password):
+		return u
 	}
-	return u
+	return nil
 }
 
 // Users returns all users. The default user also has the password of requirepass.

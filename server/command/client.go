@@ -166,7 +166,8 @@ func clientKill(s *session.Session, args [][]byte) {
 		}
 	}
 	s.Reply.Int(int64(kill(s, func(c *broker.Client) bool {
-		return (id == 0 || c.ID == id) && (!byAddr || c.Addr == addr) && !(skipMe && c == s.Client)
+		idMatches, addrMatches, skipped := id == 0 || c.ID == id, !byAddr || c.Addr == addr, skipMe && c == s.Client
+		return idMatches && addrMatches && !skipped
 	})))
 }
 

@@ -85,7 +85,9 @@ func clusterMeet(s *session.Session, rest [][]byte) {
 	if len(rest) == 3 {
 		busPort = ports[1]
 	}
-	if !validHost(host) || port < 1 || len(rest) == 2 && port > highestClientPort || port > 65535 || busPort < 1 || busPort > 65535 {
+	isPort := func(p int64) bool { return p >= 1 && p <= 65535 }
+	noDefaultBusPort := len(rest) == 2 && port > highestClientPort
+	if !validHost(host) || !isPort(port) || !isPort(busPort) || noDefaultBusPort {
 		s.Errorf("ERR Invalid node address specified: %s:%s", resp.Echo(rest[0]), resp.Echo(rest[1]))
 		return
 	}
@@ -100,7 +102,8 @@ func clusterMeet(s *session.Session, rest [][]byte) {
 // valid IP address.
 func validHost(host string) bool {
 	_, err := netip.ParseAddr(host)
-	return err == nil || strings.Trim(host, "0123456789.") != "" && !strings.Contains(host, ":")
+	isName := strings.Trim(host, "0123456789.") != "" && !strings.Contains(host, ":")
+	return err == nil || isName
 }
 
 func clusterForget(s *session.Session, id string) {
@@ -134,7 +137,7 @@ func clusterReset(s *session.Session, rest [][]byte) {
 		s.Fail(err)
 		return
 	}
-	s.Node.SettleLinks() // first tell the other nodes that jobs waiting for copies are removed
+	s.Node.SettleLinks() // first let the other nodes learn that jobs waiting for copies are removed
 	if err := s.Cluster.Reset(hard); err != nil {
 		replySaveError(s, err)
 		return

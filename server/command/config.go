@@ -15,11 +15,13 @@ import (
 func configCommand(s *session.Session, args [][]byte) {
 	words := map[string]int{"get": 3, "set": 4, "resetstat": 2, "rewrite": 2}
 	sub := session.Lower(args[1])
-	switch want, ok := words[sub]; {
+	want, ok := words[sub]
+	setsSeveral := sub == "set" && len(args) > want && len(args)%2 == 0
+	switch {
 	case !ok:
 		noSubcommand(s, "ERR CONFIG subcommand must be one of GET, SET, RESETSTAT, REWRITE", "CONFIG", args)
 		return
-	case len(args) != want && (sub != "set" || len(args) < want || len(args)%2 != 0):
+	case len(args) != want && !setsSeveral:
 		noSubcommand(s, session.Fault("ERR Wrong number of arguments for CONFIG "+resp.Echo(args[1])), "CONFIG", args)
 		return
 	}

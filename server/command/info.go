@@ -53,7 +53,8 @@ func info(s *session.Session, args [][]byte) {
 func InfoText(s *session.Session, want string) string {
 	var b strings.Builder
 	for _, sec := range sections {
-		if want != sec.name && want != "all" && want != "everything" && (want != "default" || sec.extra) {
+		byDefault := want == "default" && !sec.extra
+		if wanted := byDefault || want == sec.name || want == "all" || want == "everything"; !wanted {
 			continue
 		}
 		if b.Len() > 0 {
@@ -111,7 +112,7 @@ func infoClients(s *session.Session, p func(string, any)) {
 func infoMemory(s *session.Session, p func(string, any)) {
 	used, rss := s.Node.Used(), residentBytes()
 	peak := max(used, s.Stats.PeakMemory.Load())
-	heap, cycles := heapFigures()
+	heap, cycles := heapStats()
 	p("used_memory", used)
 	p("used_memory_human", formatBytes(used))
 	p("used_memory_rss", rss)
@@ -230,9 +231,9 @@ func formatBytes(n int64) string {
 	}
 }
 
-// heapFigures returns the size of all objects on the heap, including garbage, and the number of garbage collections.
+// heapStats returns the size of all objects on the heap, including garbage, and the number of garbage collections.
 // Unlike runtime.ReadMemStats, it does not stop the program.
-func heapFigures() (bytes, cycles uint64) {
+func heapStats() (bytes, cycles uint64) {
 	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}
 	metrics.Read(samples)
 	return samples[0].Value.Uint64(), samples[1].Value.Uint64()

@@ -2,7 +2,7 @@
 
 package command
 
-// On other systems these figures are not available.
+// On other systems these statistics are not available.
 
 func cpuTimes() processTimes { return processTimes{} }
 

@@ -136,7 +136,8 @@ func qScan(s *session.Session, args [][]byte) {
 			if !u.Queue(q.Name) || !s.Sees(q.Name) {
 				return true
 			}
-			if l := int64(q.Len); minLen >= 0 && l < minLen || maxLen >= 0 && l > maxLen || rate > int64(q.Rate) {
+			tooShort, tooLong := minLen >= 0 && int64(q.Len) < minLen, maxLen >= 0 && int64(q.Len) > maxLen
+			if tooShort || tooLong || rate > int64(q.Rate) {
 				return true
 			}
 			s.Reply.BulkString(s.ShownName(q.Name))

@@ -52,7 +52,8 @@ func isLocalHost(host, machine string) bool {
 	case !dotted || host == machine:
 		return true
 	case domain == "local" || strings.HasSuffix(domain, ".local"):
-		return own != "" && first == own || strings.HasSuffix(domain, ".svc.cluster.local")
+		isOwn := own != "" && first == own
+		return isOwn || strings.HasSuffix(domain, ".svc.cluster.local")
 	}
 	return strings.HasSuffix(host, ".localhost") || strings.HasSuffix(host, ".internal")
 }

@@ -16,7 +16,15 @@ func Reserved(r *http.Request) bool {
 
 // Waits reports whether a request can wait for jobs, which may take minutes.
 func Waits(r *http.Request) bool {
-	return strings.HasSuffix(r.URL.Path, ":wait") || strings.HasPrefix(r.URL.Path, "/c/") || strings.HasPrefix(r.URL.Path, "/ws/") || strings.HasSuffix(r.URL.Path, "/jobs:get") && (parameters(r)["wait"] != "" || parameters(r)["held"] != "")
+	path := r.URL.Path
+	if strings.HasSuffix(path, ":wait") || strings.HasPrefix(path, "/c/") || strings.HasPrefix(path, "/ws/") {
+		return true
+	}
+	if !strings.HasSuffix(path, "/jobs:get") {
+		return false
+	}
+	p := parameters(r)
+	return p["wait"] != "" || p["held"] != ""
 }
 
 // Busy refuses a request because there are too many others. polls and requests are the limits.

@@ -155,7 +155,9 @@ func batchItemBody(item json.RawMessage) ([]byte, error) {
 	}
 	// The package json replaces invalid characters by U+FFFD. That would change the job, so it is an error, unless the
 	// element itself contains U+FFFD.
-	if strings.ContainsRune(*one.Body, utf8.RuneError) && !bytes.ContainsRune(item, utf8.RuneError) && !bytes.Contains(bytes.ToLower(item), []byte(`\ufffd`)) || !utf8.Valid(item) {
+	replaced := strings.ContainsRune(*one.Body, utf8.RuneError) &&
+		!bytes.ContainsRune(item, utf8.RuneError) && !bytes.Contains(bytes.ToLower(item), []byte(`\ufffd`))
+	if replaced || !utf8.Valid(item) {
 		return nil, errors.New("it is no Unicode text; send it as base64")
 	}
 	return (&body{*one.Body, one.Encoding}).bytes()

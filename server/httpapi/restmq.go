@@ -138,7 +138,8 @@ var addParameters = []string{"value", "msg", "ttl"}
 // mqPutForm adds the element in a form and returns its key.
 func (g gateway) mqPutForm(r *http.Request, queue string, f form) (any, error) {
 	value, err := f.get("value", "msg")
-	if f["value"] != nil && f["msg"] != nil || f["body"] != nil { // probably the rest of a value that contains an & without escape
+	hasBoth := f["value"] != nil && f["msg"] != nil
+	if hasBoth || f["body"] != nil { // probably the rest of a value that contains an & without escape
 		err = badRequest("the form has more than one value; write an ampersand in a value as %%26")
 	}
 	if err != nil {

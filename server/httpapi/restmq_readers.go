@@ -128,7 +128,7 @@ func (g gateway) next(rd *reader) (line, error) {
 		if inTurn {
 			turn <- struct{}{}
 		}
-		if err == nil || !errors.Is(err, errEmptyQueue) && ctx.Err() == nil {
+		if failed := !errors.Is(err, errEmptyQueue) && ctx.Err() == nil; err == nil || failed {
 			return l, err
 		}
 	}

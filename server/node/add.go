@@ -13,7 +13,7 @@ import (
 //
 // With async, the producer does not wait for copies, but there must be enough nodes for them.
 //
-// If waits is true, the producer must wait for copies. The spec's Adder is told when enough nodes hold the job. GiveUp
+// If waits is true, the producer must wait for copies. The spec's Adder is called when enough nodes hold the job. GiveUp
 // ends the wait earlier.
 //
 // If the key of the job belongs to another one, the error is *Taken, here or for the Adder.

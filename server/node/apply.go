@@ -62,7 +62,7 @@ type change func(s *store.Shard, now int64, fx *store.Effects)
 //  2. Lock the shard and run the change.
 //  3. Append the records of the change to the log, and post its messages to other nodes.
 //  4. Unlock the shard.
-//  5. Set the timers, wake the consumers that got a job, and tell waiting producers about their copies.
+//  5. Set the timers, wake the consumers that got a job, and notify waiting producers of their copies.
 //  6. Add the jobs whose keys have turned out to be free.
 //
 // apply adds to logged what must be safe before a client may get the answer. If there is an error, the log had no space
@@ -171,7 +171,7 @@ func (n *Node) carryOut(out *outcome) {
 		a.Adder.Added(a.Err)
 	}
 	for i := range out.moved {
-		n.tellMoved(&out.moved[i])
+		n.announceMove(&out.moved[i])
 	}
 	if out.rare != nil {
 		n.settleRare(out.rare)
@@ -185,7 +185,7 @@ func (n *Node) onEachShard(do change) {
 	}
 }
 
-// settleRare tells others about the rare outcomes, adds jobs whose keys are free, and moves jobs for those who wait.
+// settleRare reports ended jobs and changed schedules, adds jobs whose keys are free, and moves jobs for waiting clients.
 func (n *Node) settleRare(r *rareOutcome) {
 	for i := range r.ended {
 		n.onEnd(&r.ended[i])
@@ -205,8 +205,8 @@ func (n *Node) settleRare(r *rareOutcome) {
 type outcome struct {
 	logged    LogPos         // must be safe before the answer
 	wakes     []store.Waiter // consumers to wake
-	added     []store.Added  // producers to tell
-	moved     []store.Moved  // jobs of which other nodes must hear that they were moved
+	added     []store.Added  // producers to notify
+	moved     []store.Moved  // moves that must be announced to other nodes
 	rare      *rareOutcome   // nil: there is none
 	nextTimer int64          // when the next timer of the shard ends, or never
 }

@@ -1,7 +1,8 @@
 // Package node is a broker without client connections. It connects the jobs of this node (package store) with the log
 // (package aof) and with the other nodes (package replication). Package server calls it for each command of a client.
+// Packages schedule and stats run inside the node, each behind an interface that it declares.
 //
-// A job changes in only one way: Node.apply. Clients, timers and peers all use it.
+// A job changes in only one way: Node.apply. Clients, timers, schedules and peers all use it.
 //
 // Read the files in this order:
 //
@@ -15,9 +16,9 @@
 //	jobs.go             change a job: acknowledge, give back, bury ...
 //	queues.go           change a queue: fetch jobs, pause ...
 //	lists.go            use a queue as a list of Redis
+//	waited_queues.go    queues that exist only because consumers wait for them
 //	purge.go            delete the jobs of a queue
 //	wait.go             wait for a job
-//	schedules.go        what package schedule needs from the node
 //	timers.go           run what is due
 //	upkeep.go           the work that has no exact time
 //	clock.go            the node's time, which nobody can set
@@ -31,9 +32,15 @@
 //	peers.go            the other nodes
 //	peers_view.go       which of them can be reached
 //	peers_messages.go   send and receive messages
+//	peers_catchup.go    send the replicated state over a new link, in small steps
 //	peers_repair.go     replace the copies of lost peers
-//	peers_drain.go      give jobs away when the node leaves the cluster
+//	peers_drain.go      hand jobs over when the node leaves the cluster
 //	peers_retire.go     hand jobs over before the process ends
+//	publish.go          pass published messages on to the other nodes
+//	publish_confirm.go  check dead-letter notices of nodes that let clients forge them
+//	lookup.go           ask the other nodes which queue has a job
+//	lookup_by_hash.go   the same for nodes that do not know LOOKUP
+//	schedules.go        what package schedule needs from the node
 //	stats.go            what package stats needs from the node
 //	read.go             look at jobs and queues
 //	scan.go             visit all jobs or queues in small steps

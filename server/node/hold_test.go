@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -105,6 +106,10 @@ func TestLargeHold(t *testing.T) {
 // On a full disk, a command that is refused has changed nothing, and one that frees space works.
 func TestListsOnAFullDisk(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, listsOnAFullDisk) // a refusal comes only after a timeout
+}
+
+func listsOnAFullDisk(t *testing.T) {
 	fs := memfs.New()
 	n, _ := openNode(t, fs, LogOptions{Policy: aof.No, SegmentSize: 64 << 10})
 	fs.SetCapacity(2 << 20)

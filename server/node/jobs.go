@@ -52,7 +52,7 @@ func (n *Node) AckAll(jobs []Delivered, logged *LogPos) (acked int, err error) {
 	return acked, firstError(err, refused)
 }
 
-// FastAck removes a job from all nodes and reports whether it was known here. It tells the other nodes once, and does
+// FastAck removes a job from all nodes and reports whether it was known here. It notifies the other nodes once, and does
 // not wait for answers. A node that does not get the message keeps the job.
 func (n *Node) FastAck(id *store.ID, logged *LogPos) (ok bool, err error) {
 	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) { ok = s.FastAck(now, id, fx) })

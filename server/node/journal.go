@@ -37,7 +37,10 @@ type LogPos struct {
 // Add makes pos wait for other, too. If they belong to different logs, the log of pos was switched off, so nothing in
 // it needs to be waited for.
 func (pos *LogPos) Add(other LogPos) {
-	if other.journal != nil && (pos.journal != other.journal || pos.end < other.end) {
+	if other.journal == nil {
+		return
+	}
+	if pos.journal != other.journal || pos.end < other.end {
 		*pos = other
 	}
 }
@@ -61,7 +64,7 @@ type reservation struct {
 }
 
 // changeSize is the space that a change needs for each job: one record for the change, one for a token, and one for
-// giving the job to another node, which the change may cause.
+// handing the job over to another node, which the change may cause.
 const changeSize = 2*(store.StateSize+aof.RecordOverhead) + store.TokenSize + aof.RecordOverhead
 
 // forJobs returns the reservation for a change of n jobs that adds none.

@@ -20,7 +20,7 @@ var ErrMemory = errors.New("node: no memory for the elements")
 // Push has the options of Node.Push.
 type Push struct {
 	// Spec describes all elements, without their bodies. It needs a Side, and has no key and no delay. Push completes it as
-	// Add does, with the id of the last element. Its Adder is told about each element whose copies the producer must wait for.
+	// Add does, with the id of the last element. Its Adder is called for each element whose copies the producer must wait for.
 	store.Spec
 	Bodies   [][]byte
 	Existing bool // add nothing if no job is queued
@@ -222,9 +222,9 @@ func (n *Node) receiveMoved(sender uint16, m *store.Message) error {
 	return nil
 }
 
-// tellMoved tells other nodes that a job was moved. If the log has no space for that, the shard with the old id tries
+// announceMove announces a move to the other nodes. If the log has no space for that, the shard with the old id tries
 // again later.
-func (n *Node) tellMoved(m *store.Moved) {
+func (n *Node) announceMove(m *store.Moved) {
 	_ = n.changeTwo(n.byHash(m.Old.Hash()), n.byHash(m.New.Hash()), forJobs(2), &LogPos{},
 		func(from, to *store.Shard, now int64, fx *store.Effects) { store.TellMoved(now, from, to, m, fx) })
 }

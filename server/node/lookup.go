@@ -14,7 +14,7 @@ import (
 // queue as long as it has its id, so the first node that knows the job settles the question.
 //
 // A job that changes its node may be missed by both. So it counts as unknown only after two rounds of questions. While a
-// node is down, the lookup stays open, and the node is asked when it is back. See lookup_older.go for nodes that do not
+// node is down, the lookup stays open, and the node is asked when it is back. See lookup_by_hash.go for nodes that do not
 // know LOOKUP.
 
 const (
@@ -34,12 +34,12 @@ const (
 // Errors of FindQueues and WhenFound.
 var (
 	ErrTooManyLookups = errors.New("node: too many lookups of jobs are open")
-	ErrCannotLookUp   = errors.New("node: a peer of an older version cannot say which queue has a job")
+	ErrCannotLookUp   = errors.New("node: a peer that does not know LOOKUP cannot say which queue has a job")
 )
 
 // Found is what the cluster has said about the queue of a job.
 type Found struct {
-	// Queues has the job's queue, or all that it may be in if a node of an older version may hold it. It is empty if no
+	// Queues has the job's queue, or all that it may be in if a node without LOOKUP may hold it. It is empty if no
 	// node has said that it knows the job. Callers must not change it.
 	Queues []string
 	// Open says that a node has not answered yet, so Queues proves nothing.
@@ -60,9 +60,9 @@ type lookups struct {
 
 // lookupPeers are the other nodes, by what they can say about a job.
 type lookupPeers struct {
-	known   store.Set // all, reachable or not
-	current store.Set // they answer and know LOOKUP
-	older   store.Set // they answer, but do not know it
+	known         store.Set // all, reachable or not
+	withLookup    store.Set // they answer and know LOOKUP
+	withoutLookup store.Set // they answer, but do not know it
 }
 
 // add adds a node. last is the highest kind of message that it knows.
@@ -70,9 +70,9 @@ func (p *lookupPeers) add(number uint16, answers bool, last store.Kind) {
 	switch p.known = p.known.With(number); {
 	case !answers:
 	case last >= store.MsgFound:
-		p.current = p.current.With(number)
+		p.withLookup = p.withLookup.With(number)
 	default:
-		p.older = p.older.With(number)
+		p.withoutLookup = p.withoutLookup.With(number)
 	}
 }
 
@@ -127,7 +127,7 @@ func (n *Node) lookUp(id *store.ID, keep bool) (*lookup, error) {
 	queue, here := n.QueueOf(id)
 	alone := n.Size() == 1
 	switch {
-	case here && (alone || !keep):
+	case here && alone, here && !keep:
 		return &lookup{Found: Found{Queues: []string{queue}}}, nil
 	case alone:
 		return &lookup{}, nil
@@ -170,11 +170,11 @@ func (t *lookups) open(id *store.ID, now int64) (*lookup, error) {
 
 // advance begins the next round if all nodes that can answer have done so. It returns who must be asked.
 func (t *lookups) advance(l *lookup, now int64) question {
-	if t.peers.current.In(l.absent) && l.round < lookupRounds {
+	if t.peers.withLookup.In(l.absent) && l.round < lookupRounds {
 		l.round, l.absent = l.round+1, store.Set{}
 	}
 	l.askedAt = now
-	to := t.peers.current.Minus(l.absent)
+	to := t.peers.withLookup.Minus(l.absent)
 	if to.Empty() {
 		l.settle()
 	}
@@ -224,9 +224,9 @@ func (n *Node) foundSoFar(l *lookup) Found {
 	}
 	t := &n.lookups
 	t.mu.Lock()
-	found, older := l.Found, !t.peers.older.Empty()
+	found, byHash := l.Found, !t.peers.withoutLookup.Empty()
 	t.mu.Unlock()
-	if found.Open && older {
+	if found.Open && byHash {
 		found.Queues, _ = n.queuesWithHash(l.id.Hash())
 	}
 	return found
@@ -246,7 +246,7 @@ func (n *Node) receiveFound(from uint16, m *store.Message) {
 		queues, ends = []string{string(m.Queue)}, true
 	case m.Turn == l.round:
 		l.absent = l.absent.With(from)
-		if ends = t.nobodyKnows(l); !ends && t.peers.current.In(l.absent) {
+		if ends = t.nobodyKnows(l); !ends && t.peers.withLookup.In(l.absent) {
 			q = t.advance(l, n.clock.Now())
 		}
 	}
@@ -330,7 +330,7 @@ func (n *Node) LooksUp(id *store.ID) bool {
 // an hour. do must not wait for other nodes. If it fails, it is called again. Nothing of this outlasts a restart.
 func (n *Node) WhenFound(id *store.ID, do func(queues []string) error) error {
 	t, now := &n.lookups, n.clock.Now()
-	blind := n.blindToOlder()
+	blind := n.mayMissQueues()
 	t.mu.Lock()
 	l, err := t.open(id, now)
 	switch {
@@ -352,12 +352,12 @@ func (n *Node) WhenFound(id *store.ID, do func(queues []string) error) error {
 	return err
 }
 
-// setPeers tells the lookups which nodes there are.
+// setPeers sets the nodes that lookups ask.
 func (t *lookups) setPeers(peers lookupPeers) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !peers.current.In(t.peers.current) || peers.known.Empty() {
-		t.renewAt = 0 // a node that is back must hear of an acknowledgement before it queues the job
+	if !peers.withLookup.In(t.peers.withLookup) || peers.known.Empty() {
+		t.renewAt = 0 // a node that is back must learn of an acknowledgement before it queues the job
 	}
 	t.peers = peers
 }
@@ -366,7 +366,7 @@ func (t *lookups) setPeers(peers lookupPeers) {
 func (n *Node) renewLookups() {
 	t, now := &n.lookups, n.clock.Now()
 	var questions []question
-	var ended, onlyOlder, expired []*lookup
+	var ended, byHash, expired []*lookup
 	t.mu.Lock()
 	if now < t.renewAt {
 		t.mu.Unlock()
@@ -385,8 +385,8 @@ func (n *Node) renewLookups() {
 		switch {
 		case l.Open && t.nobodyKnows(l), !l.Open && len(l.actions) > 0:
 			ended = append(ended, l)
-		case l.Open && t.onlyOlderLeft(l, now):
-			onlyOlder = append(onlyOlder, l)
+		case l.Open && t.needsHashes(l, now):
+			byHash = append(byHash, l)
 		}
 	}
 	t.mu.Unlock()
@@ -396,7 +396,7 @@ func (n *Node) renewLookups() {
 	for _, l := range ended {
 		n.endLookup(l, nil)
 	}
-	for _, l := range onlyOlder {
+	for _, l := range byHash {
 		if queues, complete := n.queuesWithHash(l.id.Hash()); complete && len(queues) > 0 {
 			n.endLookup(l, queues)
 		}

@@ -115,7 +115,7 @@ func TestLookupsAreBounded(t *testing.T) {
 }
 
 // A node of version 0.2 gets no LOOKUP. The statistics say which queues it may have.
-func TestLookupWithOlderNodes(t *testing.T) {
+func TestLookupByHash(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3)
 	n, old := c.nodes[0], c.nodes[2]

@@ -43,7 +43,7 @@ func TestMalformedPublish(t *testing.T) {
 }
 
 // A node of version 0.2 passes on what its clients publish on the broker's channels. Only true notices arrive.
-func TestOlderNodeCannotForgeEnds(t *testing.T) {
+func TestForgedEndsAreDropped(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
 	n, old := c.nodes[0], c.nodes[1]

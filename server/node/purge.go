@@ -44,7 +44,7 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 	return p.Deleted, err
 }
 
-// endBroadcastPurge notes that this node has done a purge that all nodes do. It tells them, perhaps a second time: a link
+// endBroadcastPurge notes that this node has done a purge that all nodes do. It announces the purge, perhaps a second time: a link
 // that began during the purge has not carried the first message, and the setting was not there yet to be repeated.
 func (n *Node) endBroadcastPurge(p *store.Purging, classes store.Classes, logged *LogPos) error {
 	name := []byte(p.Queue)

@@ -34,7 +34,8 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 			})
 			got += fetched
 			err = firstError(err, refused)
-			if err != nil || got >= count || !more || len(queues) == 1 && fetched < perQueue {
+			drained := len(queues) == 1 && fetched < perQueue
+			if err != nil || got >= count || !more || drained {
 				return got, err
 			}
 			if fetched > 0 {

@@ -55,7 +55,7 @@ type scanFunc func(s *store.Shard, pos int64, k int, stop *bool) (next int64, vi
 // scan visits the shards from first to last-1 in batches.
 func (n *Node) scan(cursor uint64, steps, first, last int, batch scanFunc) uint64 {
 	at, pos := uint64(first), int64(0)
-	if sh := cursor >> cursorShift; sh > at || sh == at && cursor != 0 {
+	if sh := cursor >> cursorShift; cursor != 0 && sh >= at {
 		at, pos = sh, int64(cursor&(1<<cursorShift-1))
 	}
 	stop := false

@@ -116,7 +116,7 @@ func (n *Node) MoveClock(to int64, set func(now int64)) bool {
 }
 
 // extendLeases is called when the process did not run from one time to another: it was stopped, the machine slept, or
-// there was no free processor. The node could not hear its consumers, so leases that ended in that time continue with
+// there was no free processor. The node could not receive acknowledgements, so leases that ended in that time continue with
 // what was left of them.
 func (n *Node) extendLeases(from, to int64) {
 	n.onEachShard(func(s *store.Shard, _ int64, _ *store.Effects) { s.Stalled(from, to) })

@@ -62,8 +62,8 @@ func (n *Node) upkeep() {
 // relinkBatch is for how many jobs relink reserves space in the log.
 const relinkBatch = 1024
 
-// relink is called when links to peers began or ended. It says again what this node needs, and gives away what waits
-// for them.
+// relink is called when links to peers began or ended. It repeats this node's requests for jobs, and hands over
+// the jobs that those peers wait for.
 func (n *Node) relink() {
 	p := &n.peers
 	p.mu.Lock()
@@ -80,7 +80,7 @@ func (n *Node) relink() {
 			err := n.apply(sh, forJobs(relinkBatch), &LogPos{},
 				func(s *store.Shard, now int64, fx *store.Effects) { more = s.ServeNodes(now, relinkBatch/2, fx) })
 			if err != nil {
-				break // Sweep gives the jobs away later
+				break // Sweep hands the jobs over later
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func (n *Node) requestJobs() {
 const resumeBatch = 512
 
 // resumeCopies is called when a peer can take copies again, or has restarted. It continues to make copies that no node
-// could take before. It also tells restarted peers about dead jobs again, because their logs may have lost that.
+// could take before. It also announces dead jobs to restarted peers again, because their logs may have lost that.
 func (n *Node) resumeCopies() {
 	p := &n.peers
 	p.mu.Lock()

@@ -101,7 +101,8 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 	for i, args := range t.commands() {
 		cmd := s.find(args[0])
 		if cmd.Lists == NoLists {
-			wide = wide || span.first >= 0 && cmd.Name != "select" && runsInHold(cmd)
+			usesQueuesInSpan := span.first >= 0 && cmd.Name != "select" && runsInHold(cmd)
+			wide = wide || usesQueuesInSpan
 			database = s.databaseAfter(database, cmd, args)
 			continue
 		}

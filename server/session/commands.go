@@ -83,8 +83,12 @@ func (c *Command) validArgCount(args [][]byte) bool {
 	if c.Arity <= 0 {
 		return n >= -c.Arity
 	}
-	return n == c.Arity || n == c.Arity+1 &&
-		(c.Flags&catalog.TakesFull != 0 && Is(args[n-1], "FULL") || c.Flags&catalog.TakesCluster != 0 && Is(args[n-1], "CLUSTER"))
+	if n != c.Arity+1 {
+		return n == c.Arity
+	}
+	full := c.Flags&catalog.TakesFull != 0 && Is(args[n-1], "FULL")
+	cluster := c.Flags&catalog.TakesCluster != 0 && Is(args[n-1], "CLUSTER")
+	return full || cluster
 }
 
 // argCountError returns the error for a wrong number of arguments.

@@ -157,7 +157,14 @@ func ParseInt(b []byte) (int64, bool) {
 // StrictInt parses an integer as Redis does: without spaces, a sign + or leading zeros.
 func StrictInt(b []byte) (int64, bool) {
 	n, err := strconv.ParseInt(string(b), 10, 64)
-	if err != nil || len(b) > 1 && (b[0] == '0' || b[0] == '+' || b[0] == '-' && b[1] == '0') {
+	if err != nil {
+		return 0, false
+	}
+	digits := b
+	if b[0] == '-' {
+		digits = b[1:]
+	}
+	if leadingZero := len(b) > 1 && digits[0] == '0'; leadingZero || b[0] == '+' {
 		return 0, false
 	}
 	return n, true

@@ -79,7 +79,11 @@ func (s *Session) Init(b *broker.Broker, commands *Commands, client *broker.Clie
 // MustWait reports whether no command may be executed now. A broker that stops executes what it has received, even if
 // clients are paused.
 func (s *Session) MustWait() bool {
-	return s.waiter != nil || s.jobWait != nil || s.addsBlock() || !s.Stopping() && (s.sleepUntil != 0 || s.Paused())
+	if s.waiter != nil || s.jobWait != nil || s.addsBlock() {
+		return true
+	}
+	suspended := s.sleepUntil != 0 || s.Paused()
+	return suspended && !s.Stopping()
 }
 
 // Halt reports whether no command may be executed now. If so, call Settle later to find out when the session can
@@ -96,14 +100,19 @@ func (s *Session) Halted() bool { return s.halted }
 // continue.
 func (s *Session) Settle() bool {
 	progress := s.settlePendingAdds()
-	progress = s.waiter != nil && s.settleWaiter() || progress
-	progress = s.jobWait != nil && s.settleJobWait() || progress
+	if s.waiter != nil && s.settleWaiter() {
+		progress = true
+	}
+	if s.jobWait != nil && s.settleJobWait() {
+		progress = true
+	}
 	if s.sleepUntil != 0 && s.Node.Now() >= s.sleepUntil {
 		s.sleepUntil = 0
 	}
 	wasHalted := s.halted
 	s.halted = s.MustWait()
-	return progress || wasHalted && !s.halted
+	resumed := wasHalted && !s.halted
+	return progress || resumed
 }
 
 // Deadline returns when to call Settle if the session is not woken before. Zero means never. The time may be in the

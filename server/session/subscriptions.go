@@ -54,7 +54,7 @@ func (s *Session) mayWatchChannels(kind pubsub.Kind, names [][]byte) error {
 }
 
 // subscribe subscribes to one name. If it is the channel of a job, the end of the job will be published. If it has ended,
-// the subscriber hears that at once.
+// the subscriber gets the outcome at once.
 func (s *Session) subscribe(sub *pubsub.Subscriber, kind pubsub.Kind, name []byte) error {
 	if err := s.PubSub.Subscribe(sub, kind, string(name)); err != nil {
 		return err
@@ -68,13 +68,13 @@ func (s *Session) subscribe(sub *pubsub.Subscriber, kind pubsub.Kind, name []byt
 		s.PubSub.Unsubscribe(sub, kind, string(name))
 		return errTooManyWatches
 	case outcome != node.Lives:
-		s.tellEnd(sub, &id, outcome)
+		s.sendEnd(sub, &id, outcome)
 	}
 	return nil
 }
 
-// tellEnd tells a subscriber how a job has ended.
-func (s *Session) tellEnd(sub *pubsub.Subscriber, id *node.ID, outcome node.Outcome) {
+// sendEnd sends a subscriber the outcome of a job.
+func (s *Session) sendEnd(sub *pubsub.Subscriber, id *node.ID, outcome node.Outcome) {
 	reason := ""
 	s.Node.Get(id, func(j *node.Job) {
 		if j.Attributes != nil {

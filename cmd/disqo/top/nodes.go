@@ -17,7 +17,10 @@ type node struct {
 }
 
 // fine reports whether the node has no problem.
-func (n *node) fine() bool { return n.self || n.linked && n.state == stateOK }
+func (n *node) fine() bool {
+	healthyPeer := n.linked && n.state == stateOK
+	return n.self || healthyPeer
+}
 
 const stateOK = "ok"
 

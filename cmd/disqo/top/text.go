@@ -24,7 +24,7 @@ func printable(s string) string {
 		if !unicode.Is(unicode.M, r) {
 			marks = 0
 		}
-		if r == utf8.RuneError && n == 1 || !strconv.IsPrint(r) || marks > marksMax {
+		if invalid := r == utf8.RuneError && n == 1; invalid || !strconv.IsPrint(r) || marks > marksMax {
 			quoted := strconv.QuoteToASCII(s[:n])
 			b.WriteString(quoted[1 : len(quoted)-1])
 		} else {

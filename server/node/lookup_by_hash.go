@@ -44,19 +44,19 @@ func (n *Node) queuesWithHash(hash uint16) (queues []string, complete bool) {
 	return h.names[hash], h.settled && !h.full
 }
 
-// onlyOlderLeft reports whether the statistics must decide a lookup. The caller holds t.mu.
-func (t *lookups) onlyOlderLeft(l *lookup, now int64) bool {
-	othersAnswered := l.round == lookupRounds && t.peers.known.Minus(t.peers.older).In(l.absent)
+// needsHashes reports whether the statistics must decide a lookup. The caller holds t.mu.
+func (t *lookups) needsHashes(l *lookup, now int64) bool {
+	othersAnswered := l.round == lookupRounds && t.peers.known.Minus(t.peers.withoutLookup).In(l.absent)
 	return othersAnswered && now-l.began >= stats.Lag+hashesFresh
 }
 
-// blindToOlder reports whether a linked node may have jobs whose queues are neither in its answers nor in the statistics.
-func (n *Node) blindToOlder() bool {
+// mayMissQueues reports whether a linked node may have jobs whose queues are neither in its answers nor in the statistics.
+func (n *Node) mayMissQueues() bool {
 	t := &n.lookups
 	t.mu.Lock()
-	older := t.peers.older
+	unasked := t.peers.withoutLookup
 	t.mu.Unlock()
-	if older.Empty() {
+	if unasked.Empty() {
 		return false
 	}
 	t.hashes.mu.Lock()
