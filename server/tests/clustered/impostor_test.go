@@ -26,7 +26,8 @@ func TestStrangerWithAMembersName(t *testing.T) {
 	as, err := hex.DecodeString(s.ids[1])
 	require.NoError(t, err)
 	hello := append(as, 1, 2, 3, 4, 5, 6, 7, 8, linkVersion, linkVersion, 0, 1, 0, 1, 0, 4)
-	hello = append(hello, "prod\x00"+"12345678"...) // an empty host, and the number of the process
+	hello = append(hello, "prod\x00"+"12345678"...)         // an empty host, and the number of the process
+	hello = append(append(hello, 255), make([]byte, 20)...) // the highest kind that it knows, and no addressee
 	_, err = nc.Write(append([]byte{'D'}, frame(1, hello)...))
 	require.NoError(t, err)
 	require.NoError(t, nc.SetReadDeadline(time.Now().Add(waitTimeout)))
