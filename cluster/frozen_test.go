@@ -3,13 +3,15 @@
 package cluster
 
 import (
-	"bufio"
+	"flag"
 	"fmt"
 	"io"
+	"log"
+	"log/slog"
+	"net"
 	"os"
 	"os/exec"
-	"strconv"
-	"strings"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -17,23 +19,51 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// frozenEnv makes the test program the second process of TestFrozen. Its value is the directory of the node.
 const frozenEnv = "DISQO_CLUSTER_TEST_NODE"
 
-// TestFrozenNode is the second process of TestFrozen: a node that runs until its input ends.
-func TestFrozenNode(t *testing.T) {
-	if os.Getenv(frozenEnv) == "" {
-		return // only TestFrozen uses it
+func TestMain(m *testing.M) {
+	if dir := os.Getenv(frozenEnv); dir != "" {
+		if err := runNode(dir); err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
-	n := startNode(t, nil)
-	fmt.Printf("node %s %d\n", n.id(), n.BusPort())
-	_, _ = io.Copy(io.Discard, os.Stdin)
+	// The tests mostly wait for timeouts, so many can run at the same time.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+}
+
+// runNode prints the id and the port of a new node, and runs it until the standard input ends.
+func runNode(dir string) error {
+	identity, err := OpenIdentity(filepath.Join(dir, "nodes.conf"))
+	if err != nil {
+		return err
+	}
+	c, err := New(Options{
+		Identity: identity, ClientPort: 7711, LoopbackOnly: true, NodeTimeout: func() time.Duration { return testTimeout },
+		Log: slog.New(slog.DiscardHandler), OnChange: func() {}, OnLink: func(nc net.Conn) { _ = nc.Close() },
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.Start(); err != nil {
+		return err
+	}
+	defer c.Close()
+	fmt.Println(c.Members()[0].ID, c.BusPort())
+	_, err = io.Copy(io.Discard, os.Stdin)
+	return err
 }
 
 // A node whose process is stopped for long fails. It is back soon after the process continues.
 func TestFrozen(t *testing.T) {
 	t.Parallel()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFrozenNode$", "-test.timeout=60s")
-	cmd.Env = append(os.Environ(), frozenEnv+"=1")
+	cmd := exec.CommandContext(t.Context(), os.Args[0])
+	cmd.Env = append(os.Environ(), frozenEnv+"="+t.TempDir())
+	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
@@ -46,12 +76,8 @@ func TestFrozen(t *testing.T) {
 	}()
 	var id string
 	var port int
-	for lines := bufio.NewScanner(out); port == 0 && lines.Scan(); {
-		if f := strings.Fields(lines.Text()); len(f) == 3 && f[0] == "node" {
-			id = f[1]
-			port, _ = strconv.Atoi(f[2])
-		}
-	}
+	_, err = fmt.Fscanln(out, &id, &port)
+	require.NoError(t, err)
 	nodes := startNodes(t, 2)
 	mesh(t, nodes)
 	require.NoError(t, nodes[0].Meet("127.0.0.1", 7711, port))

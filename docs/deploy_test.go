@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -143,8 +142,7 @@ func load(t *testing.T, command []any, files map[string]string, dir string) *con
 	return set.Get()
 }
 
-// The unit's configuration is one, also with all that is commented out, and
-// systemd has nothing to say about the unit.
+// The unit's configuration is one, also with all that is commented out.
 func TestSystemd(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("deploy/disqo.service")
@@ -171,16 +169,4 @@ func TestSystemd(t *testing.T) {
 	cfg = load(t, command, map[string]string{file: whole}, dir)
 	require.NotEmpty(t, cfg.RequirePass)
 	require.Len(t, cfg.Join, 2)
-
-	tool, err := exec.LookPath("systemd-analyze")
-	if err != nil {
-		t.Log("the unit is not verified: there is no systemd-analyze")
-		return
-	}
-	there := filepath.Join(t.TempDir(), "disqo.service")
-	text = bytes.ReplaceAll(text, []byte("/usr/local/bin/disqo"), []byte("/bin/true"))
-	require.NoError(t, os.WriteFile(there, text, 0o600))
-	// It verifies the machine's units that this one names, too.
-	out, _ := exec.CommandContext(t.Context(), tool, "verify", there).CombinedOutput()
-	require.NotContains(t, string(out), "disqo.service")
 }

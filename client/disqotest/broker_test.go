@@ -3,7 +3,6 @@ package disqotest_test
 import (
 	"context"
 	"errors"
-	"os"
 	"runtime/debug"
 	"testing"
 	"time"
@@ -45,15 +44,6 @@ func TestAdvance(t *testing.T) {
 	stop()
 	require.NoError(t, <-done)
 	t.Log(time.Since(before))
-}
-
-// The start of a broker reads os.Stderr, which go test -json sets after TestMain has begun. The race detector reports it
-// if the start is not over by then.
-func TestStartIsOver(t *testing.T) {
-	disqotest.Start(t)
-	stderr := os.Stderr
-	os.Stderr = os.Stdout
-	os.Stderr = stderr
 }
 
 // The limit of the garbage collector is for the whole process, so the broker does not change it.

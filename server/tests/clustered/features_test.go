@@ -2,6 +2,7 @@ package clustered
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,29 +42,54 @@ func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
 	})
 }
 
-// Each run of a schedule adds one job. When a node is killed, another one goes on.
+// A schedule adds one job each second, and counts no run that added none. When a node is killed, another one goes on.
+// Runs may be left out only until it has taken over.
 func TestScheduleOfCluster(t *testing.T) {
 	t.Parallel()
 	nodes, c := startNodes(t)
 	require.Equal(t, "+OK\r\n", c[0].Do("SCHEDULE", "tick", "* * * * * *", "q", "b", "1000", "RETRY", "60"))
-	runs := map[string]int{}
-	take := func(n int) {
-		for range n {
-			got := c[2].Do("GETJOB", "TIMEOUT", "9000", "FROM", "q")
-			id := regexp.MustCompile(`D-\S+`).FindString(got)
-			require.NotEmpty(t, id, got)
-			run := regexp.MustCompile(`schedule tick \S+`).FindString(c[2].Do("SHOW", id, "FULL"))
-			require.NotEmpty(t, run)
-			runs[run]++
-			require.Equal(t, ":1\r\n", c[2].Do("ACKJOB", id))
-		}
-	}
-	take(3)
+	survivor := c[2] // has a copy of each job
+	runs := waitForRuns(t, survivor, 0)
+	require.Len(t, runs, int(runs[len(runs)-1]-runs[0]+1), "a run is missing: %v", runs)
 	for _, n := range nodes[:2] {
 		n.Kill(t)
-		take(3)
+		waitForRuns(t, survivor, time.Now().Unix())
 	}
-	for run, count := range runs {
-		require.Equal(t, 1, count, run)
+
+	schedule := servertest.Decode(t, survivor.Do("SCHEDULES")).([]any)[0].([]any)
+	field := func(name string) int64 { return schedule[slices.Index(schedule, any(name))+1].(int64) }
+	runs = runsWithJob(t, survivor)
+	require.Equal(t, field("runs"), int64(slices.Index(runs, field("last"))+1), "jobs of the counted runs: %v of %v", runs, schedule)
+}
+
+// waitForRuns waits for three runs in consecutive seconds after the Unix time since. It returns all runs.
+func waitForRuns(t *testing.T, c *servertest.Client, since int64) (runs []int64) {
+	t.Helper()
+	const row = 3
+	servertest.Until(t, "the schedule runs each second", 30*time.Second, func() bool {
+		runs = runsWithJob(t, c)
+		if len(runs) < row {
+			return false
+		}
+		first, last := runs[len(runs)-row], runs[len(runs)-1]
+		return first > since && last-first == row-1
+	})
+	return runs
+}
+
+var runKey = regexp.MustCompile(`schedule tick (\S+)`)
+
+// runsWithJob returns the sorted Unix times of the runs whose jobs a node has. No run may have two.
+func runsWithJob(t *testing.T, c *servertest.Client) (runs []int64) {
+	t.Helper()
+	for _, id := range servertest.Decode(t, c.Do("JSCAN", "0", "BUSYLOOP", "COUNT", "1000")).([]any)[1].([]any) {
+		key := runKey.FindStringSubmatch(c.Do("SHOW", id.(string), "FULL"))
+		require.NotNil(t, key)
+		at, err := time.Parse(time.RFC3339, key[1])
+		require.NoError(t, err)
+		require.NotContains(t, runs, at.Unix(), "two jobs for one run")
+		runs = append(runs, at.Unix())
 	}
+	slices.Sort(runs)
+	return runs
 }
