@@ -84,17 +84,19 @@ func (c *backupRun) judgeBackup(fs *memfs.FS, b *madeBackup) error {
 
 // TestCrashBackups crashes at every operation of a script that makes backups, reclaims segments, restarts and
 // loses power.
-func TestCrashBackups(t *testing.T) {
+func TestCrashBackups(t *testing.T) { testCrashBackups(t, quick) }
+
+func testCrashBackups(t *testing.T, d depth) {
 	t.Parallel()
 	for _, policy := range []aof.Policy{aof.Always, aof.EverySec} {
 		t.Run(policy.String(), func(t *testing.T) {
 			t.Parallel()
 			c := &backupRun{crashRun: newCrashRun(policy, seeded(t))}
 			c.weights = weights{reclaim: 150, rotate: 100, restart: 40, epoch: 10, off: 5}
-			c.randomStates, c.hook = fullOrShort(10, 1), c.crashHook
+			c.randomStates, c.hook = d.of(1, 1, 10), c.crashHook
 			c.fs.OnOp(c.hook)
 			require.NoError(t, c.open())
-			steps := fullOrShort(600, 150)
+			steps := d.of(30, 150, 600)
 			for i := range steps {
 				if i%15 == 14 {
 					require.NoError(t, c.backup())

@@ -38,7 +38,9 @@ func (w *owner) script() error {
 // TestFailingOperations fails each operation of a script in each way. A failed log must report the error and
 // acknowledge nothing more. The next process must find everything that was acknowledged before, even after a
 // power loss.
-func TestFailingOperations(t *testing.T) {
+func TestFailingOperations(t *testing.T) { testFailingOperations(t, quick) }
+
+func testFailingOperations(t *testing.T, d depth) {
 	t.Parallel()
 	for name, fault := range map[string]func(op memfs.Op) error{
 		"EIO":             func(memfs.Op) error { return syscall.EIO },
@@ -50,7 +52,7 @@ func TestFailingOperations(t *testing.T) {
 			t.Run(fmt.Sprint(name, " ", policy), func(t *testing.T) {
 				t.Parallel()
 				s, runs, fatal, full := seeded(t), 0, 0, 0
-				for k := 1; ; k += fullOrShort(1, 3) {
+				for k := 1; ; k += d.of(17, 3, 1) {
 					f := newFailingRun(t, k, policy, s, fault)
 					if !f.run() {
 						break

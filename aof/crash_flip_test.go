@@ -88,7 +88,9 @@ func (i *diskLog) judgeDamage(fs *memfs.FS, refuse bool, file string, at int64) 
 
 // TestFlippedBits flips every bit of a log, one at a time. Each change must be noticed. A change before the
 // last commit must be an error.
-func TestFlippedBits(t *testing.T) {
+func TestFlippedBits(t *testing.T) { testFlippedBits(t, quick) }
+
+func testFlippedBits(t *testing.T, d depth) {
 	t.Parallel()
 	i, files, _ := segments(t)
 	last := i.lastCommit()
@@ -100,7 +102,7 @@ func TestFlippedBits(t *testing.T) {
 			t.Parallel()
 			fs := i.fs.CrashAll()
 			data := fs.Bytes(file)
-			step := fullOrShort(1, 131)
+			step := d.of(1031, 131, 1)
 			for bit := n; bit < len(data)*8; bit += step {
 				at := int64(bit / 8)
 				data[at] ^= 1 << (bit % 8)
@@ -119,13 +121,15 @@ func TestFlippedBits(t *testing.T) {
 }
 
 // TestFlippedBitsOfSpares flips every bit of the spares. Either no record is lost, or the log does not open.
-func TestFlippedBitsOfSpares(t *testing.T) {
+func TestFlippedBitsOfSpares(t *testing.T) { testFlippedBitsOfSpares(t, quick) }
+
+func testFlippedBitsOfSpares(t *testing.T, d depth) {
 	t.Parallel()
 	i, _, spares := segments(t)
 	for _, file := range spares {
 		fs := i.fs.CrashAll()
 		data := fs.Bytes(file)
-		for bit := 0; bit < len(data)*8; bit += fullOrShort(1, 131) {
+		for bit := 0; bit < len(data)*8; bit += d.of(1031, 131, 1) {
 			data[bit/8] ^= 1 << (bit % 8)
 			fs.SetBytes(file, data)
 			var got records

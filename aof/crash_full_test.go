@@ -24,15 +24,19 @@ func forEachDisk(t *testing.T, test func(*testing.T, memfs.CopyOnWrite)) {
 
 // TestFullDisk fills a disk several times and crashes at every operation. New records are refused, records
 // that free space are accepted, and nothing is lost.
-func TestFullDisk(t *testing.T) { forEachDisk(t, testFullDisk) }
+func TestFullDisk(t *testing.T) { testFullDisk(t, quick) }
 
-func testFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
+func testFullDisk(t *testing.T, d depth) {
+	forEachDisk(t, func(t *testing.T, disk memfs.CopyOnWrite) { fillAndFree(t, disk, d) })
+}
+
+func fillAndFree(t *testing.T, disk memfs.CopyOnWrite, d depth) {
 	c := newCrashRun(aof.Always, seeded(t))
-	c.randomStates, c.sizes.hugeOneIn, c.opts.SegmentSize = fullOrShort(20, 1), 0, 16<<10
+	c.randomStates, c.sizes.hugeOneIn, c.opts.SegmentSize = d.of(1, 1, 20), 0, 16<<10
 	c.fs.SetCopyOnWrite(disk)
 	c.fs.SetCapacity(5 * c.opts.SegmentSize)
 	require.NoError(t, c.open())
-	for range fullOrShort(6, 2) {
+	for range d.of(1, 2, 6) {
 		err := fillDisk(c.owner)
 		var full *aof.FullError
 		require.ErrorAs(t, err, &full)

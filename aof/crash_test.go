@@ -14,9 +14,11 @@ import (
 // TestCrashes crashes before each operation in the short life of a log. Segments are filled, dropped, closed,
 // opened again, replaced by a new epoch and switched off. Acknowledged records must be there, in order, and
 // no unknown record may appear. The log must open, even after a second crash while it is being opened.
-func TestCrashes(t *testing.T) {
+func TestCrashes(t *testing.T) { testCrashes(t, quick) }
+
+func testCrashes(t *testing.T, d depth) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range uint64(d.of(1, 4, 4)) {
 		for _, p := range []aof.Policy{aof.Always, aof.EverySec} {
 			c := &crasher{t: t, fs: memfs.New(), rng: rand.New(rand.NewPCG(seed, 1)), policy: p, firstNeeded: 1}
 			c.run()

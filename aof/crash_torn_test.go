@@ -83,7 +83,9 @@ func (i *diskLog) committed(head string, offset int64) (recs int) {
 
 // TestTornTail cuts, clears or overwrites everything from each byte of the last two batches on. The batches
 // before must be recovered, and no others.
-func TestTornTail(t *testing.T) {
+func TestTornTail(t *testing.T) { testTornTail(t, quick) }
+
+func testTornTail(t *testing.T, d depth) {
 	t.Parallel()
 	i := buildLog(t, 256<<10, func(w *owner) {
 		for range 6 {
@@ -108,7 +110,7 @@ func TestTornTail(t *testing.T) {
 	for n := range noise[:end] {
 		noise[n] ^= byte(1 + rng.IntN(255))
 	}
-	step := int64(fullOrShort(1, 61))
+	step := int64(d.of(601, 61, 1))
 	cases := 0
 	for name, spoil := range map[string]func(at int64, data []byte) []byte{
 		"truncate": func(at int64, data []byte) []byte { return data[:at] },

@@ -13,7 +13,9 @@ import (
 // TestDiskStaysSmall appends short-lived records for a year, beside some that stay live. It uses the owner's
 // rule: while the sealed segments are more than twice the live bytes, it reclaims the oldest one. The disk
 // must never have more than three times the live bytes plus three segments.
-func TestDiskStaysSmall(t *testing.T) {
+func TestDiskStaysSmall(t *testing.T) { testDiskStaysSmall(t, quick) }
+
+func testDiskStaysSmall(t *testing.T, d depth) {
 	t.Parallel()
 	for name, keep := range map[string]uint16{"one long-lived record": 1, "a lot of them": 300} {
 		t.Run(name, func(t *testing.T) {
@@ -26,7 +28,7 @@ func TestDiskStaysSmall(t *testing.T) {
 			for key := range keep {
 				y.add(w.put(key))
 			}
-			hours := fullOrShort(365*24, 30*24)
+			hours := d.of(10*24, 30*24, 365*24)
 			for range hours {
 				for range 4 {
 					key := keep + uint16(w.rng.IntN(10))

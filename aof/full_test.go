@@ -231,9 +231,11 @@ var _ io.Closer = (*aof.Log)(nil)
 
 // On a full disk, the live records of the oldest segment can always be written again, and the segment can be
 // dropped. This works many times and after restarts, however much urgent records take.
-func TestReclaimOnFullDisk(t *testing.T) {
+func TestReclaimOnFullDisk(t *testing.T) { testReclaimOnFullDisk(t, quick) }
+
+func testReclaimOnFullDisk(t *testing.T, d depth) {
 	forEachDisk(t, func(t *testing.T, disk memfs.CopyOnWrite) {
-		for extra := range int64(8) {
+		for extra := range int64(d.of(1, 8, 8)) {
 			reclaimOnFullDisk(t, disk, 7*256<<10+extra*32<<10)
 		}
 	})

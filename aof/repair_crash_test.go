@@ -28,11 +28,6 @@ func damagedLog(t testing.TB) (*memfs.FS, aof.Options, []string) {
 	return fs, o, withoutBatches(all, hit.file, hit.from)
 }
 
-// After a power loss during a repair there is either the old log or the new one.
-func TestRepairCrashHeader(t *testing.T) {
-	testRepairCrash(t, true)
-}
-
 func TestRepairCrash(t *testing.T) {
 	testRepairCrash(t, false)
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"flag"
 	"fmt"
 	"log/slog"
 	"math"
@@ -17,8 +16,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-var gossipNodes = flag.Int("gossip.nodes", 100, "how many nodes TestGossipScale has")
 
 const (
 	scaleTimeout = 15 * time.Second // cluster-node-timeout, the default
@@ -151,15 +148,16 @@ func (s *simCluster) trafficSince(was traffic, nodes int, seconds float64) strin
 		float64(now.streams-was.streams)/by, float64(now.streamBytes-was.streamBytes)/by)
 }
 
-// TestGossipScale measures how long news takes to reach all nodes, and what gossip sends. Time is virtual, and work
-// takes no time. DESIGN.md has the results.
-func TestGossipScale(t *testing.T) { // not parallel: it uses a whole processor for seconds
+func TestGossipOfTwentyNodes(t *testing.T) { testGossip(t, 20) }
+
+// testGossip lets nodes join, leave and die in a cluster of this size.
+func testGossip(t *testing.T, nodes int) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimCluster(t, dir)
 		defer s.closeAll()
 		start := time.Now()
-		s.startAll(*gossipNodes)
+		s.startAll(nodes)
 		for range scaleTries {
 			s.testJoin()
 		}

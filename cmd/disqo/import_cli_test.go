@@ -102,9 +102,7 @@ func TestImportOfDamagedFiles(t *testing.T) {
 	advice := fmt.Sprintf("head -c %d %s", second, path)
 	require.Equal(t, fmt.Sprintf("disqo: import-disque: %s: corrupt at offset %d: 'x' instead of '*'\nTo import what stands before that: %s > before.aof\n",
 		path, second, advice), errOut)
-	before, err := exec.CommandContext(t.Context(), "sh", "-c", advice).Output()
-	require.NoError(t, err)
-	code, out, errOut, _ = dry(before)
+	code, out, errOut, _ = dry(damaged[:second]) // what the advice writes
 	require.Equal(t, importDone, code, errOut)
 	require.Contains(t, out, " 1 LOADJOB, ")
 

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // If the reader hangs, lines are dropped. A line in their place says how many. All other lines arrive in order.
@@ -115,27 +111,4 @@ func TestOutputEndsWithoutReader(t *testing.T) {
 		require.Equal(t, outputEndMax, time.Since(began))
 		require.NoError(t, r.Close())
 	})
-}
-
-// If the disk is full, no line is lost when the log moves to another disk.
-func TestOutputMovesOn(t *testing.T) {
-	t.Parallel()
-	const full = "/dev/full"
-	if _, err := os.Stat(full); err != nil {
-		servertest.Missing(t, "%v", err)
-	}
-	path := filepath.Join(t.TempDir(), "log")
-	require.NoError(t, os.Symlink(full, path))
-	out, err := toFile(path, io.Discard)
-	require.NoError(t, err)
-	log := slog.New(slog.NewTextHandler(out, nil))
-	log.Info("one")
-	require.NoError(t, os.Remove(path))
-	out.Reopen()
-	log.Info("two")
-	logged(t, path, `msg=one\n.*msg=two\n`)
-	out.Close()
-
-	_, err = toFile(filepath.Join(path, "none"), io.Discard)
-	require.ErrorContains(t, err, "logfile: ")
 }

@@ -1,4 +1,5 @@
-// Package fleet tests workers in all languages while nodes and workers fail.
+//go:build integration
+
 package fleet
 
 import (
@@ -34,18 +35,11 @@ const (
 // done twice.
 func TestFleet(t *testing.T) {
 	t.Parallel()
-	for language, test := range map[string]struct {
-		command []string
-		seconds string // for each job
-	}{
-		"go":     {[]string{goWorker(t, "./testdata/go")}, "0.02"},
-		"python": {[]string{servertest.Need(t, "/usr/bin/python3"), "testdata/worker.py"}, "0.02"},
-		"ruby":   {[]string{servertest.Need(t, "ruby"), "testdata/worker.rb"}, "0.02"},
-		"php":    {[]string{servertest.Need(t, "php"), "testdata/worker.php"}, "0.004"},
-	} {
+	secondsPerJob := map[string]string{"go": "0.02", "python": "0.02", "ruby": "0.02", "php": "0.004"}
+	for language, seconds := range secondsPerJob {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			f := startFleet(t, test.command, test.seconds)
+			f := startFleet(t, worker(t, language, "testdata"), seconds)
 			f.addJobs()
 			f.waitFor(*jobs / 10)
 			f.nodes[0].Kill(t)
@@ -72,12 +66,21 @@ func TestFleet(t *testing.T) {
 	}
 }
 
-// goWorker builds a worker in Go and returns its path.
-func goWorker(t *testing.T, source string) string {
+// worker returns the command that starts the worker of a language in dir. Call it in the subtest of that language, so
+// that a missing interpreter does not skip the others.
+func worker(t *testing.T, language, dir string) []string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "worker")
-	servertest.Build(t, "", path, source)
-	return path
+	switch language {
+	case "go":
+		path := filepath.Join(t.TempDir(), "worker")
+		servertest.Build(t, dir, path, "./go")
+		return []string{path}
+	case "python":
+		return []string{servertest.Interpreter(t, language), "-B", dir + "/worker.py"}
+	case "ruby":
+		return []string{servertest.Interpreter(t, language), dir + "/worker.rb"}
+	}
+	return []string{servertest.Interpreter(t, language), dir + "/worker.php"}
 }
 
 // fleet has three nodes and four workers.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package fleet
 
 import (
@@ -15,33 +17,32 @@ import (
 // The workers of all languages take their queues in the same order, and let jobs wait for the same times.
 func TestRules(t *testing.T) {
 	t.Parallel()
-	for language, command := range map[string][]string{
-		"go":     {goWorker(t, "./testdata/rules/go")},
-		"python": {servertest.Need(t, "/usr/bin/python3"), "-B", "testdata/rules/worker.py"},
-		"ruby":   {servertest.Need(t, "ruby"), "testdata/rules/worker.rb"},
-		"php":    {servertest.Need(t, "php"), "testdata/rules/worker.php"},
-	} {
-		for order, want := range map[string]string{"strict": "aaabb", "turns": "ababa"} {
-			t.Run(language+"/"+order, func(t *testing.T) {
-				t.Parallel()
-				srv := servertest.Start(t)
-				c, queues := srv.Dial(t), map[string]string{}
-				for _, queue := range []string{"b", "b", "a", "a", "a"} {
-					queues[c.Job(queue, "ok")] = queue
-				}
-				m, got := watch(t, srv, command, order), ""
-				for range want {
-					got += queues[m.next(`"ACKJOB" "(D-[^:"]+)`)]
-				}
-				require.Equal(t, want, got)
-			})
-		}
-		t.Run(language+"/waits", func(t *testing.T) {
+	for _, language := range []string{"go", "python", "ruby", "php"} {
+		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			srv := servertest.Start(t)
-			checkWaits(t, srv.Dial(t), watch(t, srv, command, "strict"))
+			command := worker(t, language, "testdata/rules")
+			t.Run("strict", func(t *testing.T) { checkOrder(t, command, "strict", "aaabb") })
+			t.Run("turns", func(t *testing.T) { checkOrder(t, command, "turns", "ababa") })
+			t.Run("waits", func(t *testing.T) {
+				srv := servertest.Start(t)
+				checkWaits(t, srv.Dial(t), watch(t, srv, command, "strict"))
+			})
 		})
 	}
+}
+
+// checkOrder compares the queues of the jobs that a worker acknowledges with want.
+func checkOrder(t *testing.T, command []string, order, want string) {
+	srv := servertest.Start(t)
+	c, queues := srv.Dial(t), map[string]string{}
+	for _, queue := range []string{"b", "b", "a", "a", "a"} {
+		queues[c.Job(queue, "ok")] = queue
+	}
+	m, got := watch(t, srv, command, order), ""
+	for range want {
+		got += queues[m.next(`"ACKJOB" "(D-[^:"]+)`)]
+	}
+	require.Equal(t, want, got)
 }
 
 func checkWaits(t *testing.T, c *servertest.Client, m monitor) {

@@ -36,9 +36,7 @@ type terminal struct {
 func onTerminal(t *testing.T, env string, args ...string) *terminal {
 	t.Helper()
 	keys, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		servertest.Missing(t, "no pseudo terminals: %v", err)
-	}
+	require.NoError(t, err)
 	fd := int(keys.Fd())
 	require.NoError(t, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
 	n, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"os/exec"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -85,8 +83,6 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 // producer adds a job with a client library, through a proxy, and returns the id that the library returns.
 type producer func(t *testing.T, addr string, options ...string) string
 
-var producers = map[string]producer{"go-redis": addWithGoRedis, "redis-py": addWithRedisPy}
-
 // addWithGoRedis uses the default settings, with which go-redis repeats a command up to three times.
 func addWithGoRedis(t *testing.T, addr string, options ...string) string {
 	args := []any{"ADDJOB", "mail", "to ann", 1000}
@@ -98,51 +94,36 @@ func addWithGoRedis(t *testing.T, addr string, options ...string) string {
 	return id
 }
 
-func addWithRedisPy(t *testing.T, addr string, options ...string) string {
-	_, port, err := net.SplitHostPort(addr)
-	require.NoError(t, err)
-	args := append([]string{"-W", "error", "testdata/lost_reply.py", port, "ADDJOB", "mail", "to ann", "1000"}, options...)
-	out, err := exec.CommandContext(testContext(t), python(t), args...).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return strings.TrimSpace(string(out))
+func TestGoRedisLostReply(t *testing.T) {
+	t.Parallel()
+	checkLostReply(t, addWithGoRedis)
+	checkLostReplyOfFinishedJob(t, addWithGoRedis)
 }
 
 // If the reply to an ADDJOB is lost, the libraries send it again. Without a key there are two jobs then.
-func TestLostReply(t *testing.T) {
-	t.Parallel()
-	for name, add := range producers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := broker(t)
-			c := p.Dial(t)
-			lose := func() string { return loseReply(t, p.Addr, func() {}) }
+func checkLostReply(t *testing.T, add producer) {
+	p := broker(t)
+	c := p.Dial(t)
+	lose := func() string { return loseReply(t, p.Addr, func() {}) }
 
-			id := add(t, lose())
-			require.Regexp(t, jobID, id)
-			require.Equal(t, ":2\r\n", c.Do("QLEN", "mail"), "without a key")
-			require.Equal(t, ":2\r\n", c.Do("QPURGE", "mail"))
+	id := add(t, lose())
+	require.Regexp(t, jobID, id)
+	require.Equal(t, ":2\r\n", c.Do("QLEN", "mail"), "without a key")
+	require.Equal(t, ":2\r\n", c.Do("QPURGE", "mail"))
 
-			id = add(t, lose(), "UNIQUE", "ann-1", "FOR", "60")
-			require.Equal(t, ":1\r\n", c.Do("QLEN", "mail"), "with a key")
-			require.Equal(t, []any{[]any{"mail", id, "to ann"}}, servertest.Decode(t, c.Do("GETJOB", "NOHANG", "FROM", "mail")))
-		})
-	}
+	id = add(t, lose(), "UNIQUE", "ann-1", "FOR", "60")
+	require.Equal(t, ":1\r\n", c.Do("QLEN", "mail"), "with a key")
+	require.Equal(t, []any{[]any{"mail", id, "to ann"}}, servertest.Decode(t, c.Do("GETJOB", "NOHANG", "FROM", "mail")))
 }
 
 // A consumer may have done the job before the producer repeats its ADDJOB. With FOR, the key is still taken then.
-func TestLostReplyOfFinishedJob(t *testing.T) {
-	t.Parallel()
-	for name, add := range producers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := broker(t)
-			worker := goRedis(t, redis.Options{Addr: p.Addr})
-			done := make(chan any, 1)
-			id := add(t, loseReply(t, p.Addr, func() { done <- doOne(testContext(t), worker) }), "UNIQUE", "ann-1", "FOR", "60")
-			require.Equal(t, id, <-done)
-			require.Equal(t, "0", p.Dial(t).Info("jobs", "registered_jobs"))
-		})
-	}
+func checkLostReplyOfFinishedJob(t *testing.T, add producer) {
+	p := broker(t)
+	worker := goRedis(t, redis.Options{Addr: p.Addr})
+	done := make(chan any, 1)
+	id := add(t, loseReply(t, p.Addr, func() { done <- doOne(testContext(t), worker) }), "UNIQUE", "ann-1", "FOR", "60")
+	require.Equal(t, id, <-done)
+	require.Equal(t, "0", p.Dial(t).Info("jobs", "registered_jobs"))
 }
 
 // doOne gets a job and acknowledges it. It returns its id, or an error.

@@ -1,8 +1,11 @@
+//go:build integration
+
 package clients_test
 
 import (
 	"net"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,22 +13,9 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// python returns a Python interpreter with redis-py, preferably that of Debian. Without one the test is skipped, except
-// in CI.
-func python(t *testing.T) string {
-	t.Helper()
-	for _, name := range []string{"/usr/bin/python3", "python3"} {
-		if exec.CommandContext(t.Context(), name, "-c", "import redis").Run() == nil {
-			return name
-		}
-	}
-	servertest.Missing(t, "no python3 with redis-py: apt-get install python3-redis")
-	return ""
-}
-
 func TestRedisPy(t *testing.T) {
 	t.Parallel()
-	interpreter := python(t)
+	interpreter := servertest.Interpreter(t, "python")
 	_, port, err := net.SplitHostPort(broker(t, "--requirepass", "s3cret").Addr)
 	require.NoError(t, err)
 	_, open, err := net.SplitHostPort(broker(t).Addr)
@@ -34,4 +24,19 @@ func TestRedisPy(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, "ok\n", string(out))
+}
+
+func TestRedisPyLostReply(t *testing.T) {
+	t.Parallel()
+	checkLostReply(t, addWithRedisPy)
+	checkLostReplyOfFinishedJob(t, addWithRedisPy)
+}
+
+func addWithRedisPy(t *testing.T, addr string, options ...string) string {
+	_, port, err := net.SplitHostPort(addr)
+	require.NoError(t, err)
+	args := append([]string{"-W", "error", "testdata/lost_reply.py", port, "ADDJOB", "mail", "to ann", "1000"}, options...)
+	out, err := exec.CommandContext(testContext(t), servertest.Interpreter(t, "python"), args...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return strings.TrimSpace(string(out))
 }

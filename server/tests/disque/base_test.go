@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -21,7 +23,7 @@ func TestUnit00Base(t *testing.T) {
 
 // TestUnit01FailureDetection checks that dead nodes get the flag fail, and lose it when they are back.
 func TestUnit01FailureDetection(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.kill(5, 6)
 	want := slices.Sorted(slices.Values(u.ids[5:]))
 	u.eventually(job{}, "node 0 flags nodes 5 and 6, and only them, with fail", func() bool {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -38,15 +40,6 @@ func startUnit(t *testing.T) *unit {
 	}
 	u.join()
 	return u
-}
-
-// startLongUnit is startUnit for a test that -short skips.
-func startLongUnit(t *testing.T) *unit {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("a slow test")
-	}
-	return startUnit(t)
 }
 
 // startNodes starts n nodes, and kills them when the test ends. If the test fails, it keeps their files.

@@ -2,10 +2,9 @@
 // Disque's own test suite checks. Each TestUnit has the number and the subject of a file in that suite. TestTranscript
 // compares the replies of three nodes with the recorded replies of Disque. To run one test:
 //
-//	go test ./server/tests/disque -run TestUnit05Acknowledgements -v
+//	go test -tags integration ./server/tests/disque -run TestUnit05Acknowledgements -v
 //
-// If a test fails it prints its seed. Repeat its random choices with -disque.seed. The flag -short skips the slowest
-// tests.
+// If a test fails it prints its seed. Repeat its random choices with -disque.seed.
 //
 // To test another program, set DISQO_TEST_SERVER to its path. With the path of a disque-server this shows that the
 // tests expect nothing that Disque does not do.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -7,7 +9,7 @@ import (
 
 // TestUnit07Persistence checks that a job survives if all nodes are killed directly after ADDJOB, when they have a log.
 func TestUnit07Persistence(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	defer u.switchLogs("no")
 	u.switchLogs("yes")
 	for i := range u.nodes {

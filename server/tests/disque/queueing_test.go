@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -27,9 +29,6 @@ func TestUnit03Queueing(t *testing.T) {
 		"at most once":           atMostOnce,
 		"queued by one of three": queuedByOne,
 	})
-	if testing.Short() {
-		return
-	}
 	u.test("the queueing node dies", func(u *unit) {
 		j := u.addHere(0, u.queue(), "myjob", 5000, "REPLICATE", "3", "RETRY", "1")
 		u.must(j, len(u.nodesWith(j, "queued")) == 1, "the job to be queued at one node")

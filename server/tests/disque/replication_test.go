@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -11,7 +13,7 @@ import (
 
 // TestUnit02Replication checks that ADDJOB makes as many copies as the client wants, or returns an error.
 func TestUnit02Replication(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.test("one copy", func(u *unit) {
 		j := u.addHere(0, "myqueue", "myjob", 5000, "REPLICATE", "1")
 		u.must(j, len(j.holders) == 1, "one node in nodes-delivered")

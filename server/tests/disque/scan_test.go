@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -11,7 +13,7 @@ const scanned = 512
 
 // TestUnit08QueueScan checks QSCAN, with and without filters.
 func TestUnit08QueueScan(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.test("step by step and at once", func(u *unit) {
 		var queues []string
 		for range scanned {
@@ -69,7 +71,7 @@ func TestUnit08QueueScan(t *testing.T) {
 
 // TestUnit09JobScan checks JSCAN, with and without filters.
 func TestUnit09JobScan(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.test("step by step and at once", func(u *unit) {
 		var ids, bodies []string
 		for n := range scanned {

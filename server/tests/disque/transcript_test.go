@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -62,9 +64,6 @@ var intendedDifferences = []servertest.Difference{
 // TestTranscript sends the recorded requests of three Disque nodes, and compares the replies. The tests of package
 // server do the same for a single node.
 func TestTranscript(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a slow test")
-	}
 	t.Parallel()
 	nodes := startNodes(t, 3, "cluster-node-timeout 2000")
 	u := newUnit(t, nodes)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -12,7 +14,7 @@ import (
 
 // TestUnit04Expiry checks that jobs end with their TTL, and that a node removes empty queues if it needs memory.
 func TestUnit04Expiry(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.test("TTL", func(u *unit) {
 		start := time.Now()
 		j := u.addHere(0, u.queue(), "myjob", 5000, "REPLICATE", "3", "TTL", "5")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package disque
 
 import (
@@ -7,7 +9,7 @@ import (
 
 // TestUnit11Working checks that WORKING delays the next delivery.
 func TestUnit11Working(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	j := u.addHere(0, u.queue(), "myjob", 5000, "REPLICATE", "3", "RETRY", "123")
 	u.must(j, u.do(0, "WORKING", j.id) == int64(123), "WORKING to return RETRY")
 	u.do(0, "ACKJOB", j.id)
@@ -22,7 +24,7 @@ func TestUnit11Working(t *testing.T) {
 
 // TestUnit12Counters checks that NACK queues a job again, and that failed deliveries are counted.
 func TestUnit12Counters(t *testing.T) {
-	u := startLongUnit(t)
+	u := startUnit(t)
 	u.testParallel(map[string]func(*unit){
 		"NACK": func(u *unit) {
 			j := addAndFetch(u)

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -184,22 +182,17 @@ func TestBackupRefused(t *testing.T) {
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "appendonly", "yes"))
 	eventually(t, "the log is on", func() bool { return info(c, "aof_state") == "on" })
 	id := c.Job("q", "x")
-	elsewhere := smallDisk(t, 1<<20)
 	for path, want := range map[string]string{
-		"":                               `^-ERR the path has 0 bytes: give one of 1 to 4096`,
-		strings.Repeat("x", 5000):        `^-ERR the path has 5000 bytes: give one of 1 to 4096`,
-		"appendonlydir":                  `/appendonlydir exists and is not empty: give another path`,
-		"nodes.conf":                     `/nodes.conf cannot be made \(not a directory\): give a path in`,
-		"nodes.conf/x":                   `/nodes.conf/x cannot be made \(not a directory\): give a path in`,
-		"a\x00b":                         `cannot be made \(invalid argument\): give a path in`,
-		"/proc/x":                        `^-ERR /proc/x cannot be made \(no such file or directory\): give a path in`,
-		filepath.Join(elsewhere, "copy"): `/copy is not on the same file system as .*/appendonlydir, and a backup is made of hard links: give a path on that one`,
+		"":                        `^-ERR the path has 0 bytes: give one of 1 to 4096`,
+		strings.Repeat("x", 5000): `^-ERR the path has 5000 bytes: give one of 1 to 4096`,
+		"appendonlydir":           `/appendonlydir exists and is not empty: give another path`,
+		"nodes.conf":              `/nodes.conf cannot be made \(not a directory\): give a path in`,
+		"nodes.conf/x":            `/nodes.conf/x cannot be made \(not a directory\): give a path in`,
+		"a\x00b":                  `cannot be made \(invalid argument\): give a path in`,
+		"/proc/x":                 `^-ERR /proc/x cannot be made \(no such file or directory\): give a path in`,
 	} {
 		require.Regexp(t, want, c.Do("BACKUP", path))
 	}
-	left, err := os.ReadDir(filepath.Join(elsewhere, "copy"))
-	require.NoError(t, err)
-	require.Empty(t, left)
 	require.Equal(t, "+OK\r\n", c.Do("MULTI"))
 	require.Regexp(t, `^-ERR backup is not allowed in MULTI`, c.Do("BACKUP", "x"))
 	require.Equal(t, "+OK\r\n", c.Do("DISCARD"))
@@ -210,41 +203,4 @@ func TestBackupRefused(t *testing.T) {
 	p.Kill(t)
 	b := startRestored(t, dir, filepath.Join(dir, "deep", "two"), "always")
 	require.Equal(t, "queued", show(t, b, id, "state"))
-}
-
-// The commands in docs/operations.md make a backup and restore it.
-func TestBackupAsDocumented(t *testing.T) {
-	t.Parallel()
-	servertest.Need(t, "redis-cli")
-	page, err := os.ReadFile("../../../docs/operations.md")
-	require.NoError(t, err)
-	_, section, found := strings.Cut(string(page), "\n## Backup\n")
-	require.True(t, found)
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(section, -1)
-	require.Len(t, blocks, 2)
-
-	dir, disk, bin := t.TempDir(), t.TempDir(), t.TempDir()
-	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof")
-	p := startWithLog(t, dir, "everysec")
-	_, port, err := net.SplitHostPort(p.Addr)
-	require.NoError(t, err)
-	run := func(block string) string {
-		script := strings.NewReplacer("redis-cli -p 7711", "redis-cli -e -p "+port, "/var/lib/disqo", dir, "/mnt/backups", disk).Replace(block)
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		return string(out)
-	}
-	c := p.Dial(t)
-	id := c.Job("q", "x")
-	require.Regexp(t, `(?s)backup-monday.*segments\n2\nbytes\n`, run(blocks[0][1]))
-	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
-	c.Job("q", "later")
-	require.Zero(t, p.Terminate(t))
-	require.Contains(t, run(blocks[1][1]), "1 jobs to load")
-	c = startWithLog(t, dir, "everysec").Dial(t)
-	require.Equal(t, ":1\r\n", c.Do("QLEN", "q"))
-	require.Equal(t, "queued", show(t, c, id, "state"))
 }

@@ -1,7 +1,6 @@
 package durable
 
 import (
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -67,15 +66,4 @@ func segments(t *testing.T, dir string) []string {
 	files, err := filepath.Glob(filepath.Join(dir, "appendonlydir", "*.aof"))
 	require.NoError(t, err)
 	return files
-}
-
-// diskUsed returns the total size of the files of the log.
-func diskUsed(t *testing.T, dir string) (bytes int64) {
-	t.Helper()
-	for _, f := range segments(t, dir) {
-		if st, err := os.Stat(f); err == nil {
-			bytes += st.Size()
-		}
-	}
-	return bytes
 }

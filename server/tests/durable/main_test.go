@@ -10,5 +10,5 @@ import (
 // TestMain ignores DISQO_TEST_POLICY, because the tests in this package choose the policy of their logs.
 func TestMain(m *testing.M) {
 	_ = os.Unsetenv("DISQO_TEST_POLICY")
-	servertest.Main(m)
+	servertest.MainParallel(m, 8)
 }

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	runs = flag.Int("linear.runs", 4, "number of histories for each setup")
+	runs = flag.Int("linear.runs", 1, "number of histories for each setup")
 	seed = flag.Uint64("linear.seed", 1, "seed of the first history")
 	addr = flag.String("linear.addr", "", "address of a running server to check instead")
 )
@@ -37,14 +37,17 @@ const (
 // names are in different shards.
 var names = []string{"a", "b", "c"}
 
-func TestListsAreLinearizable(t *testing.T) {
+func TestListsAreLinearizable(t *testing.T) { checkSetups(t, *runs) }
+
+// checkSetups checks so many histories on each kind of broker.
+func checkSetups(t *testing.T, runs int) {
 	if *addr != "" {
-		check(t, *addr)
+		check(t, runs, *addr)
 		return
 	}
-	t.Run("memory", func(t *testing.T) { check(t, servertest.Exec(t, "--procs", "4").Addr) })
+	t.Run("memory", func(t *testing.T) { check(t, runs, servertest.Exec(t, "--procs", "4").Addr) })
 	t.Run("log", func(t *testing.T) {
-		check(t, servertest.Exec(t, "--procs", "4", "--appendonly", "yes", "--appendfsync", "no", "--aof-segment-size", "1mb").Addr)
+		check(t, runs, servertest.Exec(t, "--procs", "4", "--appendonly", "yes", "--appendfsync", "no", "--aof-segment-size", "1mb").Addr)
 	})
 	t.Run("one node of three", func(t *testing.T) {
 		var addrs []string
@@ -52,16 +55,16 @@ func TestListsAreLinearizable(t *testing.T) {
 			addrs = append(addrs, servertest.Exec(t, "--procs", "4").Addr)
 		}
 		servertest.JoinAt(t, addrs...)
-		check(t, addrs[0])
+		check(t, runs, addrs[0])
 	})
 }
 
-func check(t *testing.T, addr string) {
+func check(t *testing.T, runs int, addr string) {
 	var conns []*servertest.Client
 	for range clients {
 		conns = append(conns, servertest.Dial(t, addr))
 	}
-	for run := range uint64(*runs) {
+	for run := range uint64(runs) {
 		conns[0].Do(append([]string{"DEL"}, names...)...)
 		histories, errs, began := make([][]porcupine.Operation, clients), make([]error, clients), time.Now()
 		var wg sync.WaitGroup

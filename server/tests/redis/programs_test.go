@@ -1,3 +1,5 @@
+//go:build integration
+
 package redis
 
 import (
@@ -33,13 +35,13 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-// interpreters run the programs, by the ends of their names. Debian's Python has the packages that they need.
-var interpreters = map[string]string{".py": "/usr/bin/python3", ".php": "php"}
+// languages has the language of the programs, by the ends of their names.
+var languages = map[string]string{".py": "python", ".php": "php"}
 
 // runProgram returns what a program prints, with its errors.
 func runProgram(t *testing.T, program, port string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), servertest.Need(t, interpreters[filepath.Ext(program)]), program, port)
+	cmd := exec.CommandContext(t.Context(), servertest.Interpreter(t, languages[filepath.Ext(program)]), program, port)
 	cmd.WaitDelay = time.Minute
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)

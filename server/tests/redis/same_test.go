@@ -1,4 +1,5 @@
-// Package redis compares Disqo with a real redis-server: programs that use lists must not notice a difference.
+//go:build integration
+
 package redis
 
 import (

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -132,28 +130,6 @@ func (c *Client) Info(section, key string) string {
 
 // pollEvery is the time between two checks of Until.
 const pollEvery = 3 * time.Millisecond
-
-// Need returns the path of the first of these programs that is installed. If none is installed, it skips the test, or
-// fails it in CI.
-func Need(t testing.TB, programs ...string) string {
-	t.Helper()
-	for _, name := range programs {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	Missing(t, "%s is not installed", programs[0])
-	return ""
-}
-
-// Missing skips a test because the machine lacks something. In CI it fails the test.
-func Missing(t testing.TB, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("DISQO_CI") != "" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
-}
 
 // Until waits until holds returns true. It fails the test after the given time. Unlike require.Eventually, it calls
 // holds in the test's goroutine, so holds can use a Client.

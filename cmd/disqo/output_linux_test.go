@@ -1,8 +1,8 @@
-//go:build unix
-
 package main
 
 import (
+	"io"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -44,9 +44,7 @@ func TestLogThatCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	open := func(t *testing.T, path string) *os.File {
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		if err != nil {
-			servertest.Missing(t, "%v", err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = f.Close() })
 		return f
 	}
@@ -111,4 +109,24 @@ func TestFatalErrorWithoutReader(t *testing.T) {
 	cmd.Stderr = fullPipe(t)
 	require.Error(t, cmd.Run())
 	require.Equal(t, 1, cmd.ProcessState.ExitCode())
+}
+
+// If the disk is full, no line is lost when the log moves to another disk.
+func TestOutputMovesOn(t *testing.T) {
+	t.Parallel()
+	const full = "/dev/full"
+	path := filepath.Join(t.TempDir(), "log")
+	require.NoError(t, os.Symlink(full, path))
+	out, err := toFile(path, io.Discard)
+	require.NoError(t, err)
+	log := slog.New(slog.NewTextHandler(out, nil))
+	log.Info("one")
+	require.NoError(t, os.Remove(path))
+	out.Reopen()
+	log.Info("two")
+	logged(t, path, `msg=one\n.*msg=two\n`)
+	out.Close()
+
+	_, err = toFile(filepath.Join(path, "none"), io.Discard)
+	require.ErrorContains(t, err, "logfile: ")
 }

@@ -1,0 +1,102 @@
+package servertest
+
+import (
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// go test ./... must pass on a machine that has only Go, and skip nothing.
+func TestQuickTestsNeedOnlyGo(t *testing.T) {
+	t.Parallel()
+	const root = "../../.."
+	checked := 0
+	require.NoError(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && path != root && !isSearched(path) {
+			return fs.SkipDir
+		}
+		if !strings.HasSuffix(path, "_test.go") {
+			return nil
+		}
+		if quick, err := build.Default.MatchFile(filepath.Split(path)); !quick {
+			return err
+		}
+		checked++
+		for _, call := range needsMoreThanGo(t, path, nil) {
+			t.Errorf("%s: move this test to a file with the build tag integration", call)
+		}
+		return nil
+	}))
+	require.Greater(t, checked, 100)
+}
+
+// isSearched reports whether the pattern ./... looks into a directory.
+func isSearched(dir string) bool {
+	name := filepath.Base(dir)
+	module, _ := filepath.Glob(filepath.Join(dir, "go.mod"))
+	return name != "testdata" && !strings.HasPrefix(name, ".") && module == nil
+}
+
+// needsMoreThanGo lists the calls in a file that skip a test, look for a program, or start one other than go by its
+// name. If source is nil, it reads the file.
+func needsMoreThanGo(t *testing.T, path string, source any) (calls []string) {
+	t.Helper()
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, path, source, parser.SkipObjectResolution)
+	require.NoError(t, err)
+	for n := range ast.Preorder(file) {
+		if call, ok := n.(*ast.CallExpr); ok && isForbidden(call) {
+			calls = append(calls, fmt.Sprintf("%s: %s", files.Position(call.Pos()), types.ExprString(call.Fun)))
+		}
+	}
+	return calls
+}
+
+func isForbidden(call *ast.CallExpr) bool {
+	name := types.ExprString(call.Fun)
+	switch name {
+	case "servertest.Need", "servertest.Interpreter", "servertest.Missing", "exec.LookPath":
+		return true
+	case "exec.Command":
+		return namesOtherProgram(call.Args[0])
+	case "exec.CommandContext":
+		return namesOtherProgram(call.Args[1])
+	}
+	receiver, method, _ := strings.Cut(name, ".")
+	isTest := receiver == "t" || receiver == "tb" || receiver == "f"
+	return isTest && strings.HasPrefix(method, "Skip")
+}
+
+func namesOtherProgram(arg ast.Expr) bool {
+	name, ok := arg.(*ast.BasicLit)
+	return ok && name.Value != `"go"`
+}
+
+func TestNeedsBeyondGoAreFound(t *testing.T) {
+	t.Parallel()
+	for call, want := range map[string]int{
+		`t.Skip("slow")`:                       1,
+		`t.SkipNow()`:                          1,
+		`servertest.Need(t, "ruby")`:           1,
+		`exec.LookPath(name)`:                  1,
+		`exec.Command("git", "log").Run()`:     1,
+		`exec.CommandContext(ctx, "sh")`:       1,
+		`exec.CommandContext(ctx, "go", "do")`: 0,
+		`exec.Command(servertest.Binary(t))`:   0,
+		`reader.Skip(3)`:                       0,
+	} {
+		require.Len(t, needsMoreThanGo(t, "a_test.go", "package a; func f() { "+call+" }"), want, call)
+	}
+}
