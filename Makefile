@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance pictures notices release ci clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance pictures notices release ci clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -19,8 +19,11 @@ image: build ## build the image disqo from ./bin/disqo
 run: ## run a broker on port 7711
 	go run ./cmd/disqo
 
-test: ## run the tests
+test: ## run the tests that need only Go (two minutes)
 	go test ./...
+
+integration: ## run the slow tests, and those that need Docker, a browser, Redis, other languages, root or old releases
+	bash .ci/integration
 
 race: ## run the tests with the race detector
 	go test -race ./...
@@ -28,9 +31,9 @@ race: ## run the tests with the race detector
 lint: ## gofmt, go vet, staticcheck
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; exit 1; }
 	go vet ./...
-	go vet -tags planted,invariants,torture ./...
+	go vet -tags integration,planted,invariants,torture ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
-	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags planted,invariants,torture ./...
+	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags integration,planted,invariants,torture ./...
 
 vulnerabilities: ## look for known vulnerabilities in what the programs call; needs https://vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
@@ -65,7 +68,7 @@ performance: build ## measure again what docs/performance.md shows, and write it
 	bash .ci/performance "$(AGAINST)"
 
 pictures: ## take the screenshots in docs/dashboard, of a cluster that has worked for 15 minutes
-	go test ./server/tests/browser -v -run Looks -pictures $(CURDIR)/docs/dashboard -lead 16m -timeout 30m
+	go test -tags integration ./server/tests/browser -v -run Looks -pictures $(CURDIR)/docs/dashboard -lead 16m -timeout 30m
 
 notices: ## write THIRD_PARTY_NOTICES again, after a change of go.mod
 	bash .ci/notices >$@.new
