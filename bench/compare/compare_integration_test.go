@@ -88,3 +88,15 @@ func TestRunning(t *testing.T) {
 	require.Len(t, r.Throughput, 3)
 	require.Equal(t, "0", s.Dial(t).Info("jobs", "registered_jobs"))
 }
+
+// systems returns the broker and the systems that it is compared with.
+func systems(t *testing.T) []System {
+	t.Helper()
+	others := []string{"list", "stream", "beanstalkd"}
+	for _, name := range others {
+		servertest.Need(t, kinds[name].program)
+	}
+	all, err := ParseSystems("disqo=" + servertest.Binary(t) + "," + strings.Join(others, ","))
+	require.NoError(t, err)
+	return all
+}

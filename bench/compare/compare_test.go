@@ -2,25 +2,10 @@ package compare
 
 import (
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// systems returns the broker and the systems that it is compared with.
-func systems(t *testing.T) []System {
-	t.Helper()
-	others := []string{"list", "stream", "beanstalkd"}
-	for _, name := range others {
-		servertest.Need(t, kinds[name].program)
-	}
-	all, err := ParseSystems("disqo=" + servertest.Binary(t) + "," + strings.Join(others, ","))
-	require.NoError(t, err)
-	return all
-}
 
 // A program that does not start is an error, and leaves no files.
 func TestStartFails(t *testing.T) {
