@@ -60,7 +60,7 @@ func (c *clients) command(p *proc, op Op, j *job, d delivery) {
 	}
 	c.writeHistory(j, "node %d runs %s: %s", p.num, opNames[op], outcome)
 	p.whenSynced(pos, func() {
-		if op == opBury && ok && kicks == j.kicks && d.id == j.id {
+		if op == opBury && ok && kicks == j.kicks && j.isCurrent(d.id) {
 			j.buried = s.now
 		}
 	})
@@ -70,7 +70,7 @@ func (c *clients) command(p *proc, op Op, j *job, d delivery) {
 func (c *clients) nack(p *proc, j *job, d *delivery, pos *node.LogPos) (ok bool, err error) {
 	j.nacked = c.s.now
 	before, active := c.nacks(p, j)
-	how, due := drawRefusal(c.s.o.Seed, j), active && j.isLatest(d) && !c.isStale(d) && d.id == j.id && p.hasLive(d.id)
+	how, due := drawRefusal(c.s.o.Seed, j), active && c.hasLease(j, d) && !c.isStale(d) && d.id == j.id && p.hasLive(d.id)
 	finish := c.endLease(j, d)
 	ok, err = p.node.Nack(&d.id, d.named(p), how, pos)
 	finish(ok)

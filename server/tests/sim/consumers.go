@@ -129,6 +129,10 @@ func (c *clients) reply(p *proc, jobs []delivery, pos node.LogPos) {
 func (c *clients) consume(p *proc, j *job, d delivery) {
 	s, w := c.s, &c.s.profile
 	draw := func(k uint64) uint64 { return mix(s.o.Seed, uint64(j.number), uint64(j.delivered), k) }
+	if next := j.onNext; next != nil {
+		j.onNext = nil
+		next()
+	}
 	at := p
 	if draw(40)%5 == 0 {
 		at = s.procs[draw(41)%uint64(len(s.procs))]
@@ -145,7 +149,7 @@ func (c *clients) consume(p *proc, j *job, d delivery) {
 		later(min(soon, 2*second), func() { c.ack(at, j, d) })
 		return
 	}
-	switch draw(44) % 12 {
+	switch draw(44) % 13 {
 	case 7:
 		at = p
 		later(soon, func() { c.disconnect(p, j, d) })
@@ -165,9 +169,16 @@ func (c *clients) consume(p *proc, j *job, d delivery) {
 		later(soon, func() { c.ack(at, j, d); c.ack(p, j, d) })
 	case 8:
 		later(soon, func() { c.command(at, opBury, j, d) })
-	case 9, 10: // the consumer was frozen
-		op := []Op{opNack, opBury, opWorking}[draw(45)%3]
-		later(j.retry+3*soon, func() { c.command(at, op, j, d) })
+	case 9, 10, 11: // the consumer is frozen until about when another one has the job
+		wake := func() { c.ack(at, j, d) }
+		if op := draw(45) % 4; op < 3 {
+			wake = func() { c.command(at, []Op{opNack, opBury, opWorking}[op], j, d) }
+		}
+		if draw(46)%3 == 0 {
+			later(j.retry+3*soon, wake)
+		} else {
+			j.onNext = func() { later(soon, wake) }
+		}
 	default:
 		later(j.retry*2+soon, func() { c.ack(at, j, d) })
 	}
@@ -194,7 +205,7 @@ func (c *clients) ack(p *proc, j *job, d delivery) {
 	}
 	c.writeHistory(j, "node %d runs ACKJOB", p.num)
 	p.whenSynced(pos, func() {
-		if j.acked <= j.movedAt && d.id == j.id { // otherwise the job was moved after its lease had ended, and lives on
+		if j.acked <= j.movedAt && j.isCurrent(d.id) { // otherwise the job was moved after its lease had ended, and lives on
 			c.s.result.Acked++
 			j.acked = c.s.now
 			c.ackedJobs = append(c.ackedJobs, j)

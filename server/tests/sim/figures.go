@@ -24,10 +24,10 @@ func (s *sim) checkFigures() {
 				}
 			}
 		}
-		switch {
-		case wrong == "":
-			return
-		case s.now >= end:
+		if wrong != "" && s.now < end {
+			continue
+		}
+		if s.violates("figures", nil, wrong != "") {
 			var said []node.QueueFigures
 			for _, p := range s.procs {
 				got, _, _ := p.node.ClusterQueue([]byte(wrong))
@@ -35,6 +35,7 @@ func (s *sim) checkFigures() {
 			}
 			s.fail("figures", nil, "queue %s has %+v, but the nodes say %+v", wrong, totals[wrong], said)
 		}
+		return
 	}
 }
 

@@ -25,20 +25,21 @@ type job struct {
 	maxTries   int   // MAXTRIES; 0: unlimited
 
 	// What clients did and were told.
-	answered     bool  // its ADDJOB returned an ID
-	refused      bool  // its ADDJOB returned an error, so it was not added
-	delivered    int   // how often clients received it
-	lease        lease // of its latest delivery
-	nacked       int64 // when the last NACK was sent
-	buries       int   // BURYs that were sent
-	kicks        int   // KICKs at nodes where it was dead
-	buried       int64 // when a BURY got a reply; 0: never, or a KICK came later
-	ackSent      bool  // an ACKJOB was sent that a node has accepted or may accept
-	orphanAck    bool  // a node without a copy has kept its acknowledgement, which is not logged there
-	acked        int64 // when an ACKJOB first got a reply; 0: not yet
-	unknownSince int64 // since when no node was seen to know it after its acknowledgement; 0: a node knows it
-	forgottenAt  int64 // when it was certain that no node knows it any more; 0: not yet
-	deleted      bool  // by DELJOB, FASTACK, QPURGE or because its producer gave up
+	answered     bool   // its ADDJOB returned an ID
+	refused      bool   // its ADDJOB returned an error, so it was not added
+	delivered    int    // how often clients received it
+	lease        lease  // of its latest delivery
+	onNext       func() // is called when another consumer gets it; may be nil
+	nacked       int64  // when the last NACK was sent
+	buries       int    // BURYs that were sent
+	kicks        int    // KICKs at nodes where it was dead
+	buried       int64  // when a BURY got a reply; 0: never, or a KICK came later
+	ackSent      bool   // an ACKJOB was sent that a node has accepted or may accept
+	orphanAck    bool   // a node without a copy has kept its acknowledgement, which is not logged there
+	acked        int64  // when an ACKJOB first got a reply; 0: not yet
+	unknownSince int64  // since when no node was seen to know it after its acknowledgement; 0: a node knows it
+	forgottenAt  int64  // when it was certain that no node knows it any more; 0: not yet
+	deleted      bool   // by DELJOB, FASTACK, QPURGE or because its producer gave up
 
 	// Its copies and faults.
 	holders      []holder // the first one has added it

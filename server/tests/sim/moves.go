@@ -91,6 +91,9 @@ func (c *clients) noteMissedMove(p *proc, j *job) {
 	}
 }
 
+// isCurrent reports whether a job has an id, and was not given another one.
+func (j *job) isCurrent(id store.ID) bool { return id == j.id && (j.movedAt == 0 || id == j.movedTo) }
+
 // rename notes under which id and in which queue a job was seen last.
 func (j *job) rename(id store.ID, queue string) {
 	if id != j.id && !slices.Contains(j.formerIDs, j.id) {
