@@ -77,6 +77,7 @@ type work func(context.Context, *upgradeClient)
 // load is a group of clients, and what they have seen.
 type load struct {
 	name                 string
+	queues               []string // no node may have a job of these when all are done
 	check                *bench.Checker
 	producers, consumers []work
 }
@@ -92,7 +93,7 @@ func paced(step work) work {
 
 // jobLoad uses what every release has. It adds no at-most-once job while onceGate is locked.
 func jobLoad(onceGate *sync.RWMutex) *load {
-	l := &load{name: "jobs", check: bench.NewChecker()}
+	l := &load{name: "jobs", queues: []string{"plain"}, check: bench.NewChecker()}
 	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {
 		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) {
 			if queue == onceQueue {

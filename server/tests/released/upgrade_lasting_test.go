@@ -50,6 +50,10 @@ func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 	s.keys["queued "+phase] = c.Job("unique", "queued", "UNIQUE", "queued "+phase)
 	s.keys["done "+phase] = c.Job("unique", "done", "UNIQUE", "done "+phase, "FOR", "3600")
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", s.keys["done "+phase]))
+	// The others must ask for these two, and only this node's log has the second.
+	s.keys["alone "+phase] = c.Job("unique", "alone", "UNIQUE", "alone "+phase, "REPLICATE", "1")
+	s.keys["done alone "+phase] = c.Job("unique", "done", "UNIQUE", "done alone "+phase, "REPLICATE", "1", "FOR", "3600")
+	require.Equal(t, ":1\r\n", c.Do("ACKJOB", s.keys["done alone "+phase]))
 
 	id := c.Job("fenced", phase, "RETRY", "3600")
 	deliver := func() int64 {

@@ -33,7 +33,7 @@ func TestUpgrade(t *testing.T) {
 	u.roll(t, servertest.Binary(t), old)
 	state.check(t, u.dial(t))
 	state.finish(t, u.dial(t))
-	awaitEmpty(t, u.dial(t), inbox, outbox, keyedQueue, "fenced")
+	awaitEmpty(t, u.dial(t), "fenced")
 }
 
 // A cluster is upgraded under load from the first release to this version, through each release in between.
@@ -141,11 +141,11 @@ func (u *upgrade) roll(t *testing.T, programs ...string) {
 		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, l.name)
 	}
 	fetchKept(t, u.dial(t), kept)
-	awaitEmpty(t, u.dial(t), "plain", "kept", "dead")
+	awaitEmpty(t, u.dial(t), "kept", "dead")
 }
 
-// change gives a node another program while producers add jobs. Then this mix of versions must finish all the jobs, so
-// that a later restart cannot hide that some are stuck.
+// change gives a node another program while producers add jobs. Then this mix of versions must finish all the jobs and
+// drop their copies, so that a later restart cannot hide that some are stuck.
 func (u *upgrade) change(t *testing.T, i int, program, step string) {
 	t.Helper()
 	stopProducers := u.run(t, func(l *load) []work { return l.producers })
@@ -158,6 +158,7 @@ func (u *upgrade) change(t *testing.T, i int, program, step string) {
 	stopProducers()
 	for _, l := range u.loads {
 		servertest.Until(t, step+": all "+l.name+" are done", upgradeWithin, func() bool { return l.check.Due() == 0 })
+		awaitEmpty(t, u.dial(t), l.queues...)
 	}
 }
 
