@@ -5,6 +5,7 @@ package released
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -102,6 +103,18 @@ func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 		for _, d := range s.deliveries {
 			require.Equal(t, ":0\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.outdated)))
 		}
+	}
+}
+
+// awaitListCopies waits until no node has a copy of an element that add has taken out of its list. Such a copy would
+// bring the element back if its other holders were lost.
+func awaitListCopies(t *testing.T, nodes []*servertest.Client) {
+	t.Helper()
+	taken := regexp.MustCompile(`\n(removed|moved|popped)`)
+	for _, c := range nodes {
+		servertest.Until(t, "a node has only the elements that stay", upgradeWithin, func() bool {
+			return !taken.MatchString(c.Do("JSCAN", "BUSYLOOP", "QUEUE", "stays", "REPLY", "all"))
+		})
 	}
 }
 

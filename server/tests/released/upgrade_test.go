@@ -28,6 +28,7 @@ func TestUpgrade(t *testing.T) {
 		state.check(t, nodes)
 		state.add(t, nodes[changed], step+" here")
 		state.add(t, nodes[(changed+1)%len(nodes)], step+" elsewhere")
+		awaitListCopies(t, nodes)
 	}
 	state.add(t, u.cluster[0].dial(t), "released")
 	u.roll(t, servertest.Binary(t), old)
