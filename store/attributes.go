@@ -1,22 +1,9 @@
 package store
 
-import "encoding/binary"
-
-// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, and a history of death. Records,
-// messages and views have them in this form. The zero value with DefaultPriority is that of a job without any.
-type Attributes struct {
-	Priority                 uint32 // lower is more urgent
-	BackoffFirst, BackoffMax uint32 // seconds; BackoffFirst 0: there is no back-off
-	Generation               uint32 // how often the job died or was put back; odd: it is dead
-	MaxTries                 uint16 // failed deliveries after which the job dies; 0: no limit
-	Tries                    uint16 // failed deliveries since the job was added or put back, if it had attributes then
-	PriorityChanges          uint16 // how often the priority was changed
-	BackingOff               bool   // the job waits after a failed delivery
-	Reason                   []byte // what the consumer said about the last failure
-
-	withoutReason bool // Reason is not included: a node that knows one keeps it
-	newFailures   bool // of a received message: it has more failures than this node knew
-}
+import (
+	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // attributes is how a shard keeps Attributes. Jobs without any take no memory for them.
 type attributes struct {
@@ -44,11 +31,12 @@ const (
 
 const (
 	// DefaultPriority is the priority of jobs whose producer gives none.
-	DefaultPriority = 1024
+	DefaultPriority = wire.DefaultPriority
 	// MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
-	MaxReason = 512
+	MaxReason = wire.MaxReason
 
-	attributesSize = 40 // bytes of attributes, and what Used counts for them
+	attributesSize   = 40                          // bytes of attributes, and what Used counts for them
+	attributesRecord = 2 + 2 + wire.AttributesSize // bytes in a record without other holders and without a reason
 )
 
 // isDead reports whether jobs of that generation are dead.
@@ -95,8 +83,8 @@ func (s *jobTable) dropAttributes(h uint32) {
 	if a == nil {
 		return
 	}
-	s.used -= int64(chunkSize(int(a.reasonLen)))
-	s.arena.release(a.reason)
+	s.used -= int64(arena.ChunkSize(int(a.reasonLen)))
+	s.arena.Release(a.reason)
 	delete(s.informed, h)
 	*a = attributes{}
 	s.slots.attributed--
@@ -134,26 +122,26 @@ func (s *jobTable) setPriority(h uint32, priority uint32, changes uint16) {
 // setReason keeps a copy of the reason of a failure.
 func (s *jobTable) setReason(h uint32, a *attributes, text []byte) {
 	text = text[:min(len(text), MaxReason)]
-	if string(text) == string(s.arena.get(a.reason, int(a.reasonLen))) {
+	if string(text) == string(s.arena.Get(a.reason, int(a.reasonLen))) {
 		return
 	}
 	if segment := s.slots.recordedIn(h); s.inLog(segment) {
 		s.liveBytes.add(segment, int64(len(text))-int64(a.reasonLen))
 	}
-	s.used += int64(chunkSize(len(text)) - chunkSize(int(a.reasonLen)))
-	s.arena.release(a.reason)
+	s.used += int64(arena.ChunkSize(len(text)) - arena.ChunkSize(int(a.reasonLen)))
+	s.arena.Release(a.reason)
 	var mem []byte
-	a.reason, mem = s.arena.alloc(len(text))
+	a.reason, mem = s.arena.Alloc(len(text))
 	a.reasonLen = uint16(copy(mem, text))
 	a.flags |= attrReasonNew
 }
 
 // view returns the attributes as others see them. The memory of the reason belongs to the store.
-func (a *attributes) view(memory *arena) Attributes {
+func (a *attributes) view(memory *arena.Arena) Attributes {
 	return Attributes{
 		Priority: a.priority, BackoffFirst: a.backoffFirst, BackoffMax: a.backoffMax, Generation: a.generation,
 		MaxTries: a.maxTries, Tries: a.tries, PriorityChanges: a.priorityChanges,
-		BackingOff: a.flags&attrBackingOff != 0, Reason: memory.get(a.reason, int(a.reasonLen)),
+		BackingOff: a.flags&attrBackingOff != 0, Reason: memory.Get(a.reason, int(a.reasonLen)),
 	}
 }
 
@@ -171,7 +159,7 @@ func (s *jobTable) attributesOf(h uint32) *Attributes {
 func (s *jobTable) attributesWithoutReason(h uint32) *Attributes {
 	v := s.attributesOf(h)
 	if v != nil {
-		v.Reason, v.withoutReason = nil, true
+		v.Reason, v.WithoutReason = nil, true
 	}
 	return v
 }
@@ -185,88 +173,13 @@ func (s *jobTable) setAttributes(h uint32, from *Attributes) {
 	if from.BackingOff {
 		a.flags |= attrBackingOff
 	}
-	if !from.withoutReason {
+	if !from.WithoutReason {
 		s.setReason(h, a, from.Reason)
 	}
 }
 
-// Plain reports whether these are the attributes of a job without any.
-func (a *Attributes) Plain() bool {
-	return a.Priority == DefaultPriority && a.BackoffFirst|a.BackoffMax|a.Generation == 0 &&
-		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason) == 0
-}
-
-// The encoding of attributes, little-endian:
-//
-//	priority 4 | first back-off 4 | longest back-off 4 | generation 4 |
-//	max tries 2 | tries 2 | priority changes 2 | flags 1 | reason length 2 | reason
-//
-// The reason length noReason says that the reason is not included.
-const (
-	attributesFixed  = 4*4 + 3*2 + 1 + 2
-	attributesRecord = 2 + 2 + attributesFixed // in a record without other holders
-	noReason         = 1<<16 - 1
-
-	encodedBackingOff = 1
-)
-
-func appendAttributes(dst []byte, a *Attributes) []byte {
-	le := binary.LittleEndian
-	for _, n := range [...]uint32{a.Priority, a.BackoffFirst, a.BackoffMax, a.Generation} {
-		dst = le.AppendUint32(dst, n)
-	}
-	for _, n := range [...]uint16{a.MaxTries, a.Tries, a.PriorityChanges} {
-		dst = le.AppendUint16(dst, n)
-	}
-	var flags byte
-	if a.BackingOff {
-		flags = encodedBackingOff
-	}
-	dst = append(dst, flags)
-	if a.withoutReason {
-		return le.AppendUint16(dst, noReason)
-	}
-	dst = le.AppendUint16(dst, uint16(len(a.Reason)))
-	return append(dst, a.Reason...)
-}
-
-// cutAttributes reads attributes from the front of src and returns what follows them. The reason aliases src.
-func cutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
-	if len(src) < attributesFixed {
-		return nil, nil, corrupt("attributes of a job in %d bytes", len(src))
-	}
-	le := binary.LittleEndian
-	a = &Attributes{}
-	for i, n := range [...]*uint32{&a.Priority, &a.BackoffFirst, &a.BackoffMax, &a.Generation} {
-		*n = le.Uint32(src[4*i:])
-	}
-	for i, n := range [...]*uint16{&a.MaxTries, &a.Tries, &a.PriorityChanges} {
-		*n = le.Uint16(src[16+2*i:])
-	}
-	a.BackingOff = src[22]&encodedBackingOff != 0
-	n := int(le.Uint16(src[23:]))
-	src = src[attributesFixed:]
-	switch {
-	case n == noReason:
-		a.withoutReason = true
-		return a, src, a.validate()
-	case n > MaxReason || n > len(src):
-		return nil, nil, corrupt("a reason of %d bytes in %d", n, len(src))
-	}
-	a.Reason = src[:n]
-	return a, src[n:], a.validate()
-}
-
-// validate refuses what no node writes.
-func (a *Attributes) validate() error {
-	if (a.BackoffFirst == 0) != (a.BackoffMax == 0) || a.BackoffMax < a.BackoffFirst {
-		return corrupt("a back-off from %d to %d seconds", a.BackoffFirst, a.BackoffMax)
-	}
-	return nil
-}
-
-// size returns the bytes that attributes take in a record.
-func (a *Attributes) size() int {
+// recordSizeOf returns the bytes that attributes take in a record.
+func recordSizeOf(a *Attributes) int {
 	if a == nil {
 		return 0
 	}

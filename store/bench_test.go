@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // jobCycle returns the steps in the life of a job. They use a shard without a log and without other nodes. Its queue
@@ -15,7 +17,7 @@ func jobCycle(t testing.TB, jobs int) (add, get, ack func()) {
 	var last ID
 	take := func(j *Job) bool { last = j.ID; return true }
 	add = func() {
-		spec.ID = NewID(7, [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, false)
+		spec.ID = jobid.New(7, [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, false)
 		_, _ = r.s.Add(r.now, spec, &r.fx)
 	}
 	get = func() { _, _ = r.s.Fetch(r.now, spec.Queue, Taking{}, 1, &r.fx, take) }
@@ -47,29 +49,6 @@ func TestShardAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10_000, life))
 	require.Zero(t, testing.AllocsPerRun(5_000, add), "a job more: pages and slabs have space for many")
 	require.Zero(t, testing.AllocsPerRun(5_000, func() { get(); ack() }), "a job less")
-}
-
-// BenchmarkIndex finds, removes and inserts an id, in an index with that many entries.
-func BenchmarkIndex(b *testing.B) {
-	for _, entries := range []int{1_000, 1_000_000} {
-		b.Run(strconv.Itoa(entries), func(b *testing.B) {
-			r := newTestShard(b)
-			x := newIndex(&r.s.slots)
-			var ids []ID
-			for range entries {
-				id := r.id("queue", false)
-				x.insertNew(id)
-				ids = append(ids, id)
-			}
-			b.ReportAllocs()
-			for b.Loop() {
-				id := &ids[r.rnd.IntN(entries)]
-				h := x.find(id)
-				x.remove(id)
-				x.insert(h)
-			}
-		})
-	}
 }
 
 // BenchmarkKeys adds, fetches and acknowledges a job with a key, in a shard that holds a million of them.

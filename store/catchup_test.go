@@ -6,6 +6,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A link change, a step of the catch-up and a step of a rewrite each handle a bounded part of the settings, schedules
@@ -23,24 +27,24 @@ func TestLargeTablesGoInSteps(t *testing.T) {
 	}
 	require.NoError(t, errorOf(l.s.Fetch(l.now, []byte("q"), Taking{Token: true}, count, &l.fx, func(*Job) bool { return true })))
 	l.saveRecords()
-	sent := map[Kind]int{}
-	for steps := 0; steps < count/stepSize; steps++ {
+	sent := map[wire.Kind]int{}
+	for steps := 0; steps < 2*count/named.StepSize-1; steps++ {
 		l.fx.Outbox.Reset()
 		l.s.Relink(l.now, SetOf(1))
 		require.True(t, l.s.CatchUp(l.now, &l.fx))
-		require.LessOrEqual(t, len(l.fx.Outbox.Mail), 2*stepSize+leaseStep)
+		require.LessOrEqual(t, len(l.fx.Outbox.Mail), 2*named.StepSize+leaseStep)
 		for _, mail := range l.fx.Outbox.Mail {
 			sent[mail.Kind]++
 		}
 	}
-	require.Equal(t, count, sent[MsgSchedule])
-	require.Equal(t, count, sent[MsgPurge])
-	require.GreaterOrEqual(t, sent[MsgLeased], count)
+	require.Equal(t, count, sent[wire.KindSchedule])
+	require.Equal(t, count, sent[wire.KindPurge])
+	require.GreaterOrEqual(t, sent[wire.KindLeased], count)
 
 	l.rotate()
 	for pos := int64(0); pos >= 0; {
 		pos, _ = l.s.Rewrite(pos, 100, l.newest(), 1<<30, &l.fx)
-		require.LessOrEqual(t, l.saveRecords(), 2*stepSize+200)
+		require.LessOrEqual(t, l.saveRecords(), 2*named.StepSize+200)
 	}
 	l.reclaim()
 	require.Len(t, l.segments, 1)
@@ -50,23 +54,23 @@ func TestLargeTablesGoInSteps(t *testing.T) {
 func TestLimitsDropNothingThatWasAnswered(t *testing.T) {
 	t.Parallel()
 	r := newTestShard(t)
-	for i := range schedulesMax {
-		r.s.scheduleOf(fmt.Sprint(i))
+	for i := range maxSchedules {
+		r.s.putEntry(&Schedule{Name: fmt.Sprint(i)})
 	}
-	for i := range settingsMax {
-		r.s.settingOf(fmt.Append(nil, i))
+	for i := range maxQueueEntries {
+		r.s.putEntry(&settings.Queue{Name: fmt.Sprint(i)})
 	}
 	require.False(t, r.s.SetSchedule(r.now, "own", "text", r.now, &r.fx))
 	require.ErrorIs(t, r.s.SetPause(r.now, []byte("own"), PauseIn, true, &r.fx), ErrTooManySettings)
 	require.Zero(t, r.s.PauseState([]byte("own")))
 
-	require.NoError(t, r.s.Receive(r.now, 1, &Message{Kind: MsgSchedule, Queue: []byte("told"), Key: "text", Left: r.now}, &r.fx))
-	require.NoError(t, r.s.Receive(r.now, 1, &Message{Kind: MsgPause, Queue: []byte("told"), Count: uint32(PauseIn), Left: r.now}, &r.fx))
-	r.s.replaySchedule(Schedule{Name: "logged", Text: "text", At: r.now})
-	r.s.replaySetting(&record{queue: []byte("logged"), setting: setting{pause: PauseIn, pausedAt: r.now}})
+	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Schedule{Name: []byte("told"), Text: "text", At: r.now}), &r.fx))
+	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Pause{Queue: []byte("told"), State: uint8(PauseIn), At: r.now}), &r.fx))
+	r.s.replayEntry(&Schedule{Name: "logged", Text: "text", At: r.now})
+	r.s.replayEntry(&settings.Queue{Name: "logged", Pause: uint8(PauseIn), PausedAt: r.now})
 	for _, name := range []string{"told", "logged"} {
 		require.Equal(t, "text", r.s.ScheduleOf(name).Text)
-		require.Equal(t, PauseIn, r.s.settings.find(name).pause)
+		require.Equal(t, PauseIn, Pause(r.s.settings.QueueOf(name).Pause))
 	}
 }
 
@@ -111,7 +115,7 @@ func TestShortMemoryForgetsWhatAllHaveHeard(t *testing.T) {
 	require.Less(t, used, int64(500))
 	sweep := func() int64 {
 		for range 3 {
-			l.now += heardAfter
+			l.now += arrivalTime
 			l.s.Sweep(l.now, 300_000, 10, &l.fx)
 		}
 		l.check()
@@ -130,13 +134,13 @@ func TestShortMemoryForgetsWhatAllHaveHeard(t *testing.T) {
 func TestRefusedScheduleIsAskedForAgain(t *testing.T) {
 	t.Parallel()
 	l := newLoggedShard(t, 1)
-	l.s.Refuse(l.now, 2, &Message{Kind: MsgSchedule, Queue: []byte("name"), Key: "text", Left: l.now}, &l.fx)
-	l.s.AskAgain(l.now, Set{}, &l.fx)
+	l.s.Refuse(l.now, 2, &wire.Schedule{Name: []byte("name"), Text: "text", At: l.now}, &l.fx)
+	l.s.AskAgain(Set{}, &l.fx)
 	require.Zero(t, l.saveRecords())
 	require.Len(t, l.fx.Outbox.Mail, 1)
 	mail := l.fx.Outbox.Mail[0]
-	m, err := DecodeMessage(mail.Kind, l.fx.Outbox.Buf, l.s.limits.Nodes)
+	m, err := wire.Decode(mail.Kind, l.fx.Outbox.Buf, l.s.limits.Nodes)
 	require.NoError(t, err)
-	require.Equal(t, []any{SetOf(2), MsgPurge, uint8(FlagRepeat)}, []any{mail.To, m.Kind, m.Flags})
+	require.Equal(t, []any{SetOf(2), &wire.Resend{}}, []any{mail.To, m.Message})
 	require.True(t, l.s.Missed().Empty())
 }

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // These methods do what commands of clients ask for.
 
@@ -71,7 +74,7 @@ func (s *Shard) GiveUp(now int64, id *ID, fx *Effects) (confirmed int, silent Se
 		s.dropClaim(now, c, fx)
 		return 0, c.waiting, true
 	}
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return 0, silent, false
 	}
@@ -172,7 +175,7 @@ func (s *Shard) Ack(now int64, id *ID, fx *Effects) bool {
 // AckDelivery is Ack for the delivery with a token, or any delivery if token is 0. It does nothing if there was a later
 // one. It refuses with ErrTooManyAcks.
 func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) (bool, error) {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return false, s.addOrphanAck(now, id, token, fx)
 	}
@@ -182,7 +185,7 @@ func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) (bool, 
 	j := s.slots.get(h)
 	if j.state == Acked {
 		tries := s.slots.copies(h).tries
-		if s.collect(now, h, fx); s.index.find(id) == h {
+		if s.collect(now, h, fx); s.index.Find(id) == h {
 			s.slots.copies(h).tries = tries // repeated commands must not use up the tries
 		}
 		return false, nil
@@ -195,11 +198,11 @@ func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) (bool, 
 // FastAck deletes a job, and tells its holders once to do the same, or all nodes if it is not known here. A node that
 // does not get the message keeps the job. FastAck reports whether the job was known.
 func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		s.dropOrphanAck(id)
-		s.noteNamelessEnd(now)
-		s.sendDelJob(now, s.view.Known, id, 0, fx)
+		s.noteEndWithUnknownKey(now)
+		s.sendAfterLog(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
 	}
 	s.end(now, h, Done, false, fx)
@@ -208,7 +211,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	if s.handedOver(h) { // the receiver may have passed it on, and forgotten it
 		to = to.Or(s.view.Known)
 	}
-	s.sendDelJob(now, to, id, 0, fx)
+	s.sendAfterLog(to, &wire.DelJob{ID: *id}, fx)
 	s.drop(now, h, fx)
 	return true
 }
@@ -216,7 +219,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 // Delete removes a job from this node, in whatever state, and reports whether it was known.
 func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 	s.freeKey(id, fx)
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return false
 	}
@@ -230,7 +233,7 @@ func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 // Enqueue puts an active job back into its queue and ends its DELAY or lease. It returns false for unknown jobs, queued
 // ones, and at-most-once jobs that were delivered.
 func (s *Shard) Enqueue(now int64, id *ID, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	return h != 0 && s.enqueue(now, h, s.slots.get(h), byClient, fx)
 }
 
@@ -238,12 +241,12 @@ func (s *Shard) Enqueue(now int64, id *ID, fx *Effects) bool {
 // view. If the job has moved on since then, Return does nothing. The delivery does not count as a try, and an
 // at-most-once job counts as not delivered.
 func (s *Shard) Return(now int64, id *ID, lease int64, turn uint8, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return false
 	}
 	j := s.slots.get(h)
-	if j.state != Active || j.flags&flagDelivered == 0 || j.qtime != lease || j.flags>>turnShift != turn {
+	if j.state != Active || j.flags&flagDelivered == 0 || j.qtime != lease || j.flags>>seqShift != turn {
 		return false
 	}
 	if j.flags&flagEvictable != 0 {
@@ -255,7 +258,7 @@ func (s *Shard) Return(now int64, id *ID, lease int64, turn uint8, fx *Effects) 
 
 // Dequeue takes a job out of its queue without delivering it. An at-least-once job comes back after its retry time.
 func (s *Shard) Dequeue(now int64, id *ID, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return false
 	}
@@ -285,7 +288,7 @@ func (s *Shard) Working(now int64, id *ID, fx *Effects) (retry uint32, err error
 // WorkingOn is Working for the delivery with a token, or 0. ErrTooLate keeps a broken consumer from holding a job that it
 // does not have. The token of the latest delivery proves that it has the job, so it may go on until the TTL ends.
 func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry uint32, err error) {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return 0, ErrNoJob
 	}
@@ -317,7 +320,7 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 	})
 	s.logState(h, true, fx)
 	if tell {
-		s.sendLeased(now, h, s.others(h), MsgWorking, fx)
+		s.sendLeased(now, h, s.others(h), true, fx)
 	}
 	return j.retry, nil
 }
@@ -326,7 +329,7 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 // delay or back-off, or it dies. Nack returns false for unknown, queued and dead jobs, for those that back off already,
 // and for at-most-once jobs that were delivered.
 func (s *Shard) Nack(now int64, id *ID, how *Refusal, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 || planted.Is(planted.DroppedNack) {
 		return h != 0
 	}
@@ -336,7 +339,7 @@ func (s *Shard) Nack(now int64, id *ID, how *Refusal, fx *Effects) bool {
 // Bury makes an active or queued job dead. reason has up to MaxReason bytes; empty: none. It returns false for other
 // jobs, and for at-most-once jobs that were delivered.
 func (s *Shard) Bury(now int64, id *ID, reason []byte, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return false
 	}
@@ -374,7 +377,7 @@ func (s *Shard) Kick(now int64, name []byte, after int64, n int, fx *Effects) (d
 
 // KickJob puts a dead job back, and reports whether it was dead.
 func (s *Shard) KickJob(now int64, id *ID, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 || s.slots.get(h).state != Dead || s.generation(h) >= lastGeneration {
 		return false
 	}
@@ -385,37 +388,15 @@ func (s *Shard) KickJob(now int64, id *ID, fx *Effects) bool {
 // Promote changes the priority of a job, and tells the other holders once. It returns false for unknown and
 // acknowledged jobs.
 func (s *Shard) Promote(now int64, id *ID, priority uint32, fx *Effects) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 || s.slots.get(h).state == Acked {
 		return false
 	}
 	a := s.addAttributes(h)
 	s.setPriority(h, priority, saturate(a.priorityChanges))
 	s.logStateAndAttributes(h, true, fx)
-	s.sendUpdate(now, h, s.others(h), MsgUpdate, fx)
+	s.sendUpdate(h, s.others(h), fx)
 	return true
-}
-
-// SetPause sets the pause of a queue. If that makes jobs deliverable, waiting consumers get them. With bcast, it is
-// valid for all nodes. It refuses with ErrTooManyQueues, ErrTooManySettings or ErrNoMemory, and changes nothing then.
-func (s *Shard) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Effects) error {
-	if p != 0 && !s.mayName(name) {
-		return ErrNoMemory
-	}
-	if bcast {
-		if err := s.MaySet(name); err != nil {
-			return err
-		}
-	}
-	q, err := s.queueToPause(name, p)
-	if err != nil {
-		return err
-	}
-	if bcast {
-		s.pauseAll(now, name, p, fx)
-	}
-	s.pauseQueue(now, q, p, fx)
-	return nil
 }
 
 // OrphanAck returns until when the acknowledgement of a job is kept that is not known here. ok is false if there is

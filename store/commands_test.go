@@ -35,7 +35,7 @@ func TestLeaseBeginsWithDelivery(t *testing.T) {
 	require.Equal(t, Active, r.get(id).State)
 	r.pass(0.1)
 	require.Equal(t, Queued, r.get(id).State)
-	require.EqualValues(t, 1, r.get(id).Extra)
+	require.EqualValues(t, 1, r.get(id).Redeliveries)
 	require.EqualValues(t, 0, r.get(id).Nacks)
 }
 
@@ -55,7 +55,7 @@ func TestDelay(t *testing.T) {
 		require.Empty(t, r.fetch("q", 1))
 		r.pass(0.001)
 		require.Equal(t, []string{"later"}, r.fetch("q", 1))
-		require.EqualValues(t, 0, r.get(id).Extra, "the first delivery is not an extra one")
+		require.EqualValues(t, 0, r.get(id).Redeliveries, "the first delivery is not an redeliveries one")
 	}
 }
 
@@ -134,14 +134,14 @@ func TestReturnDoesNotCountAsDelivery(t *testing.T) {
 		spec.Retry = retry
 		id := r.add(spec)
 		r.fetch("q", 1)
-		lease, turn := r.get(id).NextQueue, r.get(id).Turn
+		lease, turn := r.get(id).NextQueue, r.get(id).DeliverySeq
 		require.False(t, r.s.Return(r.now, &id, lease+1, turn, &r.fx), "the lease of another delivery")
 		require.False(t, r.s.Return(r.now, &id, lease, turn-1, &r.fx), "another delivery of the same millisecond")
 		require.True(t, r.s.Return(r.now, &id, lease, turn, &r.fx))
 		require.False(t, r.s.Return(r.now, &id, lease, turn, &r.fx), "twice")
 		j := r.get(id)
 		require.Equal(t, Queued, j.State)
-		require.Zero(t, j.Nacks+j.Extra)
+		require.Zero(t, j.Nacks+j.Redeliveries)
 		st, _ := r.s.Stat(r.now, []byte("q"), false)
 		events := &st.Counts.Events
 		require.EqualValues(t, 2, events[EventQueued])
@@ -164,7 +164,7 @@ func TestCounters(t *testing.T) {
 	require.True(t, r.s.Nack(r.now, &id, nil, &r.fx))
 	j := r.get(id)
 	require.EqualValues(t, 1, j.Nacks)
-	require.EqualValues(t, 1, j.Extra)
+	require.EqualValues(t, 1, j.Redeliveries)
 	for range math.MaxUint16 + 10 {
 		r.s.Dequeue(r.now, &id, &r.fx)
 		r.s.Nack(r.now, &id, nil, &r.fx)

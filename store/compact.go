@@ -1,5 +1,9 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/settings"
+)
+
 // A segment of the log can go when none of its records is needed any more. This file counts the needed bytes of each
 // segment, and writes records again so that old segments can go. server/node decides when.
 
@@ -43,7 +47,7 @@ func (s *jobTable) Live(yield func(segment uint32, bytes int64)) {
 // position to continue from, -1 at the end. need is the size of a record that exceeds most by itself, otherwise 0.
 func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects) (next int64, need int) {
 	if pos == 0 {
-		s.rewritten.settings, s.rewritten.schedules = cursor{}, cursor{}
+		s.rewritten = settings.Cursor{}
 	}
 	start := len(fx.Journal.Buf)
 	fits := func(size int64) bool {
@@ -82,7 +86,7 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 		}
 		s.logClock(fx)
 	}
-	if pos == queuePositions && !(s.rewriteSettings(below, fits, fx) && s.rewriteKeys(below, fits, fx) && s.rewriteSchedules(below, fits, fx)) {
+	if pos == queuePositions && !(s.rewriteEntries(below, fits, fx) && s.rewriteKeys(below, fits, fx)) {
 		return pos, need
 	}
 	for ; n > 0 && pos-queuePositions < int64(len(s.queues)); n-- {

@@ -1,24 +1,28 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/nodeset"
+)
+
 // copies has what a shard knows about a job on other nodes: which nodes hold it, and at which node it is queued or
 // leased. A job that only this node ever held has none.
 type copies struct {
-	holders  uint64 // nodes that may hold the job, by number; jobTable.wide has those from 64 on
-	pending  uint64 // of these, those that do not count as copies; see jobTable.pending
-	actAt    int64  // when the protocol has something to do for the job, milliseconds; 0: never
-	until    int64  // until when the location is valid, if it is that of another node
-	node     uint16 // the node that has the job, if the location is known
-	sync     uint16 // the number of copies that ADDJOB waits for
-	number   uint32 // of the latest statement that this node made or heard
-	flags    uint16
-	location location // where the job is at node
-	tries    uint8    // how often actAt was moved
-	asked    asked    // how far the holders were asked whether the job may be queued here
-	turn     uint8    // counts how often this node gave the job away
+	holders   uint64 // nodes that may hold the job, by number; jobTable.wide has those from 64 on
+	pending   uint64 // of these, those that do not count as copies; see jobTable.pending
+	actAt     int64  // when the protocol has something to do for the job, milliseconds; 0: never
+	until     int64  // until when the location is valid, if it is that of another node
+	node      uint16 // the node that has the job, if the location is known
+	sync      uint16 // the number of copies that ADDJOB waits for
+	number    uint32 // of the latest announcement that this node made or heard
+	flags     uint16
+	location  location // where the job is at node
+	tries     uint8    // how often actAt was moved
+	asked     asked    // how far the holders were asked whether the job may be queued here
+	handovers uint8    // how often this node has handed the job over
 }
 
-// location says where a job is: in the queue of a node, or leased to a consumer of that node. A statement (QUEUED,
-// LEASED, WORKING) tells other nodes. See "Which node has the job" in replication/DESIGN.md.
+// location says where a job is: in the queue of a node, or leased to a consumer of that node. An announcement (QUEUED,
+// LEASED, WORKING) tells other nodes. See "Which node has the job" in PROTOCOL.md.
 type location uint8
 
 const (
@@ -41,18 +45,18 @@ const (
 
 // Flags of copies.
 const (
-	flagPresent   = 1 << iota // the job has copies: this is not an empty place
-	flagSpreading             // this node makes copies until enough nodes hold the job
-	flagExternal              // this node holds no copy itself
-	flagMoved                 // an at-most-once job that belongs to another node now: this one must not deliver it
-	flagDraining              // another node was asked to take over this node's copy
-	flagWide                  // jobTable.wide has more holders
-	flagGiving                // given away by a node that stops, and not yet answered; see Retire
-	flagLost                  // read from the log; this node searches for the node that has the job now
-	flagWasQueued             // and it was in the queue of this node
-	flagRepairing             // with flagSpreading: a copy was lost; see protocol_repair.go
-	flagDeleted               // of an acknowledged job: it was deleted or moved to another queue, not done
-	flagAstray                // of an acknowledged at-most-once job: it may be at a node that is not among its holders
+	flagPresent     = 1 << iota // the job has copies: this is not an empty place
+	flagSpreading               // this node makes copies until enough nodes hold the job
+	flagExternal                // this node holds no copy itself
+	flagMoved                   // an at-most-once job that belongs to another node now: this one must not deliver it
+	flagDraining                // another node was asked to take over this node's copy
+	flagWide                    // jobTable.wide has more holders
+	flagHandingOver             // given away by a node that stops, and not yet answered; see Retire
+	flagUnlocated               // read from the log; this node searches for the node that has the job now
+	flagWasQueued               // and it was in the queue of this node
+	flagRepairing               // with flagSpreading: a copy was lost; see protocol_repair.go
+	flagDeleted                 // of an acknowledged job: it was deleted or moved to another queue, not done
+	flagAstray                  // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 )
 
 // copiesSize is the size of copies in bytes, and what Used counts for them.
@@ -112,9 +116,9 @@ func (s *jobTable) dropCopies(h uint32) {
 func (s *jobTable) holders(h uint32) Set {
 	c := s.slots.copies(h)
 	if c == nil {
-		return Set{low: 1 << Self}
+		return nodeset.FromParts(1<<Self, nil)
 	}
-	return Set{c.holders, s.wide[h].holders}
+	return nodeset.FromParts(c.holders, s.wide[h].holders)
 }
 
 // isExternal reports whether this node only looks for holders of a new job, and keeps no copy itself.
@@ -133,7 +137,7 @@ func (s *jobTable) pending(h uint32) Set {
 	if c == nil {
 		return Set{}
 	}
-	return Set{c.pending, s.wide[h].pending}
+	return nodeset.FromParts(c.pending, s.wide[h].pending)
 }
 
 // confirmed returns the holders of a job that are not pending.
@@ -154,8 +158,10 @@ func (s *jobTable) setHolders(h uint32, to Set) bool {
 	if c.flags&flagSpreading != 0 || s.slots.get(h).state == Acked {
 		pending = pending.Or(to.Minus(was))
 	}
-	c.holders, c.pending = to.low, pending.low
-	s.setWide(h, c, to.high, pending.high)
+	var high wide
+	c.holders, high.holders = to.Parts()
+	c.pending, high.pending = pending.Parts()
+	s.setWide(h, c, high.holders, high.pending)
 	if s.slots.get(h).state == Dead {
 		s.countDead(h, true)
 	}
@@ -174,8 +180,9 @@ func (s *jobTable) addHolders(h uint32, more Set, fx *Effects) bool {
 // setPending sets which of the holders of a job are pending.
 func (s *jobTable) setPending(h uint32, to Set) {
 	if c := s.slots.copies(h); c != nil {
-		c.pending = to.low
-		s.setWide(h, c, s.wide[h].holders, to.high)
+		low, high := to.Parts()
+		c.pending = low
+		s.setWide(h, c, s.wide[h].holders, high)
 	}
 }
 
@@ -198,35 +205,35 @@ func (s *jobTable) setWide(h uint32, c *copies, holders, pending []uint16) {
 }
 
 // setOwn notes that this node has the job now, in its queue or leased to a consumer. The number makes this newer than
-// every statement that the node has heard. A nil c is ignored: then no other node needs to know.
+// every announcement that the node has heard. A nil c is ignored: then no other node needs to know.
 func (c *copies) setOwn(l location) {
 	if c == nil {
 		return
 	}
 	c.location, c.node = l, Self
-	c.flags &^= flagLost | flagWasQueued
+	c.flags &^= flagUnlocated | flagWasQueued
 	c.number++
 }
 
-// clientWeight is added to the number of a statement that follows from a client's command. The client may talk to a
-// node that has not heard the latest statement yet, and its command must win all the same.
+// clientWeight is added to the number of an announcement that follows from a client's command. The client may talk to a
+// node that has not heard the latest announcement yet, and its command must win all the same.
 const clientWeight = 16
 
-// preferClient makes the next statement win because a client caused it.
+// preferClient makes the next announcement win because a client caused it.
 func (c *copies) preferClient() {
 	if c != nil {
 		c.number += clientWeight
 	}
 }
 
-// observe takes note of the number of a statement, accepted or not. The next own statement will have a higher one.
+// observe takes note of the number of an announcement, accepted or not. The next own announcement will have a higher one.
 func (c *copies) observe(number uint32) {
 	if later(number, c.number) {
 		c.number = number
 	}
 }
 
-// later reports whether statement number a is newer than b. Numbers may wrap around; of two different numbers one is
+// later reports whether announcement number a is newer than b. Numbers may wrap around; of two different numbers one is
 // always newer.
 func later(a, b uint32) bool { return int32(a-b) > 0 || a-b == 1<<31 && a > b }
 

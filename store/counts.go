@@ -1,5 +1,9 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/settings"
+)
+
 // Class is where a job is in its life. It distinguishes more cases than State.
 type Class uint8
 
@@ -13,6 +17,9 @@ const (
 	ClassDead
 	numJobClasses
 )
+
+// The replicated table has a purge time for each class.
+var _ [settings.NumClasses]int = [numJobClasses]int{}
 
 // class returns the class of a job.
 func (s *jobTable) class(h uint32) Class {
@@ -104,7 +111,7 @@ const (
 	numEvents
 )
 
-// Counts has the figures of a queue, or of all queues of a shard or node. The number of an event never falls.
+// Counts has the statistics of a queue, or of all queues of a shard or node. The number of an event never falls.
 type Counts struct {
 	Jobs   [numJobClasses]int // by Class
 	Events [numEvents]uint64  // since the queue became live, or the node started

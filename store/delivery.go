@@ -143,7 +143,7 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	s.reschedule(h, func() {
 		j.state, j.qtime = Active, 0
 		j.flags |= flagDelivered
-		j.flags += 1 << turnShift
+		j.flags += 1 << seqShift
 		if j.retry > 0 {
 			j.qtime = planted.Clock(now) + int64(j.retry)*1000
 		} else {
@@ -167,7 +167,7 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	s.logState(h, j.retry == 0, fx)
 	token := s.newToken(now, &j.id, how.Token, fx)
 	if j.retry > 0 && s.slots.copies(h) != nil && token != 0 {
-		s.sendLeased(now, h, s.others(h), MsgLeased, fx)
+		s.sendLeased(now, h, s.others(h), false, fx)
 	}
 	view := s.jobView(h)
 	view.Token = token
@@ -204,7 +204,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 		s.countJobEvent(j, EventNacked)
 	case a != nil && a.flags&attrBackingOff != 0: // counted when the delivery failed
 	case why <= byClient && again:
-		j.extra = saturate(j.extra)
+		j.redeliveries = saturate(j.redeliveries)
 		if why == byTimer {
 			s.countJobEvent(j, EventRetried)
 		}
@@ -217,12 +217,9 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 		s.countEvent(q, EventReturned)
 	}
 	asked := c != nil && c.asked != askNever
-	if others := s.others(h); why <= byNack && (again || asked || why == byNack) && !others.Empty() {
-		var flags uint8
-		if why != byTimer {
-			flags = FlagForced
-		}
-		s.sendQueued(now, h, others, flags, fx)
+	othersMayExpectIt := again || asked || why == byNack
+	if others := s.others(h); why <= byNack && othersMayExpectIt && !others.Empty() {
+		s.sendQueued(h, others, why != byTimer, fx)
 	}
 	if a != nil && why <= byNack {
 		s.logStateAndAttributes(h, true, fx)

@@ -18,7 +18,7 @@
 //	delivery.go, failures.go  into the queue, out to a consumer, back again
 //	timers.go                 the end of a DELAY, a lease, a TTL
 //	protocol.go               what happens on other nodes; it lists the files that follow
-//	figures.go                which node counts a job that several nodes hold
+//	statistics.go                which node counts a job that several nodes hold
 //	table.go                  how jobs are kept; slots.go, index.go, arena.go and wheel.go are its parts
 //	log.go, replay.go         how jobs get into the log and back
 package store

@@ -2,16 +2,14 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
-)
 
-// ErrCorrupt says that bytes are not what a node writes.
-var ErrCorrupt = errors.New("store: corrupt job encoding")
+	"github.com/disqo/disqo/store/wire"
+)
 
 // The encoding of a job, little-endian:
 //
 //	version 1 | state 1 | id 24 | created 8 | expires 8 | next queue 8 |
-//	delay 4 | retry 4 | repl 2 | nacks 2 | extra 2 |
+//	delay 4 | retry 4 | repl 2 | nacks 2 | redeliveries 2 |
 //	queue length 4 | body length 4 | queue | body
 //
 // Times are as in Job.
@@ -30,7 +28,7 @@ func AppendJob(dst []byte, j *Job) []byte {
 	}
 	dst = le.AppendUint32(dst, j.Delay)
 	dst = le.AppendUint32(dst, j.Retry)
-	for _, n := range [...]uint16{j.Repl, j.Nacks, j.Extra} {
+	for _, n := range [...]uint16{j.Repl, j.Nacks, j.Redeliveries} {
 		dst = le.AppendUint16(dst, n)
 	}
 	dst = le.AppendUint32(dst, uint32(len(j.Queue)))
@@ -43,10 +41,10 @@ func AppendJob(dst []byte, j *Job) []byte {
 // src. Errors wrap ErrCorrupt and name the wrong field.
 func (j *Job) decode(src []byte) (name []byte, err error) {
 	if len(src) < encodingHeader {
-		return nil, corrupt("%d bytes are fewer than a header's %d", len(src), encodingHeader)
+		return nil, wire.Corrupt("%d bytes are fewer than a header's %d", len(src), encodingHeader)
 	}
 	if src[0] != encodingVersion {
-		return nil, corrupt("version %d, this program reads %d", src[0], encodingVersion)
+		return nil, wire.Corrupt("version %d, this program reads %d", src[0], encodingVersion)
 	}
 	le := binary.LittleEndian
 	j.State, j.ID = State(src[1]), ID(src[2:26])
@@ -54,12 +52,12 @@ func (j *Job) decode(src []byte) (name []byte, err error) {
 		*t = int64(le.Uint64(src[26+8*i:]))
 	}
 	j.Delay, j.Retry = le.Uint32(src[50:]), le.Uint32(src[54:])
-	for i, n := range [...]*uint16{&j.Repl, &j.Nacks, &j.Extra} {
+	for i, n := range [...]*uint16{&j.Repl, &j.Nacks, &j.Redeliveries} {
 		*n = le.Uint16(src[58+2*i:])
 	}
 	queue, body := uint64(le.Uint32(src[64:])), uint64(le.Uint32(src[68:]))
 	if rest := uint64(len(src) - encodingHeader); queue+body != rest {
-		return nil, corrupt("queue of %d and body of %d bytes in %d", queue, body, rest)
+		return nil, wire.Corrupt("queue of %d and body of %d bytes in %d", queue, body, rest)
 	}
 	name = src[encodingHeader : encodingHeader+queue]
 	j.Body = src[encodingHeader+queue:]
@@ -70,23 +68,17 @@ func (j *Job) decode(src []byte) (name []byte, err error) {
 func (j *Job) validate(queue []byte) error {
 	switch {
 	case j.State >= NumStates:
-		return corrupt("state %d", j.State)
-	case j.Created < 0 || !possible(j.Expires) || !possible(j.NextQueue):
-		return corrupt("impossible time")
+		return wire.Corrupt("state %d", j.State)
+	case j.Created < 0 || !wire.ValidTime(j.Expires) || !wire.ValidTime(j.NextQueue):
+		return wire.Corrupt("impossible time")
 	case j.Repl == 0:
-		return corrupt("replicated to no node")
-	case j.ID == ID{}:
-		return corrupt("an id of zeros")
-	case j.ID.AtMostOnce() != (j.Retry == 0):
-		return corrupt("retry %d contradicts the id %s", j.Retry, j.ID)
-	case j.ID.Hash() != Hash16(queue):
-		return corrupt("id %s is of another queue", j.ID)
+		return wire.Corrupt("replicated to no node")
+	}
+	if err := j.ID.Check(queue, j.Retry == 0); err != nil {
+		return wire.Corrupt("%s", err)
 	}
 	return nil
 }
 
-// maxTime is later than any time of a job: milliseconds, in 2200 years.
-const maxTime = 1 << 46
-
-// possible reports whether a time in milliseconds can be that of a job.
-func possible(ms int64) bool { return 0 <= ms && ms < maxTime }
+// maxTime is later than any time of a job, in milliseconds.
+const maxTime = wire.MaxTime

@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/jobid"
 )
 
 func sampleJob() *Job {
 	return &Job{
-		ID: NewID(Hash16([]byte("mail")), [2]uint64{1, 2}, [4]byte{3}, 60, false), Queue: "mail", Body: []byte("hello\x00\r\n"),
-		State: Queued, Repl: 3, Nacks: 4, Extra: 5, Delay: 6, Retry: 7, Created: 8, Expires: 9, NextQueue: 10,
+		ID: jobid.New(Hash16([]byte("mail")), [2]uint64{1, 2}, [4]byte{3}, 60, false), Queue: "mail", Body: []byte("hello\x00\r\n"),
+		State: Queued, Repl: 3, Nacks: 4, Redeliveries: 5, Delay: 6, Retry: 7, Created: 8, Expires: 9, NextQueue: 10,
 	}
 }
 

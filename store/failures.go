@@ -71,7 +71,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	if s.leased(h, j, s.slots.copies(h)) {
-		s.expiredLeases.Add(&j.id, j.flags>>turnShift)
+		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
 	}
 	a := s.slots.attributes(h)
 	if a == nil || !j.returns() || !a.countFailure() {
@@ -86,7 +86,7 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	if a.exhausted() {
 		s.setReason(h, a, fmt.Appendf(nil, "not acknowledged within %d s", j.retry))
 	}
-	j.extra = saturate(j.extra)
+	j.redeliveries = saturate(j.redeliveries)
 	s.countJobEvent(j, EventRetried)
 	s.dieOrBackOff(now, h, wait, fx)
 }
@@ -141,7 +141,7 @@ func (s *protocol) backOff(now int64, h uint32, wait int64, fx *Effects) {
 	})
 	s.logStateAndAttributes(h, true, fx)
 	if c != nil {
-		s.sendLeased(now, h, s.others(h), MsgWorking, fx)
+		s.sendLeased(now, h, s.others(h), true, fx)
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *protocol) leaseReplaced(now int64, h uint32, nacked bool, by uint16, fx
 		s.die(now, h, fx)
 	default:
 		s.logStateAndAttributes(h, false, fx)
-		s.sendUpdate(now, h, SetOf(by), MsgUpdate, fx)
+		s.sendUpdate(h, SetOf(by), fx)
 	}
 }
 
@@ -179,7 +179,7 @@ const lastGeneration = 1<<32 - 3
 func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	a.generation++
-	a.tries, j.nacks, j.extra = 0, 0, 0
+	a.tries, j.nacks, j.redeliveries = 0, 0, 0
 	s.revive(now, h)
 	s.countJobEvent(j, EventKicked)
 	s.slots.copies(h).preferClient()
@@ -187,7 +187,7 @@ func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 	s.logStateAndAttributes(h, true, fx)
 	s.announceUpdate(now, h, fx)
 	if others := s.others(h); !others.Empty() {
-		s.sendQueued(now, h, others, FlagForced, fx)
+		s.sendQueued(h, others, true, fx)
 	}
 	s.serveWaiters(now, q, fx)
 }

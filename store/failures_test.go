@@ -46,7 +46,7 @@ func TestFreeNack(t *testing.T) {
 	for _, id := range []ID{limited, plain} {
 		j := r.get(id)
 		require.Equal(t, Queued, j.State)
-		require.Zero(t, int(j.Nacks)+int(j.Extra)+int(j.Attributes.Tries))
+		require.Zero(t, int(j.Nacks)+int(j.Redeliveries)+int(j.Attributes.Tries))
 		require.Equal(t, "busy", string(j.Attributes.Reason))
 	}
 }
@@ -62,7 +62,7 @@ func TestMaxTries(t *testing.T) {
 	require.EqualValues(t, 1, r.get(id).Attributes.Tries)
 	r.fetch("q", 1)
 	j := r.get(id)
-	require.True(t, r.s.Return(r.now, &id, j.NextQueue, j.Turn, &r.fx))
+	require.True(t, r.s.Return(r.now, &id, j.NextQueue, j.DeliverySeq, &r.fx))
 	r.fetch("q", 1)
 	require.True(t, r.s.Enqueue(r.now, &id, &r.fx))
 	require.EqualValues(t, 1, r.get(id).Attributes.Tries)
@@ -98,7 +98,7 @@ func TestMaxTries(t *testing.T) {
 	r.check()
 	j = r.get(id)
 	require.Equal(t, Queued, j.State)
-	require.Zero(t, int(j.Attributes.Tries)+int(j.Nacks)+int(j.Extra))
+	require.Zero(t, int(j.Attributes.Tries)+int(j.Nacks)+int(j.Redeliveries))
 	require.Equal(t, "not acknowledged within 10 s", string(j.Attributes.Reason))
 	require.Zero(t, r.kick("q", 10))
 	require.False(t, r.s.KickJob(r.now, &id, &r.fx))
@@ -156,7 +156,7 @@ func TestBackOff(t *testing.T) {
 		require.Equal(t, Queued, r.get(id).State)
 	}
 	require.EqualValues(t, 4, r.get(id).Nacks)
-	require.EqualValues(t, 3, r.get(id).Extra)
+	require.EqualValues(t, 3, r.get(id).Redeliveries)
 	r.fetch("q", 1)
 	require.True(t, r.nack(id, &Refusal{Delay: 100}))
 	require.Equal(t, r.now+100_000, r.get(id).NextQueue)

@@ -48,24 +48,24 @@ type Spec struct {
 
 // Job is a view of a job. Its memory belongs to the store and is valid only during the call that passed it.
 type Job struct {
-	ID         ID
-	Queue      string
-	Body       []byte
-	State      State
-	Repl       uint16
-	Nacks      uint16
-	Extra      uint16      // deliveries after the first, as far as known
-	Delay      uint32      // seconds
-	Retry      uint32      // seconds
-	Created    int64       // nanoseconds since the epoch
-	Expires    int64       // milliseconds since the epoch
-	NextQueue  int64       // milliseconds: when the job enters its queue (again); 0: never
-	Turn       uint8       // the number of its latest delivery here, modulo 16
-	Token      int64       // of a delivery, if the consumer wants one; see tokens.go
-	Attributes *Attributes // nil: the job has none
-	Key        string      // only in the view of Get; "": it has none
-	Holders    Set         // nodes that may hold the job
-	Confirmed  Set         // of these: in WaitRepl those that said that they hold it, in Acked those that know of the acknowledgement
+	ID           ID
+	Queue        string
+	Body         []byte
+	State        State
+	Repl         uint16
+	Nacks        uint16
+	Redeliveries uint16      // deliveries after the first, as far as known
+	Delay        uint32      // seconds
+	Retry        uint32      // seconds
+	Created      int64       // nanoseconds since the epoch
+	Expires      int64       // milliseconds since the epoch
+	NextQueue    int64       // milliseconds: when the job enters its queue (again); 0: never
+	DeliverySeq  uint8       // the number of its latest delivery here, modulo 16
+	Token        int64       // of a delivery, if the consumer wants one; see tokens.go
+	Attributes   *Attributes // nil: the job has none
+	Key          string      // only in the view of Get; "": it has none
+	Holders      Set         // nodes that may hold the job
+	Confirmed    Set         // of these: in WaitRepl those that said that they hold it, in Acked those that know of the acknowledgement
 }
 
 // Requeue returns when the job enters its queue (again), 0 for never. The holders of a queued job ask each other once
@@ -85,7 +85,7 @@ func nextPeriod(qtime int64, retry uint32, now int64) int64 {
 func (j *Job) slot() slot {
 	out := slot{
 		id: j.ID, ctime: j.Created, etime: j.Expires, qtime: j.NextQueue,
-		bodyLen: uint32(len(j.Body)), retry: j.Retry, nacks: j.Nacks, extra: j.Extra, repl: j.Repl, state: j.State,
+		bodyLen: uint32(len(j.Body)), retry: j.Retry, nacks: j.Nacks, redeliveries: j.Redeliveries, repl: j.Repl, state: j.State,
 	}
 	if j.Delay > 0 {
 		out.flags = flagDelay

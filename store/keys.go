@@ -5,6 +5,10 @@ import (
 	"encoding/binary"
 
 	"github.com/tidwall/btree"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A producer can give a job a key (ADDJOB ... UNIQUE). While the queue has the job, no other job with that key is added
@@ -22,7 +26,7 @@ type keyOwner struct {
 	added      int64     // when the job was added, in milliseconds; 0: not known
 	until      int64     // the key stays taken until then, also without the job; 0: it does not
 	over       bool      // this node has no live copy of the job any more: it is done, or was given away
-	given      bool      // until is when all nodes know who has got the job from this one
+	handedOver bool      // the job was handed over: answer "busy" until the time until
 	recordedIn uint32    // the log segment with its record, or a later one; 0: none
 	next       *keyOwner // another job with the same key
 
@@ -44,11 +48,11 @@ const (
 	keyFixed     = noteHead + len(ID{}) + 8 + 2 + 2 // bytes of its record, without names
 	MaxKey       = 512                              // bytes of a key
 	keyStartWait = 2000                             // milliseconds after a start in which a claim waits for nodes that may know that a job is done
-	keyGiven     = 1000                             // milliseconds until a question has been answered by all
+	keyHandover  = 1000                             // milliseconds until a question has been answered by all
 )
 
 func newKeys() *keys {
-	byID := func(a, b *keyOwner) bool { return compareIDs(a.id, b.id) < 0 }
+	byID := func(a, b *keyOwner) bool { return jobid.Compare(a.id, b.id) < 0 }
 	k := &keys{
 		byID: map[ID]*keyOwner{}, byName: map[keyName]*keyOwner{},
 		over: btree.NewBTreeGOptions(func(a, b *keyOwner) bool {
@@ -68,7 +72,9 @@ func newKeys() *keys {
 	return k
 }
 
-func (o *keyOwner) cost() int64 { return keyCost + stringCost(len(o.queue)) + stringCost(len(o.key)) }
+func (o *keyOwner) cost() int64 {
+	return keyCost + memory.StringCost(len(o.queue)) + memory.StringCost(len(o.key))
+}
 
 // keep notes that a key stays taken although its job is over.
 func (k *keys) keep(o *keyOwner) {
@@ -123,8 +129,8 @@ func (s *jobTable) setKey(id *ID, name keyName, added, until int64, fx *Effects)
 		s.keys.release(o)
 		o.over = false
 	}
-	if o.given {
-		o.until, o.given = 0, false
+	if o.handedOver {
+		o.until, o.handedOver = 0, false
 	}
 	o.until = max(o.until, until)
 	s.logKey(o, fx)
@@ -138,11 +144,11 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 	return o
 }
 
-// giveKey is called before this node forgets a job that it has given to another one. A node that asks both about the key
+// handOverKey is called before this node forgets a job that it has given to another one. A node that asks both about the key
 // may ask one too early and the other one too late. So for a moment, this one says that it is not settled who has the key.
-func (s *jobTable) giveKey(now int64, id *ID) {
+func (s *jobTable) handOverKey(now int64, id *ID) {
 	if o := s.keys.byID[*id]; o != nil && o.until == 0 {
-		o.until, o.given = now+keyGiven, true
+		o.until, o.handedOver = now+keyHandover, true
 	}
 }
 
@@ -199,7 +205,7 @@ func (s *jobTable) dropKey(o *keyOwner) {
 func (s *jobTable) dropOldKeys(now int64) {
 	for o, ok := s.keys.over.Min(); ok && o.until <= now; o, ok = s.keys.over.Min() {
 		s.keys.release(o)
-		if o.until = 0; s.index.find(&o.id) == 0 {
+		if o.until = 0; s.index.Find(&o.id) == 0 {
 			s.dropKey(o)
 		}
 	}
@@ -224,7 +230,7 @@ func (s *jobTable) logKey(o *keyOwner, fx *Effects) {
 	}
 	s.moveKeyRecord(o)
 	b := append(appendTimedNote(fx.Journal.Buf, o.id.Hash(), noteKey, s.logTime(o.added)), o.id[:]...)
-	b = appendSet(binary.LittleEndian.AppendUint64(b, uint64(s.logTime(o.until))), Set{}, s.limits.Nodes)
+	b = wire.AppendSet(binary.LittleEndian.AppendUint64(b, uint64(s.logTime(o.until))), Set{}, s.limits.Nodes)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(o.queue)))
 	fx.Journal.Buf = append(append(b, o.queue...), o.key...)
 	fx.Journal.end()
@@ -256,14 +262,14 @@ func (r *record) cutKey(src []byte, index NodeIndex) (err error) {
 		return nil
 	}
 	if len(src) < 8 {
-		return corrupt("the time of a key in %d bytes", len(src))
+		return wire.Corrupt("the time of a key in %d bytes", len(src))
 	}
 	r.until = int64(binary.LittleEndian.Uint64(src))
-	if _, src, err = cutSet(src[8:], index); err != nil {
+	if _, src, err = wire.CutSet(src[8:], index); err != nil {
 		return err
 	}
-	if len(src) < 2 || len(src)-2 <= int(binary.LittleEndian.Uint16(src)) || !possible(r.until) {
-		return corrupt("a key in %d bytes, taken until %d", len(src), r.until)
+	if len(src) < 2 || len(src)-2 <= int(binary.LittleEndian.Uint16(src)) || !wire.ValidTime(r.until) {
+		return wire.Corrupt("a key in %d bytes, taken until %d", len(src), r.until)
 	}
 	n := int(binary.LittleEndian.Uint16(src))
 	r.queue, r.key = src[2:2+n], string(src[2+n:])
@@ -297,7 +303,7 @@ func (s *jobTable) settleKeys(now int64) {
 			o.added = min(max(1, o.added+s.shift), maxTime-1)
 		}
 		if !s.lives(&o.id) {
-			s.endKey(&o.id, s.index.find(&o.id) == 0)
+			s.endKey(&o.id, s.index.Find(&o.id) == 0)
 		}
 	}
 	s.dropOldKeys(now)
@@ -305,12 +311,12 @@ func (s *jobTable) settleKeys(now int64) {
 
 // lives reports whether this node has a job that is not acknowledged.
 func (s *jobTable) lives(id *ID) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	return h != 0 && s.slots.get(h).state != Acked
 }
 
 // is reports whether this node has a job, in this state.
 func (s *jobTable) is(id *ID, state State) bool {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	return h != 0 && s.slots.get(h).state == state
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // addClaimed adds the jobs whose keys are free.
@@ -19,7 +21,7 @@ func (n *meshNode) addClaimed() {
 
 // addUnique adds a job with a key, and returns the id that the producer gets in the end.
 func (n *meshNode) addUnique(sp *Spec) func() ID {
-	copy(sp.ID[idNode:idTTL], n.id[:4])
+	copy(sp.ID.Node()[:], n.id[:4])
 	sp.Adder = adder{sp.ID}
 	waits, err := false, error(nil)
 	n.apply(func(s *Shard) { waits, err = s.Add(n.mesh.now, sp, &n.fx) })
@@ -336,9 +338,9 @@ func TestClaimOfAnAddedJob(t *testing.T) {
 	n := m.nodes[0]
 	answer := n.addUnique(m.unique("a", 1, 0))
 	m.pass(20)
-	require.NoError(t, n.s.Receive(m.now, 1, &Message{Kind: MsgClaim, ID: n.newID("q", false), Queue: []byte("q"), Key: "a"}, &n.fx))
-	reply, err := DecodeMessage(n.fx.Outbox.Mail[0].Kind, n.fx.Outbox.Buf, n.s.limits.Nodes)
+	require.NoError(t, n.s.Receive(m.now, 1, wire.Wrap(&wire.Claim{ID: n.newID("q", false), Queue: []byte("q"), Key: "a"}), &n.fx))
+	reply, err := wire.Decode(n.fx.Outbox.Mail[0].Kind, n.fx.Outbox.Buf, n.s.limits.Nodes)
 	require.NoError(t, err)
-	require.Zero(t, reply.Flags)
+	require.Equal(t, &wire.Claimed{ID: reply.ID}, reply.Message)
 	require.True(t, n.s.is(new(answer()), Queued))
 }

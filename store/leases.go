@@ -38,13 +38,13 @@ func (s *jobTable) extendLease(now int64, h uint32, j *slot, c *copies) bool {
 
 // Superseded reports whether the lease of a delivery by this node has ended, and another consumer got the job since.
 // What the first consumer says comes too late then.
-func (s *jobTable) Superseded(id *ID, turn uint8) bool {
-	h := s.index.find(id)
-	if h == 0 || !s.expiredLeases.Has(id, turn) {
+func (s *jobTable) Superseded(id *ID, seq uint8) bool {
+	h := s.index.Find(id)
+	if h == 0 || !s.expiredLeases.Has(id, seq) {
 		return false
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	return j.flags>>turnShift != turn || c != nil && c.location == locationLeased && c.node != Self
+	return j.flags>>seqShift != seq || c != nil && c.location == locationLeased && c.node != Self
 }
 
 // Deliveries remembers the last deliveriesMax deliveries that were added. The zero value is empty. An entry has 60
@@ -56,14 +56,14 @@ type Deliveries struct {
 
 const (
 	deliveriesMax = 1024
-	turnMask      = 1<<4 - 1
+	seqMask       = 1<<4 - 1
 )
 
-func deliveryKey(id *ID) uint64 { return binary.LittleEndian.Uint64(id[8:]) &^ turnMask }
+func deliveryKey(id *ID) uint64 { return binary.LittleEndian.Uint64(id[8:]) &^ seqMask }
 
-// Add remembers a delivery of a job. turn is Job.Turn.
-func (d *Deliveries) Add(id *ID, turn uint8) {
-	entry := deliveryKey(id) | uint64(turn&turnMask)
+// Add remembers a delivery of a job. seq is Job.DeliverySeq.
+func (d *Deliveries) Add(id *ID, seq uint8) {
+	entry := deliveryKey(id) | uint64(seq&seqMask)
 	if len(d.ring) < deliveriesMax {
 		d.ring = append(d.ring, entry)
 		return
@@ -72,21 +72,21 @@ func (d *Deliveries) Add(id *ID, turn uint8) {
 	d.next = (d.next + 1) % deliveriesMax
 }
 
-// Latest returns the Turn of the latest remembered delivery of a job.
-func (d *Deliveries) Latest(id *ID) (turn uint8, ok bool) {
+// Latest returns the DeliverySeq of the latest remembered delivery of a job.
+func (d *Deliveries) Latest(id *ID) (seq uint8, ok bool) {
 	key := deliveryKey(id)
 	for i := range d.ring {
 		at := (d.next + len(d.ring) - 1 - i) % len(d.ring)
-		if entry := d.ring[at]; entry&^turnMask == key {
-			return uint8(entry & turnMask), true
+		if entry := d.ring[at]; entry&^seqMask == key {
+			return uint8(entry & seqMask), true
 		}
 	}
 	return 0, false
 }
 
 // Has reports whether a delivery is remembered.
-func (d *Deliveries) Has(id *ID, turn uint8) bool {
-	entry := deliveryKey(id) | uint64(turn&turnMask)
+func (d *Deliveries) Has(id *ID, seq uint8) bool {
+	entry := deliveryKey(id) | uint64(seq&seqMask)
 	for _, e := range d.ring {
 		if e == entry {
 			return true

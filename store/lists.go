@@ -1,6 +1,10 @@
 package store
 
-import "math"
+import (
+	"math"
+
+	"github.com/disqo/disqo/store/arena"
+)
 
 // Clients of Redis use a queue as a list: they push to one of its ends and pop from either. One end is the tail: who
 // pushes there adds a job that is delivered last, like ADDJOB. A job that is pushed to the other end goes in front of
@@ -111,7 +115,7 @@ func (s *jobTable) takesLast(q *queue, side Side, fx *Effects) bool {
 }
 
 // ElementCost returns what Used counts for an element of that size.
-func ElementCost(size int) int64 { return jobCost + int64(chunkSize(size)) }
+func ElementCost(size int) int64 { return jobCost + int64(arena.ChunkSize(size)) }
 
 // Push adds jobs to one list, all of them or none, and then serves its waiting consumers. With existing, it adds them
 // only if a job is queued. It returns the length of the list, and for how many jobs the producer must wait.
@@ -154,7 +158,7 @@ func (s *Shard) PreparePush(now int64, name []byte) error {
 // undoPush removes the first elements of a push that has failed. Nobody has seen them.
 func (s *Shard) undoPush(now int64, added []Spec, fx *Effects) {
 	for i := range added {
-		h := s.index.find(&added[i].ID)
+		h := s.index.Find(&added[i].ID)
 		delete(s.adders, h)
 		s.discard(now, h, fx)
 	}

@@ -2,7 +2,8 @@ package store
 
 import (
 	"encoding/binary"
-	"fmt"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Journal has the records that a change writes to the log: one after the other in Buf, the i-th ending at Ends[i]. The
@@ -41,7 +42,7 @@ func (j *Journal) end() { j.Ends = append(j.Ends, len(j.Buf)) }
 // twice does no harm.
 const (
 	recPut   = 1 // flags 1 | job (AppendJob): replaces what is known of the job
-	recState = 2 // flags 1 | id 24 | state 1 | next queue 8 | nacks 2 | extra 2: the rest of the job stays as it is
+	recState = 2 // flags 1 | id 24 | state 1 | next queue 8 | nacks 2 | redeliveries 2: the rest of the job stays as it is
 	recDel   = 3 // id 24
 	recQueue = 4 // pause 1 | name: the settings of a queue
 	recFlush = 5 // low 2 | high 2: all jobs and settings of queues with a hash16 from low to high are gone
@@ -51,7 +52,7 @@ const (
 	recStateSet = 7 // as state | sync 2 | holders
 
 	// The same for a job with attributes; n may be 0.
-	recPutAttributes   = 8 // flags 1 | sync 2 | holders | attributes (appendAttributes) | job
+	recPutAttributes   = 8 // flags 1 | sync 2 | holders | attributes (wire.AppendAttributes) | job
 	recStateAttributes = 9 // as state | sync 2 | holders | attributes
 )
 
@@ -97,12 +98,13 @@ const (
 
 // PutSize returns the size of the record for adding the job.
 func (spec *Spec) PutSize() int {
-	return putFixed + len(spec.Queue) + len(spec.Body) + holdersSize(spec.Repl) + spec.Attributes.size() + keySize(spec.Queue, len(spec.Unique))
+	return putFixed + len(spec.Queue) + len(spec.Body) + holdersSize(spec.Repl) + recordSizeOf(spec.Attributes) + keySize(spec.Queue, len(spec.Unique))
 }
 
-// PutSize returns the size of the record for taking the job of a message. Its sender and this node become holders.
-func (m *Message) PutSize() int {
-	return putFixed + len(m.Job.Queue) + len(m.Job.Body) + holdersSize(uint16(m.Holders.Len()+2)) + m.Attributes.size() + keySize([]byte(m.Job.Queue), len(m.Key))
+// CopySize returns the size of the record for taking a copy. Its sender and this node become holders.
+func CopySize(c *wire.Copy) int {
+	holders, key := holdersSize(uint16(c.Holders.Len()+2)), keySize([]byte(c.Job.Queue), len(c.Key))
+	return putFixed + len(c.Job.Queue) + len(c.Job.Body) + holders + recordSizeOf(c.Attributes) + key
 }
 
 // holdersSize estimates what the holders of a job take in its record. The estimate depends on Repl only, so it does not
@@ -120,7 +122,7 @@ const holdersSizeMax = 8
 const MinPutSize = putFixed
 
 // StateSize bounds the records of a change that adds no job, for each job that it concerns, without reasons.
-const StateSize = stateSize + 4 + holdersSizeMax*20 + attributesFixed
+const StateSize = stateSize + 4 + holdersSizeMax*20 + wire.AttributesSize
 
 // putSize is what liveBytes counts for the record of a job. It changes only with the attributes and their reason.
 func (s *jobTable) putSize(h uint32) int64 {
@@ -137,7 +139,7 @@ func (s *jobTable) recordSize(h uint32) int64 {
 	j := s.slots.get(h)
 	size := putFixed + len(s.queues[j.queue].name) + int(j.bodyLen)
 	if s.slots.copies(h) != nil {
-		size += 2 + 2 + len(NodeID{})*min(s.holders(h).Len(), maxNodes)
+		size += 2 + 2 + len(NodeID{})*min(s.holders(h).Len(), wire.MaxNodes)
 	}
 	if a := s.slots.attributes(h); a != nil {
 		size += attributesRecord + int(a.reasonLen)
@@ -197,7 +199,7 @@ func (s *jobTable) noteRecord(h uint32) {
 func (s *jobTable) appendNewAttributes(dst []byte, a *attributes) []byte {
 	v := a.view(&s.arena)
 	a.flags &^= attrReasonNew
-	return appendAttributes(dst, &v)
+	return wire.AppendAttributes(dst, &v)
 }
 
 // appendHolders appends the holders of a job. c is nil if only this node ever held it.
@@ -206,7 +208,7 @@ func (s *jobTable) appendHolders(dst []byte, h uint32, c *copies) []byte {
 		return append(dst, 0, 0, 0, 0)
 	}
 	dst = binary.LittleEndian.AppendUint16(dst, c.sync)
-	return appendSet(dst, s.holders(h), s.limits.Nodes)
+	return wire.AppendSet(dst, s.holders(h), s.limits.Nodes)
 }
 
 // logState writes a record with the state of a job. If the log does not have the job yet, it writes nothing: Rewrite
@@ -221,7 +223,7 @@ func (s *jobTable) logState(h uint32, awaited bool, fx *Effects) {
 	b = append(b, byte(j.state))
 	b = binary.LittleEndian.AppendUint64(b, uint64(s.logTime(j.qtime)))
 	b = binary.LittleEndian.AppendUint16(b, j.nacks)
-	fx.Journal.Buf = binary.LittleEndian.AppendUint16(b, j.extra)
+	fx.Journal.Buf = binary.LittleEndian.AppendUint16(b, j.redeliveries)
 	fx.Journal.end()
 	fx.Journal.Awaited = fx.Journal.Awaited || awaited
 }
@@ -248,7 +250,7 @@ func (s *jobTable) logStateAndAttributes(h uint32, awaited bool, fx *Effects) {
 	if a.flags&attrReasonNew != 0 {
 		jn.Buf = s.appendNewAttributes(jn.Buf, a)
 	} else {
-		jn.Buf = appendAttributes(jn.Buf, s.attributesWithoutReason(h))
+		jn.Buf = wire.AppendAttributes(jn.Buf, s.attributesWithoutReason(h))
 	}
 	jn.Ends[len(jn.Ends)-1] = len(jn.Buf)
 }
@@ -311,14 +313,9 @@ func (s *jobTable) moveRecord(in *uint32, to uint32, size int64) {
 // logFlush writes a record that the shard, which has the hashes low to high, is empty.
 func (s *jobTable) logFlush(low, high uint16, fx *Effects) {
 	s.liveBytes, s.clock.recordedIn = tally{}, 0
-	for name, st := range s.settings.Scan { // they stay
-		if s.inLog(st.recordedIn) {
-			s.liveBytes.add(st.recordedIn, int64(settingFixed+len(name)))
-		}
-	}
-	for _, sc := range s.schedules.Scan {
-		if s.inLog(sc.recordedIn) {
-			s.liveBytes.add(sc.recordedIn, sc.recordSize())
+	for row := range s.settings.All { // they stay
+		if s.inLog(row.Segment) {
+			s.liveBytes.add(row.Segment, entryRecordSize(row.Entry))
 		}
 	}
 	if s.segment == 0 {
@@ -330,8 +327,4 @@ func (s *jobTable) logFlush(low, high uint16, fx *Effects) {
 	fx.Journal.end()
 	fx.Journal.Awaited = true
 	s.logClock(fx)
-}
-
-func corrupt(format string, a ...any) error {
-	return fmt.Errorf("%w: "+format, append([]any{ErrCorrupt}, a...)...)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // loggedShard is a testShard with a log, whose segments are in memory.
@@ -132,12 +134,12 @@ func (l *loggedShard) requireSame(fresh *testShard) {
 		}
 		want := *l.s.jobView(h)
 		got := fresh.get(want.ID)
-		want.Turn, got.Turn, got.Key = 0, 0, ""
+		want.DeliverySeq, got.DeliverySeq, got.Key = 0, 0, ""
 		if want.State == Queued || want.Holders.Len() > 1 && want.NextQueue < l.now+rejoinTime && want.Retry > 0 {
 			want.NextQueue, got.NextQueue = 0, 0
 		}
 		require.Equal(l.t, want, got)
-		a, b := l.s.slots.get(h), fresh.s.slots.get(fresh.s.index.find(&want.ID))
+		a, b := l.s.slots.get(h), fresh.s.slots.get(fresh.s.index.Find(&want.ID))
 		require.Equal(l.t, a.flags&(keptFlags|flagEvictable), b.flags&(keptFlags|flagEvictable))
 	}
 	for _, q := range l.s.queues {
@@ -178,7 +180,7 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 	case 4, 5:
 		lease, turn, last := int64(0), uint8(0), ID{}
 		_, err := l.s.Fetch(l.now, name, Taking{Token: l.rnd.IntN(3) == 0}, 1+l.rnd.IntN(4), &l.fx, func(j *Job) bool {
-			lease, turn, last = j.NextQueue, j.Turn, j.ID
+			lease, turn, last = j.NextQueue, j.DeliverySeq, j.ID
 			return true
 		})
 		require.NoError(l.t, err)
@@ -439,13 +441,13 @@ func TestRecordOfManyHoldersCanBeRead(t *testing.T) {
 	id := r.add(r.spec("q", "b"))
 	for i := range 3 {
 		var claimed Set
-		for k := range maxNodes / 2 {
+		for k := range wire.MaxNodes / 2 {
 			var node NodeID
-			binary.BigEndian.PutUint32(node[:], uint32(1<<24+i*maxNodes+k))
+			binary.BigEndian.PutUint32(node[:], uint32(1<<24+i*wire.MaxNodes+k))
 			*index = append(*index, node)
 			claimed = claimed.With(uint16(len(*index) - 1))
 		}
-		require.NoError(t, s.Receive(t0, 1, &Message{Kind: MsgHolders, ID: id, Holders: claimed}, &r.fx))
+		require.NoError(t, s.Receive(t0, 1, wire.Wrap(&wire.Holders{ID: id, Holders: claimed}), &r.fx))
 	}
 	fresh := NewShard(t0, Limits{Nodes: index})
 	from := 0
@@ -466,7 +468,7 @@ func TestRewriteKeepsToItsLimit(t *testing.T) {
 	}
 	for range 20 {
 		id, _ := n.add(m.spec("q", "b", 1, 1, 300))
-		n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, &Message{Kind: MsgHolders, ID: id, Holders: all}, &n.fx) })
+		n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, wire.Wrap(&wire.Holders{ID: id, Holders: all}), &n.fx) })
 	}
 	n.s.Attach(1, 1)
 	const limit = 4000

@@ -54,7 +54,7 @@ func (s *Shard) NewLink(from uint16) { s.dropDemandOf(from) }
 // Sweep checks the next n queues in turn. It drops those that have no queued or dead job, no consumer and no pause, and
 // were idle for longer than limit milliseconds.
 func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
-	s.dropEnded(now)
+	s.expireEntries(now)
 	for range min(n, len(s.queues)) {
 		s.sweepAt++
 		if s.sweepAt >= len(s.queues) {
@@ -118,7 +118,7 @@ func (s *Shard) Forget(now int64, node uint16, pos int64, n int, fx *Effects) in
 			return
 		}
 		if s.removeHolder(now, h, node, fx); s.slots.has(h) && s.slots.get(h).state != Acked {
-			s.askAll(now, h, s.others(h), fx)
+			s.askAll(h, s.others(h), fx)
 		}
 	})
 }
@@ -142,7 +142,7 @@ func (s *Shard) Drain(now, pos int64, n int, fx *Effects) (next int64) {
 // If a holder of an acknowledged job cannot be reached, another node keeps the acknowledgement.
 func (s *Shard) Retire(now, pos int64, n int, keeps, first bool, fx *Effects) (next int64, left int) {
 	if first && pos == 0 {
-		s.entrustOrphanAcks(now, fx)
+		s.entrustOrphanAcks(fx)
 	}
 	next = s.walk(pos, n, func(h uint32) {
 		if s.retireJob(now, h, keeps, first, fx) {
@@ -156,8 +156,8 @@ func (s *Shard) Retire(now, pos int64, n int, keeps, first bool, fx *Effects) (n
 // has them because all stop at the same time, this one finds them in its log after its start, and searches for them.
 func (s *Shard) TakeBack(now, pos int64, n int, fx *Effects) (next int64) {
 	return s.walk(pos, n, func(h uint32) {
-		if c := s.slots.copies(h); c != nil && c.flags&flagGiving != 0 {
-			s.takeBackGift(now, h, fx)
+		if c := s.slots.copies(h); c != nil && c.flags&flagHandingOver != 0 {
+			s.cancelHandover(now, h, fx)
 		}
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A node gets a copy of a job for which it has an orphan ack, but cannot take the copy. It keeps the orphan ack.
@@ -17,7 +19,7 @@ func TestOrphanAckIsKeptIfCopyIsRefused(t *testing.T) {
 	n.s.limits.Queues = noQuota{}
 	job := m.nodes[0].get(id)
 	n.apply(func(s *Shard) {
-		require.Error(t, s.Receive(m.now, 1, &Message{Kind: MsgReplJob, ID: id, Holders: SetOf(0, 1), Job: &job}, &n.fx))
+		require.Error(t, s.Receive(m.now, 1, wire.Wrap(&wire.ReplJob{Copy: wire.Copy{ID: id, Holders: SetOf(0, 1), Job: job.onWire(m.now)}}), &n.fx))
 	})
 	_, ok := n.s.OrphanAck(&id)
 	require.True(t, ok)
@@ -59,7 +61,7 @@ func TestOrphanAck(t *testing.T) {
 	require.False(t, m.nodes[stranger].ack(id))
 	m.pass(20)
 	require.Zero(t, m.jobCount())
-	require.Equal(t, map[Kind]int{MsgSetAck: 2, MsgGotAck: 2, MsgDelJob: 1}, m.sent)
+	require.Equal(t, map[wire.Kind]int{wire.KindSetAck: 2, wire.KindGotAck: 2, wire.KindDelJob: 1}, m.sent)
 
 	gone, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
 	m.nodes[0].start()
@@ -167,7 +169,7 @@ func TestAckReachesGivenJobInFlight(t *testing.T) {
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 30))
 	m.pass(5)
 	m.extraDelay[[2]int{0, 2}] = 400
-	require.NoError(t, m.nodes[0].s.Receive(m.now, 2, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}, &m.nodes[0].fx))
+	require.NoError(t, m.nodes[0].s.Receive(m.now, 2, wire.Wrap(&wire.NeedJobs{Queue: []byte("q"), Count: 1}), &m.nodes[0].fx))
 	m.nodes[0].applyEffects()
 	require.True(t, m.nodes[2].ack(id))
 	require.True(t, m.nodes[1].ack(id))
@@ -186,9 +188,9 @@ func TestAckReachesNodeThatGetsItsCopy(t *testing.T) {
 	m.pass(5)
 	m.nodes[1].start()
 	m.updateViews()
-	a.apply(func(s *Shard) { s.sendCheck(m.now, s.index.find(&id), SetOf(1), &a.fx) })
+	a.apply(func(s *Shard) { s.sendCheck(s.index.Find(&id), SetOf(1), &a.fx) })
 	m.pass(1)
-	a.apply(func(s *Shard) { s.sendCopy(m.now, s.index.find(&id), SetOf(1), &a.fx) })
+	a.apply(func(s *Shard) { s.sendCopy(m.now, s.index.Find(&id), SetOf(1), &a.fx) })
 	m.pass(1)
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 	require.True(t, a.ack(id))

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 func TestSynchronousReplication(t *testing.T) {
@@ -17,15 +19,15 @@ func TestSynchronousReplication(t *testing.T) {
 	require.Contains(t, m.nodes[0].added, id)
 	require.Equal(t, "queued", m.states(id)[0])
 	require.Equal(t, 2, m.countInState(id, "active"))
-	require.Equal(t, 2, m.sent[MsgReplJob])
-	require.Equal(t, 2, m.sent[MsgGotJob])
+	require.Equal(t, 2, m.sent[wire.KindReplJob])
+	require.Equal(t, 2, m.sent[wire.KindGotJob])
 
 	require.Equal(t, []string{"b"}, m.nodes[0].fetch("q", 1))
 	clear(m.sent)
 	require.True(t, m.nodes[0].ack(id))
 	m.pass(10)
 	require.Zero(t, m.jobCount())
-	require.Equal(t, map[Kind]int{MsgSetAck: 2, MsgGotAck: 2, MsgDelJob: 2}, m.sent, "an ACK costs 3(R-1) messages and no broadcast")
+	require.Equal(t, map[wire.Kind]int{wire.KindSetAck: 2, wire.KindGotAck: 2, wire.KindDelJob: 2}, m.sent, "an ACK costs 3(R-1) messages and no broadcast")
 }
 
 func TestSilentNodeIsReplaced(t *testing.T) {
@@ -50,7 +52,7 @@ func TestMissingCopiesAreMadeLater(t *testing.T) {
 	require.Contains(t, m.nodes[0].added, id)
 	m.pass(60_000)
 	require.Equal(t, []string{"queued", "active", "down"}, m.states(id))
-	require.Less(t, m.sent[MsgReplJob], 5, "a node that is down is not asked")
+	require.Less(t, m.sent[wire.KindReplJob], 5, "a node that is down is not asked")
 	m.nodes[2].alive = true
 	m.updateViews()
 	m.pass(5000)

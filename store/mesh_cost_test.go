@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // TestMessagesPerJob counts the messages for a job, with 3 nodes and with 100. There must not be more than in Disque.
@@ -23,9 +25,9 @@ func TestMessagesPerJob(t *testing.T) {
 			m.pass(5)
 		}
 		require.Zero(t, m.jobCount())
-		want := map[Kind]int{
-			MsgReplJob: 2 * jobs, MsgGotJob: 2 * jobs, // 2(R-1)
-			MsgSetAck: 2 * jobs, MsgGotAck: 2 * jobs, MsgDelJob: 2 * jobs, // 3(R-1), and no broadcast
+		want := map[wire.Kind]int{
+			wire.KindReplJob: 2 * jobs, wire.KindGotJob: 2 * jobs, // 2(R-1)
+			wire.KindSetAck: 2 * jobs, wire.KindGotAck: 2 * jobs, wire.KindDelJob: 2 * jobs, // 3(R-1), and no broadcast
 		}
 		require.Equal(t, want, m.sent, "%d nodes", nodes)
 
@@ -36,8 +38,8 @@ func TestMessagesPerJob(t *testing.T) {
 		m.pass(10)
 		clear(m.sent)
 		m.pass(300_000)
-		require.LessOrEqual(t, m.sent[MsgWillQueue], 11*2)
-		require.LessOrEqual(t, m.sent[MsgQueued], 11*2)
+		require.LessOrEqual(t, m.sent[wire.KindWillQueue], 11*2)
+		require.LessOrEqual(t, m.sent[wire.KindQueued], 11*2)
 		require.Len(t, m.sent, 2, "%d nodes: %v", nodes, m.sent)
 		t.Log(nodes, "nodes, 300 s in the queue, RETRY 30:", m.sent)
 	}
@@ -58,6 +60,6 @@ func TestMessagesOfAnIdleConsumer(t *testing.T) {
 			m.pass(100)
 			n.apply(func(s *Shard) { s.RequestForWaiters(m.now, &n.fx) })
 		}
-		require.Equal(t, map[Kind]int{MsgNeedJobs: nodes - 1}, m.sent, "in 300 s")
+		require.Equal(t, map[wire.Kind]int{wire.KindNeedJobs: nodes - 1}, m.sent, "in 300 s")
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // block lets a consumer wait for a job of a queue.
@@ -75,7 +77,7 @@ func TestPausedQueueRequestsNothing(t *testing.T) {
 	m.nodes[0].add(m.spec("q", "b", 1, 1, 300))
 	m.nodes[1].apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), PauseOut, false, &m.nodes[1].fx)) })
 	require.Empty(t, m.nodes[1].fetch("q", 1))
-	require.Zero(t, m.sent[MsgNeedJobs])
+	require.Zero(t, m.sent[wire.KindNeedJobs])
 }
 
 // A consumer waits for jobs of a queue that is not live at the other node, because its only job is delayed. It gets the
@@ -104,10 +106,10 @@ func TestRefusedByAHolder(t *testing.T) {
 	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 30))
 	m.pass(5)
 	m.nodes[1].apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), PauseOut, false, &m.nodes[1].fx)) })
-	require.NoError(t, m.nodes[0].s.Receive(m.now, 1, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}, &m.nodes[0].fx))
+	require.NoError(t, m.nodes[0].s.Receive(m.now, 1, wire.Wrap(&wire.NeedJobs{Queue: []byte("q"), Count: 1}), &m.nodes[0].fx))
 	m.nodes[0].applyEffects()
 	m.pass(5)
-	require.Equal(t, 1, m.sent[MsgRefused])
+	require.Equal(t, 1, m.sent[wire.KindRefused])
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 	require.True(t, m.nodes[0].ack(id))
 	m.pass(5)
@@ -160,7 +162,7 @@ func TestDemandEndsWithTheConsumers(t *testing.T) {
 			m.pass(needLasts - 100)
 			sweep()
 		}
-		require.Equal(t, map[Kind]int{MsgNeedJobs: 2}, m.sent)
+		require.Equal(t, map[wire.Kind]int{wire.KindNeedJobs: 2}, m.sent)
 		id, _ := m.nodes[0].add(m.spec(queue, "first", 1, 1, 300))
 		m.pass(5)
 		require.Equal(t, []string{"queued", "", ""}, m.states(id), "the consumer may not come back")

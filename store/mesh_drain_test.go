@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A leaving node has asked others to hold an at-most-once job, and has not told them to queue it. Commands must not
@@ -175,7 +177,7 @@ func TestDrainOfACopyOfADelayedJob(t *testing.T) {
 		id, _ := m.nodes[0].add(sp)
 		m.pass(100)
 		n := m.nodes[1]
-		if n.s.index.find(&id) == 0 {
+		if n.s.index.Find(&id) == 0 {
 			n = m.nodes[2]
 		}
 		n.s.view.Leaving = true
@@ -218,8 +220,8 @@ func TestDrainAfterRefusal(t *testing.T) {
 	m.partition([]int{0}, []int{1, 2})
 	n.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &n.fx) })
 	n.apply(func(s *Shard) {
-		_ = s.Receive(m.now, 2, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}, &n.fx)
-		_ = s.Receive(m.now, 2, &Message{Kind: MsgRefused, ID: id, Turn: 1}, &n.fx)
+		_ = s.Receive(m.now, 2, wire.Wrap(&wire.NeedJobs{Queue: []byte("q"), Count: 1}), &n.fx)
+		_ = s.Receive(m.now, 2, wire.Wrap(&wire.Refused{ID: id, Handover: 1}), &n.fx)
 	})
 	require.Equal(t, "queued", m.states(id)[0])
 	m.heal()
@@ -244,7 +246,7 @@ func TestAckDuringHandOver(t *testing.T) {
 		id, _ := x.add(sp)
 		ask := func(n *meshNode) {
 			num, _ := n.s.limits.Nodes.Number(asker.id)
-			n.apply(func(s *Shard) { _ = s.Receive(m.now, num, &Message{Kind: MsgSetAck, ID: id}, &n.fx) })
+			n.apply(func(s *Shard) { _ = s.Receive(m.now, num, wire.Wrap(&wire.OrphanAck{ID: id}), &n.fx) })
 		}
 		ask(taker)
 		m.partition([]int{0}, []int{2}) // so that node 1 takes the job over

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // While a consumer has a job, no other holder queues it. When the lease ends, the job is queued at one node only.
@@ -36,7 +38,7 @@ func TestJobIsQueuedAfterItsNodeDies(t *testing.T) {
 	require.Equal(t, 1, m.countInState(id, "queued"), m.states(id))
 	for _, n := range m.nodes[1:] {
 		if j, ok := n.s.Get(&id); ok && j.State == Queued {
-			require.EqualValues(t, 1, j.Extra)
+			require.EqualValues(t, 1, j.Redeliveries)
 		}
 	}
 }
@@ -63,7 +65,7 @@ func TestLeaseIsForwarded(t *testing.T) {
 	m.nodes[0].fetch("q", 1) // the lease ends after 16 s
 	m.pass(1000)
 	m.nodes[0].apply(func(s *Shard) { // node 1 hears of the lease
-		s.sendLeased(m.now, s.index.find(&id), SetOf(1), MsgLeased, &m.nodes[0].fx)
+		s.sendLeased(m.now, s.index.Find(&id), SetOf(1), false, &m.nodes[0].fx)
 	})
 	m.partition([]int{0}, []int{2})
 	m.pass(7500)
@@ -198,7 +200,7 @@ func TestEnqueueRespectsLease(t *testing.T) {
 	m.pass(5)
 	n.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &n.fx)) })
 	require.Equal(t, []string{"b"}, n.fetch("q", 1))
-	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, &Message{Kind: MsgEnqueue, ID: id}, &n.fx) })
+	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, wire.Wrap(&wire.Enqueue{ID: id}), &n.fx) })
 	require.Empty(t, n.fetch("q", 1))
 }
 

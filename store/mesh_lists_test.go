@@ -89,7 +89,7 @@ func TestPurgeSparesTheRestOfItsMillisecond(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	a, name := m.nodes[0], []byte("q")
-	a.apply(func(s *Shard) { s.PurgeElsewhere(m.now, name, Purgeable, m.now, &a.fx) })
+	a.apply(func(s *Shard) { s.PurgeElsewhere(name, Purgeable, m.now, &a.fx) })
 	purged := m.now*1e6 + 999_999
 	for _, side := range []Side{Right, Left, Left} {
 		sp := m.spec("q", "later", 3, 1, 300)
@@ -97,7 +97,7 @@ func TestPurgeSparesTheRestOfItsMillisecond(t *testing.T) {
 		a.apply(func(s *Shard) {
 			_, _, err := s.Push(m.now, []Spec{*sp}, false, &a.fx)
 			require.NoError(t, err)
-			require.Greater(t, s.slots.get(s.index.find(&sp.ID)).added(), purged)
+			require.Greater(t, s.slots.get(s.index.Find(&sp.ID)).added(), purged)
 		})
 	}
 }

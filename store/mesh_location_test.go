@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // moveJob lets a node give the first job of a queue to another one.
-func (m *mesh) moveJob(queue string, from, to int) { m.requestJob(queue, from, to, 0) }
+func (m *mesh) moveJob(queue string, from, to int) { m.requestJob(queue, from, to) }
 
 // requestJob lets node to ask node from for a job of a queue. A consumer needs it there. No other node is asked.
-func (m *mesh) requestJob(queue string, from, to int, flags uint8) {
+func (m *mesh) requestJob(queue string, from, to int) {
 	taker := m.nodes[to].s
 	q, err := taker.intern([]byte(queue))
 	require.NoError(m.t, err)
@@ -21,7 +23,7 @@ func (m *mesh) requestJob(queue string, from, to int, flags uint8) {
 	n := m.nodes[from]
 	num, _ := meshIndex{m, from}.Number(m.nodes[to].id)
 	n.apply(func(s *Shard) {
-		require.NoError(m.t, s.Receive(m.now, num, &Message{Kind: MsgNeedJobs, Flags: flags, Queue: []byte(queue), Count: 1}, &n.fx))
+		require.NoError(m.t, s.Receive(m.now, num, wire.Wrap(&wire.NeedJobs{Queue: []byte(queue), Count: 1}), &n.fx))
 	})
 }
 
@@ -29,17 +31,17 @@ func (m *mesh) requestJob(queue string, from, to int, flags uint8) {
 func (m *mesh) askLocation(id ID, from, to int) {
 	n := m.nodes[to]
 	num, _ := meshIndex{m, to}.Number(m.nodes[from].id)
-	n.apply(func(s *Shard) { _ = s.Receive(m.now, num, &Message{Kind: MsgWillQueue, ID: id}, &n.fx) })
+	n.apply(func(s *Shard) { _ = s.Receive(m.now, num, wire.Wrap(&wire.WillQueue{ID: id}), &n.fx) })
 }
 
 // copiesAt returns what a node knows about the other holders of a job.
 func (m *mesh) copiesAt(id ID, node int) *copies {
 	s := m.nodes[node].s
-	return s.slots.copies(s.index.find(&id))
+	return s.slots.copies(s.index.Find(&id))
 }
 
 // A job moves from node 2 to node 1 and back. While it is on its way back, node 0 asks node 1 where it is, and hears
-// that node 2 has it. Node 0 accepts that, although it already knew an older statement of node 2 itself.
+// that node 2 has it. Node 0 accepts that, although it already knew an older announcement of node 2 itself.
 func TestMoveThereAndBack(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
@@ -67,7 +69,7 @@ func TestMoveThereAndBack(t *testing.T) {
 
 // A node says that it has a job, and then gives it away. This message reaches another node late, when that one has the
 // job already. It keeps the job, also if the first node would win a tie.
-func TestStaleStatementOfGiverIsIgnored(t *testing.T) {
+func TestStaleAnnouncementOfGiverIsIgnored(t *testing.T) {
 	t.Parallel()
 	for giver := range 3 {
 		for _, nacked := range []bool{false, true} {
@@ -136,7 +138,7 @@ func TestJobInTwoQueuesLeavesOne(t *testing.T) {
 func (m *mesh) forgetLocations(id ID) {
 	for _, n := range m.nodes {
 		n.apply(func(s *Shard) {
-			h := s.index.find(&id)
+			h := s.index.Find(&id)
 			j, c := s.slots.get(h), s.slots.copies(h)
 			if j.state == Queued {
 				s.Dequeue(m.now, &id, &n.fx)
@@ -182,7 +184,7 @@ func TestPausedHoldersDoNotBlockOthers(t *testing.T) {
 			for i := 1; i < 5; i++ {
 				if i != open {
 					num, _ := meshIndex{m, open}.Number(m.nodes[i].id)
-					n.apply(func(s *Shard) { _ = s.Receive(m.now, num, &Message{Kind: MsgWillQueue, ID: id}, &n.fx) })
+					n.apply(func(s *Shard) { _ = s.Receive(m.now, num, wire.Wrap(&wire.WillQueue{ID: id}), &n.fx) })
 					m.nodes[i].apply(func(s *Shard) { _ = s.SetPause(m.now, []byte("q"), PauseIn, false, &m.nodes[i].fx) })
 				}
 			}
@@ -297,11 +299,11 @@ func TestQuestionOfAnUnknownHolder(t *testing.T) {
 	}
 	for at, of := range []int{2, 2, 1} {
 		n := m.nodes[at]
-		n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.find(&id), number(at, of), &n.fx) })
+		n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.Find(&id), number(at, of), &n.fx) })
 	}
 	asked := m.nodes[0]
 	asked.apply(func(s *Shard) {
-		require.NoError(t, s.Receive(m.now, number(0, 2), &Message{Kind: MsgWillQueue, ID: id}, &asked.fx))
+		require.NoError(t, s.Receive(m.now, number(0, 2), wire.Wrap(&wire.WillQueue{ID: id}), &asked.fx))
 	})
 	m.pass(50)
 	for _, n := range m.nodes {
@@ -326,7 +328,7 @@ func TestHoldersThatWaitedTakeTurns(t *testing.T) {
 	m.fail(0, winner)
 	for _, i := range slices.DeleteFunc(holders, func(i int) bool { return i == winner }) {
 		s := m.nodes[i].s
-		h := s.index.find(&id)
+		h := s.index.Find(&id)
 		s.reschedule(h, func() { s.slots.copies(h).asked, s.slots.get(h).qtime = askedAll, m.now+askAllBefore })
 		m.askLocation(id, winner, i)
 		m.nodes[i].block("q")
@@ -334,7 +336,7 @@ func TestHoldersThatWaitedTakeTurns(t *testing.T) {
 	m.pass(deferMax + 100)
 	delivered := 0
 	for _, n := range m.nodes {
-		if n.s.slots.get(n.s.index.find(&id)).flags&flagDelivered != 0 {
+		if n.s.slots.get(n.s.index.Find(&id)).flags&flagDelivered != 0 {
 			delivered++
 		}
 	}

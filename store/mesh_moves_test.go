@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // move moves the next job of a queue to another one.
@@ -45,7 +47,7 @@ func TestMoveWithCopies(t *testing.T) {
 	require.False(t, m.nodes[0].move("a", "b"))
 	m.pass(10)
 	require.Equal(t, map[string]int{"b": 3}, m.where())
-	require.Equal(t, map[Kind]int{MsgMoved: 2, MsgGotJob: 2, MsgGotAck: 2, MsgDelJob: 2}, m.sent)
+	require.Equal(t, map[wire.Kind]int{wire.KindMoved: 2, wire.KindGotJob: 2, wire.KindGotAck: 2, wire.KindDelJob: 2}, m.sent)
 	require.Equal(t, 3, m.jobCount())
 	require.Equal(t, []string{"body"}, m.nodes[0].fetch("b", 2))
 }

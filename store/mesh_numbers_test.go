@@ -4,61 +4,61 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
-// If a statement is older than the latest one about the same node, it changes nothing.
-func TestOldStatementIsIgnored(t *testing.T) {
+// If an announcement is older than the latest one about the same node, it changes nothing.
+func TestOldAnnouncementIsIgnored(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 20))
 	m.pass(5)
 	n := m.nodes[1]
-	h := n.s.index.find(&id)
+	h := n.s.index.Find(&id)
 	c := n.s.slots.copies(h)
-	say := func(from uint16, k Kind, number uint32, left int64) {
-		n.apply(func(s *Shard) {
-			_ = s.Receive(m.now, from, &Message{Kind: k, ID: id, Who: 1, Number: number, Left: left}, &n.fx)
-		})
+	say := func(from uint16, message wire.Message) {
+		n.apply(func(s *Shard) { _ = s.Receive(m.now, from, wire.Wrap(message), &n.fx) })
 	}
-	say(1, MsgLeased, 9, 3000) // from node 0 itself
+	say(1, &wire.Leased{Location: wire.Location{ID: id, Node: 1, Number: 9, Left: 3000}}) // from node 0 itself
 	require.Equal(t, locationLeased, c.location)
-	say(2, MsgQueued, 8, 20_000) // an older statement, from node 2
+	say(2, &wire.Queued{Location: wire.Location{ID: id, Node: 1, Number: 8, Left: 20_000}}) // an older announcement, from node 2
 	require.Equal(t, locationLeased, c.location)
 	require.LessOrEqual(t, c.until, m.now+3000)
 }
 
-// Each statement of a node about itself has a higher number than the one before, also if the node has heard from others
+// Each announcement of a node about itself has a higher number than the one before, also if the node has heard from others
 // meanwhile. So a node that gets it from a third node accepts it.
-func TestOwnStatementsHaveHigherNumbers(t *testing.T) {
+func TestOwnAnnouncementsHaveHigherNumbers(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 10))
 	m.pass(5)
 	for range 20 { // node 2 asks, and node 0 answers that it has the job queued
 		m.nodes[0].apply(func(s *Shard) {
-			_ = s.Receive(m.now, 2, &Message{Kind: MsgWillQueue, ID: id}, &m.nodes[0].fx)
+			_ = s.Receive(m.now, 2, wire.Wrap(&wire.WillQueue{ID: id}), &m.nodes[0].fx)
 		})
 	}
 	m.pass(5)
 	m.partition([]int{0}, []int{2})
 	m.nodes[0].apply(func(s *Shard) { s.Dequeue(m.now, &id, &m.nodes[0].fx) })
 	queuedElsewhere := func(s *Shard) { // node 2 says that it has the job queued
-		_ = s.Receive(m.now, 2, &Message{Kind: MsgQueued, Flags: FlagForced, ID: id, Who: 2, Number: 1, Left: 10_000}, &m.nodes[0].fx)
+		_ = s.Receive(m.now, 2, wire.Wrap(&wire.Queued{Location: wire.Location{ID: id, Node: 2, Number: 1, Left: 10_000}, ByClient: true}), &m.nodes[0].fx)
 	}
 	m.nodes[0].apply(queuedElsewhere)
 	m.nodes[0].apply(func(s *Shard) { _, _ = s.Working(m.now, &id, &m.nodes[0].fx) })
 	m.pass(5)
 	n := m.nodes[1]
-	n.apply(func(s *Shard) { _ = s.Receive(m.now, 2, &Message{Kind: MsgWillQueue, ID: id}, &n.fx) })
+	n.apply(func(s *Shard) { _ = s.Receive(m.now, 2, wire.Wrap(&wire.WillQueue{ID: id}), &n.fx) })
 	m.pass(5)
-	c := m.nodes[2].s.slots.copies(m.nodes[2].s.index.find(&id))
+	c := m.nodes[2].s.slots.copies(m.nodes[2].s.index.Find(&id))
 	who, _ := m.nodes[2].s.limits.Nodes.Number(m.nodes[0].id)
 	require.Equal(t, who, c.node)
 	require.Equal(t, locationLeased, c.location, "node 2 is told that a consumer of node 0 has the job")
 }
 
 // A restarted node knows no numbers. The question of another node tells it the latest one, so its answer is newer. If a
-// node makes a statement with an old number, it gets the newer statement as an answer.
+// node makes an announcement with an old number, it gets the newer announcement as an answer.
 func TestNumbersAfterARestart(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
@@ -97,14 +97,14 @@ func TestNumbersAfterARestart(t *testing.T) {
 	require.Equal(t, []string{"queued", "queued"}, m.states(id))
 	m.heal()
 	m.nodes[1].apply(func(s *Shard) {
-		h := s.index.find(&id)
-		s.sendQueued(m.now, h, s.others(h), 0, &m.nodes[1].fx)
+		h := s.index.Find(&id)
+		s.sendQueued(h, s.others(h), false, &m.nodes[1].fx)
 	})
 	m.pass(5)
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 }
 
-// A node that becomes a holder later gets the latest number with the job. So its statements are newer than what the
+// A node that becomes a holder later gets the latest number with the job. So its announcements are newer than what the
 // others know. That is tested with a job that a leaving node hands over, and with a NACK at the new holder.
 func TestNewHolderLearnsNumbers(t *testing.T) {
 	t.Parallel()
@@ -159,7 +159,7 @@ func TestNewHolderLearnsNumbers(t *testing.T) {
 }
 
 // Of two different numbers one is newer, however far apart they are. Otherwise two nodes could each take their own
-// statement for the newer one, and answer each other for ever.
+// announcement for the newer one, and answer each other for ever.
 func TestNumbersFarApart(t *testing.T) {
 	t.Parallel()
 	for _, apart := range []uint32{1, 1<<31 - 1, 1 << 31, 1<<31 + 1, 1<<32 - 1} {

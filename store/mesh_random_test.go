@@ -80,7 +80,7 @@ func randomMoves(t *testing.T, seed uint64) {
 			n := m.nodes[at]
 			j := n.get(id)
 			n.apply(func(s *Shard) {
-				if s.Return(m.now, &id, j.NextQueue, j.Turn, &n.fx) {
+				if s.Return(m.now, &id, j.NextQueue, j.DeliverySeq, &n.fx) {
 					until = 0
 				}
 			})

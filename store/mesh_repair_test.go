@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // copiesOf returns how many living nodes hold a job.
@@ -56,16 +58,16 @@ func TestLostCopiesAreReplaced(t *testing.T) {
 			}
 		}
 		require.NotZero(t, held)
-		m.sent = map[Kind]int{}
+		m.sent = map[wire.Kind]int{}
 		m.fail(lost)
 		m.run(50_000)
-		require.Zero(t, m.sent[MsgReplJob])
+		require.Zero(t, m.sent[wire.KindReplJob])
 		require.Zero(t, m.tooFew())
 
 		m.lose(lost)
 		m.run(5000)
 		m.requireCopies(ids, 3)
-		require.Equal(t, held, m.sent[MsgReplJob])
+		require.Equal(t, held, m.sent[wire.KindReplJob])
 		require.Zero(t, m.tooFew())
 		repaired := uint64(0)
 		for _, n := range m.nodes {
@@ -73,7 +75,7 @@ func TestLostCopiesAreReplaced(t *testing.T) {
 		}
 		require.EqualValues(t, held, repaired)
 		m.run(60_000)
-		require.Equal(t, held, m.sent[MsgReplJob])
+		require.Equal(t, held, m.sent[wire.KindReplJob])
 	}
 }
 
@@ -96,7 +98,7 @@ func TestMissingCopyIsReported(t *testing.T) {
 			gone.apply(func(s *Shard) { s.Delete(m.now, &id, &gone.fx) })
 			n.apply(func(s *Shard) {
 				num, _ := (meshIndex{m, n.num}).Number(gone.id)
-				s.setPending(s.index.find(&id), SetOf(num))
+				s.setPending(s.index.Find(&id), SetOf(num))
 				s.CheckCopies(m.now, Set{}, Set{})
 			})
 		}
@@ -164,7 +166,7 @@ func TestFewestCopiesComeFirst(t *testing.T) {
 	n := m.nodes[0]
 	var one, two []ID // jobs with so many copies that node 0 must copy
 	for _, id := range ids {
-		h := n.s.index.find(&id)
+		h := n.s.index.Find(&id)
 		switch living := n.s.holders(h).Minus(n.s.view.Lost); {
 		case n.s.firstOf(h, living) != Self:
 		case living.Len() == 1:
@@ -186,9 +188,9 @@ func TestFewestCopiesComeFirst(t *testing.T) {
 	m.repairBytes = 10 * size
 	for steps := 0; missing(two) > 0; steps++ {
 		require.Less(t, steps, 100)
-		before := m.sent[MsgReplJob]
+		before := m.sent[wire.KindReplJob]
 		n.apply(func(s *Shard) { m.upkeep(s, &n.fx) })
-		require.LessOrEqual(t, m.sent[MsgReplJob]-before, 10+2, "the limit is checked after each job")
+		require.LessOrEqual(t, m.sent[wire.KindReplJob]-before, 10+2, "the limit is checked after each job")
 		m.pass(100)
 		if missing(one) > 0 {
 			require.Equal(t, len(two), missing(two))
@@ -241,9 +243,9 @@ func TestSurplusCopyIsDropped(t *testing.T) {
 			require.Equal(t, late == 0, m.states(id)[late] != "", "%v", m.states(id))
 			require.Equal(t, "queued", m.states(id)[0], "%v", m.states(id))
 		}
-		m.sent = map[Kind]int{}
+		m.sent = map[wire.Kind]int{}
 		m.run(60_000)
-		require.Zero(t, m.sent[MsgReplJob]+m.sent[MsgDropped]+m.sent[MsgSurplus], "%v", m.sent)
+		require.Zero(t, m.sent[wire.KindReplJob]+m.sent[wire.KindDropped]+m.sent[wire.KindSurplus], "%v", m.sent)
 	}
 }
 
@@ -255,9 +257,9 @@ func TestNoNodeForLostCopies(t *testing.T) {
 	ids := m.addMany(20, 3, 300)
 	m.run(5000)
 	m.lose(2)
-	m.sent, m.repairs = map[Kind]int{}, 0
+	m.sent, m.repairs = map[wire.Kind]int{}, 0
 	m.run(600_000)
-	require.Zero(t, m.sent[MsgReplJob])
+	require.Zero(t, m.sent[wire.KindReplJob])
 	require.Less(t, m.repairs, 300)
 	require.Equal(t, len(ids), m.tooFew())
 	m.connect(3)
@@ -385,7 +387,7 @@ func TestLossDuringACheck(t *testing.T) {
 	m := newMesh(t, 2)
 	ids := m.addMany(20, 2, 300)
 	n, other := m.nodes[0], m.nodes[1]
-	other.apply(func(s *Shard) { s.drop(m.now, s.index.find(&ids[0]), &other.fx) })
+	other.apply(func(s *Shard) { s.drop(m.now, s.index.Find(&ids[0]), &other.fx) })
 	n.s.CheckCopies(m.now, n.s.view.Linked, Set{})
 	n.apply(func(s *Shard) { s.Repair(m.now, 10, 1<<20, &n.fx) })
 	m.run(30_000)

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // restartFromLog restarts a node with these records in its log.
@@ -46,8 +48,8 @@ func TestAckedWithoutHolders(t *testing.T) {
 	job := &Job{ID: sp.ID, Queue: "q", State: Acked, Repl: 2, Retry: 300, Created: t0 * 1e6, Expires: t0 + 1e6}
 	restartFromLog(n, Trust{Complete: true}, AppendJob([]byte{recPut, 0}, job))
 	n.ack(sp.ID)
-	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, &Message{Kind: MsgSetAck, ID: sp.ID}, &n.fx) })
-	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, &Message{Kind: MsgGotAck, Flags: FlagKnown, ID: sp.ID}, &n.fx) })
+	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, wire.Wrap(&wire.OrphanAck{ID: sp.ID}), &n.fx) })
+	n.apply(func(s *Shard) { _ = s.Receive(m.now, 1, wire.Wrap(&wire.GotAck{Known: true, ID: sp.ID}), &n.fx) })
 	m.pass(10_000)
 	require.Zero(t, m.jobCount())
 }
@@ -100,7 +102,7 @@ func TestWorkingIsLogged(t *testing.T) {
 		records = append(records, append([]byte(nil), n.fx.Journal.Buf...))
 	})
 	restartFromLog(n, Trust{Complete: true}, records...)
-	h := n.s.index.find(&id)
+	h := n.s.index.Find(&id)
 	require.True(t, n.s.slots.copies(h).leased(n.s.slots.get(h), m.now))
 }
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // retire lets a node hand its work over, and stops it. keeps says that its log keeps the jobs.
@@ -107,7 +109,7 @@ func TestRetiredNodeKeepsJobsThatBecomeDue(t *testing.T) {
 	n.s.view.Leaving, n.s.view.Ending = true, true
 	m.pass(1000)
 	require.Equal(t, []string{"queued", ""}, m.states(id))
-	m.requestJob("q", 0, 1, FlagWaiting)
+	m.requestJob("q", 0, 1)
 	m.pass(5)
 	require.Equal(t, []string{"queued", ""}, m.states(id))
 }
@@ -127,7 +129,7 @@ func TestRetireTellsOfJobsThatBecameDue(t *testing.T) {
 	if m.states(id)[got] == "active" {
 		other, got = got, other
 	}
-	m.nodes[0].s.refusers = m.nodes[0].s.others(m.nodes[0].s.index.find(&id))
+	m.nodes[0].s.refusers = m.nodes[0].s.others(m.nodes[0].s.index.Find(&id))
 	m.nodes[0].retire(true)
 	m.pass(10_000)
 	require.Equal(t, 1, m.countInState(id, "queued"), "%v", m.states(id))
@@ -198,9 +200,9 @@ func TestRetireAsksAnotherNode(t *testing.T) {
 			a.add(m.spec("q", "x", 1, 1, 300))
 		}
 		m.pass(100)
-		m.sent = map[Kind]int{}
+		m.sent = map[wire.Kind]int{}
 		a.retire(keeps)
-		require.LessOrEqual(t, m.sent[MsgYourJob]+m.sent[MsgReplJob], 60)
+		require.LessOrEqual(t, m.sent[wire.KindYourJob]+m.sent[wire.KindReplJob], 60)
 		require.Len(t, append(m.nodes[2].fetch("q", 100), m.nodes[3].fetch("q", 100)...), 30)
 	}
 }
@@ -265,7 +267,7 @@ func TestRetireWaitsForReceiver(t *testing.T) {
 	})
 	m.extraDelay = map[[2]int]int64{{0, 1}: 15, {1, 0}: 15}
 	a.apply(func(s *Shard) {
-		_ = s.Receive(m.now, num, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}, &a.fx)
+		_ = s.Receive(m.now, num, wire.Wrap(&wire.NeedJobs{Queue: []byte("q"), Count: 1}), &a.fx)
 	})
 	a.retire(false)
 	require.Equal(t, []string{"once"}, m.nodes[2].fetch("q", 1))

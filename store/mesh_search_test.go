@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // saveLogs returns what the logs of all nodes have.
@@ -58,9 +60,9 @@ func TestAllNodesRestart(t *testing.T) {
 		}
 		m.restartAll(logs, 0, 1, 2, 3)
 		m.requireQueuedOnce(ids, 1000)
-		m.sent = map[Kind]int{}
+		m.sent = map[wire.Kind]int{}
 		m.run(60_000)
-		require.Zero(t, m.sent[MsgWillQueue], "the search is over")
+		require.Zero(t, m.sent[wire.KindWillQueue], "the search is over")
 	}
 }
 
@@ -106,7 +108,7 @@ func TestSearchAfterAFailedHandOver(t *testing.T) {
 	giver, _ := index.Number(m.nodes[0].id)
 	taker, _ := index.Number(m.nodes[2].id)
 	holder.apply(func(s *Shard) {
-		require.NoError(t, s.Receive(m.now, giver, &Message{Kind: MsgQueued, ID: ids[0], Who: taker, Number: 9, Left: 300_000}, &holder.fx))
+		require.NoError(t, s.Receive(m.now, giver, wire.Wrap(&wire.Queued{Location: wire.Location{ID: ids[0], Node: taker, Number: 9, Left: 300_000}}), &holder.fx))
 	})
 	m.run(1000)
 	restartFromLog(m.nodes[0], Trust{Complete: true, Peers: true}, logs[0]...)
@@ -140,7 +142,7 @@ func TestCopyDuringTheSearch(t *testing.T) {
 	id, _ := n.add(sp)
 	m.run(1200)
 	m.restartAll(m.saveLogs(), 0, 1, 2)
-	n.apply(func(s *Shard) { s.retryCopies(m.now, s.index.find(&id), &n.fx) })
+	n.apply(func(s *Shard) { s.retryCopies(m.now, s.index.Find(&id), &n.fx) })
 	m.requireQueuedOnce([]ID{id}, 1000)
 }
 
@@ -252,11 +254,11 @@ func TestOneNodeMayQueueWhatAllSearch(t *testing.T) {
 	m.restartAll(m.saveLogs(), 0, 1, 2)
 	n := m.nodes[0]
 	ask := func(from uint16) int {
-		m.sent = map[Kind]int{}
+		m.sent = map[wire.Kind]int{}
 		n.apply(func(s *Shard) {
-			require.NoError(t, s.Receive(m.now, from, &Message{Kind: MsgWillQueue, Flags: FlagSearch, ID: id}, &n.fx))
+			require.NoError(t, s.Receive(m.now, from, wire.Wrap(&wire.WillQueue{Search: true, ID: id}), &n.fx))
 		})
-		return m.sent[MsgAbsent]
+		return m.sent[wire.KindAbsent]
 	}
 	require.Equal(t, 1, ask(1))
 	require.Equal(t, 1, ask(1))

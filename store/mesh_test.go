@@ -7,16 +7,18 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The tests in mesh_*_test.go let the shards of several nodes exchange messages, and check what each node knows
-// afterwards. Read protocol.go and replication/DESIGN.md first, then mesh and its methods in this file. Each file tests
+// afterwards. Read protocol.go and PROTOCOL.md first, then mesh and its methods in this file. Each file tests
 // a part of the protocol:
 //
 //	mesh_copies_test.go    ADDJOB: copies on other nodes
 //	mesh_leases_test.go    no other node queues a job while a consumer has it
 //	mesh_location_test.go  holders ask each other which node has a job
-//	mesh_numbers_test.go   the newest statement about that wins
+//	mesh_numbers_test.go   the newest announcement about that wins
 //	mesh_updates_test.go   dead jobs, back-offs, priorities, QPURGE
 //	mesh_acks_test.go      all holders forget an acknowledged job
 //	mesh_handover_test.go  also one that goes from node to node
@@ -43,7 +45,7 @@ type mesh struct {
 	inFlight   []networkMessage
 	cutLinks   map[[2]int]bool // links that lose all messages, by sender and receiver
 	extraDelay map[[2]int]int64
-	sent       map[Kind]int
+	sent       map[wire.Kind]int
 	rnd        *rand.Rand
 
 	repairBytes int64 // what a node may send in a tenth of a second to replace lost copies
@@ -64,7 +66,7 @@ type meshNode struct {
 type networkMessage struct {
 	at       int64
 	from, to int
-	kind     Kind
+	kind     wire.Kind
 	data     []byte
 }
 
@@ -99,7 +101,7 @@ func (r meshIndex) node(number uint16) int {
 }
 
 func newMesh(t *testing.T, n int) *mesh {
-	m := &mesh{t: t, now: t0, cutLinks: map[[2]int]bool{}, sent: map[Kind]int{}, rnd: rand.New(rand.NewPCG(7, 7)), repairBytes: 1 << 20}
+	m := &mesh{t: t, now: t0, cutLinks: map[[2]int]bool{}, sent: map[wire.Kind]int{}, rnd: rand.New(rand.NewPCG(7, 7)), repairBytes: 1 << 20}
 	for i := range n {
 		node := &meshNode{mesh: m, num: i, id: NodeID{0: byte(0x10 + 37*i), 19: byte(i)}, alive: true, added: map[ID]error{}}
 		m.nodes = append(m.nodes, node)
@@ -263,21 +265,20 @@ func (n *meshNode) apply(change func(s *Shard)) {
 
 func (n *meshNode) receive(l networkMessage) {
 	n.apply(func(s *Shard) {
-		msg, err := DecodeMessage(l.kind, l.data, s.limits.Nodes)
+		e, err := wire.Decode(l.kind, l.data, s.limits.Nodes)
 		require.NoError(n.t, err)
 		num, _ := s.limits.Nodes.Number(n.mesh.nodes[l.from].id)
-		if msg.Kind == MsgPurge { // package node does that, in small steps
-			s.PurgeLater(n.mesh.now, msg, 0)
+		switch m := e.Message.(type) {
+		case *wire.Purge: // package node does that, in small steps
+			s.PurgeLater(n.mesh.now, num, m, 0)
 			for s.purges.Len() > 0 {
 				s.ContinuePurges(n.mesh.now, 7, &n.fx)
 			}
-			return
+		case *wire.Moved: // package node finds both shards
+			ReceiveMoved(n.mesh.now, s, s, num, m, &n.fx)
+		default:
+			_ = s.Receive(n.mesh.now, num, e, &n.fx)
 		}
-		if msg.Kind == MsgMoved { // package node finds both shards
-			ReceiveMoved(n.mesh.now, s, s, num, msg, &n.fx)
-			return
-		}
-		_ = s.Receive(n.mesh.now, num, msg, &n.fx)
 	})
 }
 
@@ -328,7 +329,7 @@ func (n *meshNode) newID(queue string, once bool) ID { return n.testShard.id(que
 
 // add adds a job. waits says that the producer must wait for other nodes.
 func (n *meshNode) add(sp *Spec) (id ID, waits bool) {
-	copy(sp.ID[idNode:idTTL], n.id[:4])
+	copy(sp.ID.Node()[:], n.id[:4])
 	sp.Adder = adder{sp.ID}
 	n.apply(func(s *Shard) {
 		var err error

@@ -294,7 +294,7 @@ func TestCountsBeginAgainAfterKick(t *testing.T) {
 	m.nodes[0].apply(func(s *Shard) { _, _ = s.Working(m.now, &id, &m.nodes[0].fx) })
 	m.pass(10)
 	j, _ := m.nodes[1].s.Get(&id)
-	require.Zero(t, int(j.Nacks)+int(j.Extra))
+	require.Zero(t, int(j.Nacks)+int(j.Redeliveries))
 	require.EqualValues(t, 2, j.Attributes.Generation)
 }
 
@@ -435,7 +435,7 @@ func TestDeathIsToldByAHolderThatKnowsMore(t *testing.T) {
 	m.pass(10)
 	n := m.nodes[1]
 	unknown, _ := meshIndex{m, 1}.Number(m.nodes[3].id)
-	n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.find(&id), unknown, &n.fx) })
+	n.apply(func(s *Shard) { s.removeHolder(m.now, s.index.Find(&id), unknown, &n.fx) })
 	m.fail(3)
 	m.partition([]int{1}, []int{0})
 	require.True(t, n.bury(id))

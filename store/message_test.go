@@ -3,9 +3,12 @@ package store
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // shardWithAllStates returns a shard with jobs in all states, and their ids.
@@ -26,13 +29,13 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 		ids = append(ids, spec.ID)
 		return spec.ID
 	}
-	say := func(from uint16, m *Message) { _ = r.s.Receive(r.now, from, m, &r.fx) }
+	say := func(from uint16, m wire.Message) { _ = r.s.Receive(r.now, from, wire.Wrap(m), &r.fx) }
 	add(300, 1, 1, false, 0)
 	add(300, 1, 1, false, 0)
 	r.fetch("q", 2) // leased, without other holders
 	shared := add(300, 2, 2, false, 0)
-	say(1, &Message{Kind: MsgGotJob, ID: shared})
-	say(2, &Message{Kind: MsgGotJob, ID: shared})
+	say(1, &wire.GotJob{ID: shared})
+	say(2, &wire.GotJob{ID: shared})
 	r.fetch("q", 1) // leased
 	add(0, 1, 1, false, 0)
 	r.fetch("q", 1)          // delivered, at most once
@@ -44,16 +47,15 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 	acked := add(300, 2, 1, false, 0)
 	r.s.Ack(r.now, &acked, &r.fx)
 	add(0, 1, 1, false, 0)
-	say(1, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}) // given away, at most once
+	say(1, &wire.NeedJobs{Queue: []byte("q"), Count: 1}) // given away, at most once
 	add(300, 1, 1, false, 0)
-	say(2, &Message{Kind: MsgNeedJobs, Queue: []byte("q"), Count: 1}) // given away
+	say(2, &wire.NeedJobs{Queue: []byte("q"), Count: 1}) // given away
 	for _, retry := range []uint32{0, 300} {
-		job := &Job{ID: r.id("q", retry == 0), Queue: "q", Body: []byte("x"), Repl: 2, Retry: retry, Created: 1, Expires: 1e6}
-		say(3, &Message{Kind: MsgReplJob, ID: job.ID, Holders: SetOf(0, 3), Job: job}) // a copy
-		ids = append(ids, job.ID)
-		job = &Job{ID: r.id("q", retry == 0), Queue: "q", Body: []byte("x"), Repl: 2, Retry: retry, Created: 1, Expires: 1e6}
-		say(3, &Message{Kind: MsgYourJob, Turn: 1, ID: job.ID, Holders: SetOf(0, 3), Job: job}) // given to this node
-		ids = append(ids, job.ID)
+		job := wire.Job{Queue: "q", Body: []byte("x"), Repl: 2, Retry: retry, Created: 1, TTLLeft: 1e6}
+		held, given := r.id("q", retry == 0), r.id("q", retry == 0)
+		say(3, &wire.ReplJob{Copy: wire.Copy{ID: held, Holders: SetOf(0, 3), Job: job}})
+		say(3, &wire.YourJob{Copy: wire.Copy{ID: given, Holders: SetOf(0, 3), Job: job}, Handover: 1})
+		ids = append(ids, held, given)
 	}
 	orphan := r.id("q", false)
 	r.s.Ack(r.now, &orphan, &r.fx)
@@ -86,96 +88,83 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 	return r, ids
 }
 
-// encodedMessages returns messages of one kind about a job: the first without attributes, then one for each of the
-// generations 0 to 3.
-func encodedMessages(k Kind, id ID, index NodeIndex) (list [5][]byte) {
-	job := &Job{ID: id, Queue: "q", Body: []byte("body"), Repl: 2, Retry: 300, Created: 1, Expires: t0 + 5000, NextQueue: t0 + 9}
-	m := Message{Kind: k, ID: id, Who: 1, Left: 500, Holders: SetOf(0, 1, 3), Queue: []byte("q"), Count: 3, Turn: 1, Job: job}
-	if k == MsgClaim {
-		m.Key = "key"
+// messagesAbout returns messages of each type about a job. attributes may be nil. With on, their options are set.
+func messagesAbout(id ID, attributes *Attributes, on bool) []wire.Message {
+	queue, holders := []byte("q"), SetOf(0, 1, 3)
+	job := wire.Job{Queue: "q", Body: []byte("body"), Repl: 2, Retry: 300, Created: 1, TTLLeft: 5000, DelayLeft: 9}
+	if id.AtMostOnce() {
+		job.Retry = 0
 	}
-	list[0] = appendMessage(nil, t0, &m, index)
-	m.Flags, m.Key, m.KeyLeft = FlagBackingOff|FlagKnown|FlagForced, "key", 5
-	for generation := range uint32(4) {
-		m.Attributes = &Attributes{Priority: 3 + generation%2, MaxTries: 2, Tries: 1, PriorityChanges: 1, Generation: generation, Reason: []byte("r")}
-		list[1+generation] = appendMessage(nil, t0, &m, index)
+	replica := wire.Copy{ID: id, Job: job, Holders: holders, Attributes: attributes}
+	if on {
+		replica.Key, replica.KeyLeft = "key", 5
 	}
-	return list
+	location := wire.Location{ID: id, Node: 1, Left: 500, Attributes: attributes}
+	update := wire.Update{ID: id, Holders: holders, Attributes: attributes}
+	list := []wire.Message{
+		&wire.ReplJob{Copy: replica}, &wire.YourJob{Copy: replica, Handover: 1, Stopping: on}, &wire.Queued{Location: location, ByClient: on},
+		&wire.Leased{Location: location, Holders: holders, BackingOff: on}, &wire.Leased{Location: location, Holders: holders, ByClient: true},
+		&wire.WillQueue{ID: id, Attributes: attributes, Search: on}, &wire.Enqueue{ID: id, DelayLeft: 500, Attributes: attributes},
+		&update, &wire.GotUpdate{Update: update, Known: on},
+	}
+	if attributes != nil {
+		return list
+	}
+	return append(list,
+		&wire.GotJob{ID: id, Handover: 1}, &wire.Refused{ID: id, Handover: 1, HoldsCopy: on}, &wire.Holders{ID: id, Holders: holders},
+		&wire.CheckCopy{ID: id}, &wire.DoubtCopies{ID: id, Nodes: holders}, &wire.Dropped{ID: id, Holders: holders, Asked: on},
+		&wire.Surplus{ID: id, Holders: holders}, &wire.Absent{ID: id, Holders: holders},
+		&wire.SetAck{ID: id, Holders: holders, FreeKey: on}, &wire.OrphanAck{ID: id, Keep: on}, &wire.GotAck{ID: id, Known: on},
+		&wire.DelJob{ID: id, FreeKey: on}, &wire.Watch{ID: id}, &wire.Ended{ID: id, Outcome: Gone},
+		&wire.Claim{ID: id, Round: 1, Queue: queue, Key: "key"}, &wire.Claimed{ID: id, Round: 1, Busy: on},
+		&wire.NeedJobs{Queue: queue, Count: 3, Polls: on}, &wire.Pause{Queue: queue, State: 3, At: 500},
+		&wire.Schedule{Name: queue, Text: "text", At: 500},
+	)
 }
 
-// TestMessages sends each kind of message about each job, from different nodes.
+// TestMessages sends each type of message about jobs in all states: without attributes, and with those of four generations.
 func TestMessages(t *testing.T) {
+	t.Parallel()
 	r, ids := shardWithAllStates(t)
-	for k := MsgReplJob; k < endOfKinds; k++ {
-		for i, data := range encodedMessages(k, ids[0], r.s.limits.Nodes) {
-			for which := range ids {
-				t.Run(fmt.Sprintf("kind %d, job %d, %d", k, which, i), func(t *testing.T) {
-					checkReceive(t, uint8(k-MsgReplJob), uint8(max(0, i-1)), uint8(which), 0, data)
-				})
-			}
+	for which, id := range ids {
+		list := slices.Concat(messagesAbout(id, nil, false), messagesAbout(id, nil, true))
+		for generation := range uint32(4) {
+			a := &Attributes{Priority: 3 + generation%2, MaxTries: 2, Tries: 1, PriorityChanges: 1, Generation: generation, Reason: []byte("r")}
+			list = append(list, messagesAbout(id, a, true)...)
+		}
+		for i, m := range list {
+			data, kind := wire.Append(nil, m, sender{&r.s.jobTable})
+			t.Run(fmt.Sprintf("%v %d, job %d", kind, i, which), func(t *testing.T) { checkReceive(t, uint8(kind), uint8(i), uint8(which), 0, data) })
 		}
 	}
 }
 
-// FuzzMessage sends messages that no node would send. The fuzzer begins each run with all seeds. So there are only two
-// for each kind: without and with attributes.
+// FuzzMessage sends messages that no node would send.
 func FuzzMessage(f *testing.F) {
 	r, ids := shardWithAllStates(f)
-	for k := MsgReplJob; k < endOfKinds; k++ {
-		list := encodedMessages(k, ids[0], r.s.limits.Nodes)
-		for i, data := range list[:2] {
-			f.Add(uint8(k-MsgReplJob), uint8(i), uint8(k)%uint8(len(ids)), uint16(0), data)
-		}
+	for i, m := range slices.Concat(messagesAbout(ids[0], nil, false), messagesAbout(ids[0], &Attributes{Reason: []byte("r")}, true)) {
+		data, kind := wire.Append(nil, m, sender{&r.s.jobTable})
+		f.Add(uint8(kind), uint8(i), uint8(i%len(ids)), uint16(0), data)
 	}
 	f.Fuzz(checkReceive)
 }
 
 // checkReceive sends a message to a shard. Whatever the message says, the shard must not panic or break its invariants,
-// and its log must be readable. If the message can be decoded, it must stay the same when it is encoded again.
+// and its log must be readable.
 func checkReceive(t *testing.T, kind, from, which uint8, wait uint16, data []byte) {
 	r, ids := shardWithAllStates(t)
-	k, sender := MsgReplJob+Kind(kind%uint8(endOfKinds-MsgReplJob)), 1+uint16(from%3)
-	data = append([]byte(nil), data...)
-	if n := int(which); n < len(ids) && len(data) >= messageFix {
+	data = slices.Clone(data)
+	if n := int(which); n < len(ids) && len(data) >= 3+len(ID{}) {
 		copy(data[3:], ids[n][:]) // about a job that the shard knows
 	}
 	index := r.s.limits.Nodes
-	m, err := DecodeMessage(k, data, index)
+	e, err := wire.Decode(wire.Kind(kind), data, index)
 	if err != nil {
 		require.ErrorIs(t, err, ErrCorrupt)
-		require.Nil(t, m)
 		return
 	}
-	again, err := DecodeMessage(k, appendMessage(nil, 0, m, index), index)
-	require.NoError(t, err)
-	parts := partsOf(k)
-	require.Equal(t, m.ID, again.ID)
-	require.Equal(t, m.Flags, again.Flags)
-	require.Equal(t, m.Turn, again.Turn)
-	if parts&partState != 0 {
-		require.Equal(t, [2]int64{int64(m.Who), m.Left}, [2]int64{int64(again.Who), again.Left})
-	}
-	if parts&partNumber != 0 {
-		require.Equal(t, m.Number, again.Number)
-	}
-	if parts&partHolders != 0 {
-		require.Equal(t, m.Holders, again.Holders)
-	}
-	if parts&partQueue != 0 {
-		require.Equal(t, m.Count, again.Count)
-		require.Equal(t, string(m.Queue), string(again.Queue))
-	}
-	if parts&partJob != 0 {
-		was := *m.Job
-		was.Expires = max(1, was.Expires)
-		require.Equal(t, was.ID, again.Job.ID)
-		require.Equal(t, string(was.Body), string(again.Job.Body))
-		require.Equal(t, [3]int64{was.Created, was.Expires, was.NextQueue}, [3]int64{again.Job.Created, again.Job.Expires, again.Job.NextQueue})
-	}
-	require.Equal(t, m.Attributes, again.Attributes)
-	require.Equal(t, []any{m.Key, m.KeyLeft}, []any{again.Key, again.KeyLeft})
 	for range 2 {
-		_ = r.s.Receive(r.now, sender, m, &r.fx)
+		_ = r.s.Receive(r.now, 1+uint16(from%3), e, &r.fx)
 		r.checkAfterMessage(t)
 	}
 	for _, ms := range [...]int64{int64(wait), 700, 700, 60_000, 400_000, 2e6} {
@@ -211,14 +200,10 @@ func (r *testShard) checkAfterMessage(t testing.TB) {
 	r.check()
 }
 
-// An id of zeros stands for no job. So messages and encoded jobs with that id are refused.
+// An id of zeros stands for no job. So encoded jobs with that id are refused.
 func TestZeroID(t *testing.T) {
 	t.Parallel()
 	job := &Job{Queue: "", State: Active, Repl: 1, Created: 1, Expires: t0}
 	_, err := decodeJob(AppendJob(nil, job))
-	require.ErrorIs(t, err, ErrCorrupt)
-	index := &listIndex{{1}, {2}}
-	msg := appendMessage(nil, 0, &Message{Kind: MsgReplJob, Holders: SetOf(0, 1), Job: job}, index)
-	_, err = DecodeMessage(MsgReplJob, msg, index)
 	require.ErrorIs(t, err, ErrCorrupt)
 }

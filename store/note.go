@@ -13,11 +13,11 @@ import (
 // A note of an unknown kind is ignored, too.
 const (
 	noteClock    = 1 // ahead 8 | boot 16 | up 8, see Clock
-	noteSetting  = 2 // see appendSetting
+	noteSetting  = 2 // see settings.Queue
 	noteList     = 3 // see logList
 	noteToken    = 4 // id 24 | token 8, see tokens.go
 	noteKey      = 5 // see logKey
-	noteSchedule = 6 // see logSchedule
+	noteSchedule = 6 // see settings.Schedule
 
 	noteHead = stateSize + 4 + 1
 )

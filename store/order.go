@@ -1,18 +1,22 @@
 package store
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/store/line"
+)
 
 // order has the queued jobs of a queue in order of delivery: by priority, then by age. Jobs with the default priority
 // have a line of their own, so that other priorities cost them nothing.
 type order struct {
 	s       *jobTable
-	usual   *line // the default priority
-	urgent  *line // lower numbers; nil, like the next two, until a job has another priority
-	late    *line // higher numbers
-	special *line // the jobs of urgent and late, oldest first
+	usual   *line.Line // the default priority
+	urgent  *line.Line // lower numbers; nil, like the next two, until a job has another priority
+	late    *line.Line // higher numbers
+	special *line.Line // the jobs of urgent and late, oldest first
 }
 
-func (s *jobTable) newQueueOrder() *order { return &order{s: s, usual: newLine(s.before)} }
+func (s *jobTable) newQueueOrder() *order { return &order{s: s, usual: line.New(s.before)} }
 
 // beforeByPriority orders jobs by priority, then by age.
 func (s *jobTable) beforeByPriority(a, b uint32) bool {
@@ -22,15 +26,15 @@ func (s *jobTable) beforeByPriority(a, b uint32) bool {
 	return s.before(a, b)
 }
 
-// line returns the line of jobs with that priority.
-func (o *order) line(priority uint32) *line {
+// lineOf returns the line of jobs with that priority.
+func (o *order) lineOf(priority uint32) *line.Line {
 	switch {
 	case priority == DefaultPriority:
 		return o.usual
 	case o.special == nil:
-		o.special = newLine(o.s.before)
-		o.urgent = newLine(o.s.beforeByPriority)
-		o.late = newLine(o.s.beforeByPriority)
+		o.special = line.New(o.s.before)
+		o.urgent = line.New(o.s.beforeByPriority)
+		o.late = line.New(o.s.beforeByPriority)
 	}
 	if priority < DefaultPriority {
 		return o.urgent
@@ -49,7 +53,7 @@ func (o *order) Len() int {
 // Load adds a job.
 func (o *order) Load(h uint32) {
 	p := o.s.priority(h)
-	o.line(p).Load(h)
+	o.lineOf(p).Load(h)
 	if p != DefaultPriority {
 		o.special.Load(h)
 	}
@@ -58,7 +62,7 @@ func (o *order) Load(h uint32) {
 // Delete removes a job, if it is there.
 func (o *order) Delete(h uint32) {
 	p := o.s.priority(h)
-	o.line(p).Delete(h)
+	o.lineOf(p).Delete(h)
 	if p != DefaultPriority {
 		o.special.Delete(h)
 	}
@@ -69,7 +73,7 @@ func (o *order) Min() (uint32, bool) {
 	if o.special == nil {
 		return o.usual.Min()
 	}
-	for _, t := range [...]*line{o.urgent, o.usual, o.late} {
+	for _, t := range [...]*line.Line{o.urgent, o.usual, o.late} {
 		if h, ok := t.Min(); ok {
 			return h, true
 		}
@@ -106,7 +110,7 @@ func (o *order) GetAt(i int) (uint32, bool) {
 	if o.special == nil {
 		return o.usual.GetAt(i)
 	}
-	for _, t := range [...]*line{o.urgent, o.usual, o.late} {
+	for _, t := range [...]*line.Line{o.urgent, o.usual, o.late} {
 		if i < t.Len() {
 			return t.GetAt(i)
 		}

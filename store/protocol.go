@@ -1,17 +1,22 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/wire"
+)
+
 // protocol is this node's side of what the holders of a job say to each other. It also moves jobs into and out of their
-// queues, since other nodes may have to know. replication/DESIGN.md explains the rules and shows an example.
+// queues, since other nodes may have to know. PROTOCOL.md explains the rules and shows an example.
 //
 // The messages go into Effects.Outbox. Messages of other nodes arrive in Shard.Receive, which calls the on... method
 // for their kind. These files belong to it:
 //
-//	message.go            the messages; receive.go calls the function for each
+//	receive.go, outbox.go  messages come in and go out; package wire has their types
 //	copies.go             what a node knows about a job on other nodes
 //	delivery.go           a job enters its queue, a consumer gets it
 //	failures.go           a delivery fails: the job is queued again, backs off or dies
 //	protocol_claims.go    ADDJOB with a key: has another node a job with it?
-//	protocol_calm.go      whether one round of answers about a key is enough
+//	protocol_recent_ends.go      whether one round of answers about a key is enough
 //	protocol_copies.go    ADDJOB: get the job onto enough nodes
 //	protocol_location.go  which node has the job
 //	leases.go             a consumer of this or another node has the job
@@ -23,8 +28,9 @@ package store
 //	protocol_moves.go     LMOVE: all holders give the job another queue and id
 //	protocol_orphans.go   ACKJOB for a job that this node does not know
 //	protocol_demand.go    jobs for consumers of other nodes
-//	protocol_purges.go    QPURGE bcast of another node
-//	protocol_catchup.go   what a node with a new link is told
+//	protocol_handover.go  a queued job moves to another node
+//	settings.go           the replicated table of pauses, purges and schedules
+//	protocol_catchup.go   what is sent over a new link
 //	protocol_leave.go     a node leaves the cluster or stops
 type protocol struct {
 	jobTable
@@ -39,10 +45,10 @@ type protocol struct {
 	search        search
 	repair        repair
 	claims        claims
-	calm          calm
+	recentEnds    recentEnds
 	ackPace       pace // of the acknowledgements that no consumer has sent just now
 	watches       watches
-	purges        named[Purging] // that other nodes have asked for, by queue and classes
+	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
 	catchUp       catchUp
 	expiry        expiry
 }
@@ -55,54 +61,18 @@ func (s *protocol) init(now int64) {
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }
 
-// send sends a message to some nodes, but never to this one. If safe is set, it is not sent before the records of this
-// change are safe in the log.
-func (s *protocol) send(now int64, to Set, safe bool, m *Message, fx *Effects) {
-	to = to.Without(Self)
-	if to.Empty() {
-		return
-	}
-	if t, has := s.tokens[m.ID]; has {
-		m.Token = t.value
-	}
-	if m.Job != nil && m.Kind != MsgMoved {
-		if o := s.keys.byID[m.ID]; o != nil {
-			m.Key = o.key
-			if o.until > 0 {
-				m.KeyLeft = max(1, o.until-now)
-			}
-		}
-	}
-	fx.Outbox.Buf = appendMessage(fx.Outbox.Buf, now, m, s.limits.Nodes)
-	fx.Outbox.Mail = append(fx.Outbox.Mail, Mail{to, m.Kind, len(fx.Outbox.Buf), safe})
-}
-
-// sendID sends a message that has only a kind and the id of a job.
-func (s *protocol) sendID(now int64, to Set, k Kind, id *ID, fx *Effects) {
-	s.send(now, to, safeKind(k), &Message{Kind: k, ID: *id}, fx)
-}
-
-// safeKind reports whether other nodes forget or give up something because of a message of that kind. It waits for the
-// log then.
-func safeKind(k Kind) bool {
-	switch k {
-	case MsgGotJob, MsgGotAck, MsgSetAck, MsgDropped, MsgMoved:
-		return true
-	}
-	return false
-}
-
-// maxOutbox is how many bytes of messages a change may produce before it leaves the rest to the next one. Copies of
-// jobs may be large.
-const maxOutbox = 1 << 20
-
 // drop removes a job. If its producer still waits for copies, the producer and the other holders are told.
 func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 	s.notifyAdder(h, ErrRemoved, fx)
 	if j := s.slots.get(h); j.state == WaitRepl {
 		s.freeKey(&j.id, fx)
-		s.sendDelJob(now, s.others(h), &j.id, FlagVoid|FlagDeleted, fx)
+		s.withdraw(h, fx)
 	}
 	s.noteForgotten(now, &s.slots.get(h).id)
 	s.remove(h, fx)
+}
+
+// withdraw tells the other holders to forget a job whose producer got no id.
+func (s *protocol) withdraw(h uint32, fx *Effects) {
+	s.sendAfterLog(s.others(h), &wire.DelJob{ID: s.slots.get(h).id, Deleted: true, FreeKey: true}, fx)
 }

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // An acknowledged job is kept without its body until all other holders know. They are told by SETACK, answer with
 // GOTACK, and then DELJOB lets them forget the job. SETACK has the set of holders. A node that knows more holders than
@@ -49,25 +52,18 @@ func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 	s.end(now, h, Gone, false, fx)
 	if s.keys.byID[s.slots.get(h).id] != nil {
-		s.noteNamelessEnd(now)
+		s.noteEndWithUnknownKey(now)
 	}
 	if c := s.slots.copies(h); c != nil {
 		c.flags |= flagDeleted
 	}
 }
 
-// deletedFlag returns FlagDeleted for a job that was deleted or moved. Every SETACK and DELJOB about such a job needs it,
-// or the receiver reports the job as done.
-func (s *jobTable) deletedFlag(h uint32) uint8 {
-	if c := s.slots.copies(h); c != nil && c.flags&flagDeleted != 0 {
-		return FlagDeleted
-	}
-	return 0
-}
-
-// sendDelJob tells nodes to forget a job.
-func (s *protocol) sendDelJob(now int64, to Set, id *ID, flags uint8, fx *Effects) {
-	s.send(now, to, true, &Message{Kind: MsgDelJob, Flags: flags, ID: *id}, fx)
+// wasDeleted reports whether an acknowledged job was deleted or moved. Every SETACK and DELJOB about such a job must say
+// so, or the receiver reports the job as done.
+func (s *jobTable) wasDeleted(h uint32) bool {
+	c := s.slots.copies(h)
+	return c != nil && c.flags&flagDeleted != 0
 }
 
 // markAcked makes a job an acknowledged one. If no other node holds the job, it removes the job and returns false.
@@ -103,15 +99,15 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	}
 	pending := s.pending(h)
 	if pending.Empty() {
-		id, deleted, astray := j.id, s.deletedFlag(h), c.flags&flagAstray != 0
-		s.sendDelJob(now, s.others(h), &id, deleted, fx)
+		id, deleted, astray := j.id, s.wasDeleted(h), c.flags&flagAstray != 0
+		s.sendAfterLog(s.others(h), &wire.DelJob{ID: id, Deleted: deleted}, fx)
 		s.drop(now, h, fx)
 		if astray {
 			s.keepOrphanAck(now, &id, ack{deleted: deleted}, fx)
 		}
 		return
 	}
-	s.sendAcked(now, h, pending, fx)
+	s.sendAcked(h, pending, fx)
 	s.reschedule(h, func() {
 		c.actAt = now + collectPause(c.tries) + s.jitter()
 		if planted.Is(planted.NoRetryOfSetAck) {
@@ -130,69 +126,53 @@ func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
 	s.collect(now, h, fx)
 }
 
-// onSetAck is called when a node says that a job is acknowledged, or was moved: then the message has the job with its
-// new id. A message without holders comes from a node that does not know the job.
-func (s *protocol) onSetAck(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
-	orphan := m.Holders.Empty()
+// onSetAck is called when a holder says that a job is acknowledged. successor is the job's new id if it was moved.
+//
+// Invariant: GOTACK leaves only when the log has the acknowledgement, and when the sender knows all holders that this node
+// knows. Otherwise this node tells them itself, so none is left out.
+func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID, fx *Effects) {
+	if m.FreeKey {
+		s.freeKey(&m.ID, fx)
+	}
+	h := s.index.Find(&m.ID)
 	if h == 0 {
-		s.onSetAckOfUnknown(now, from, m, orphan, fx)
+		if !s.view.Ending { // otherwise it may have handed the job to a node that the sender does not know yet
+			s.dropOrphanAck(&m.ID)
+			s.sendGotAck(from, &m.ID, false, fx)
+		}
 		return
 	}
-	gotAck := &Message{Kind: MsgGotAck, Flags: FlagKnown, ID: m.ID}
-	if orphan && m.Token != 0 && s.Outdated(&m.ID, m.Token) { // another consumer has the job by now
-		s.send(now, SetOf(from), true, gotAck, fx)
-		return
-	}
-	j, knew := s.slots.get(h), s.holders(h)
-	inFlight := s.copyInFlight(h, from)
-	changed := !orphan && s.setHolders(h, knew.Or(m.Holders).With(from))
-	if j.state != Acked {
-		if m.Flags&FlagDeleted != 0 {
-			s.noteDeleted(now, h, fx)
-		}
-		var successor ID
-		if m.Job != nil {
-			successor = m.Job.ID
-		}
-		if !s.markAcked(now, h, j, successor, fx) {
-			s.send(now, SetOf(from), true, gotAck, fx)
-			return
-		}
-	} else if changed {
+	knew, inFlight := s.holders(h), s.copyInFlight(h, from)
+	if changed := s.setHolders(h, knew.Or(m.Holders).With(from)); changed && s.slots.get(h).state == Acked {
 		s.logJob(h, fx)
 	}
-	if !orphan && !knew.In(m.Holders.With(from).With(Self)) {
+	switch {
+	case !s.acceptAck(now, h, m.Deleted, successor, fx):
+		s.sendGotAck(from, &m.ID, true, fx)
+	case !knew.In(m.Holders.With(from).With(Self)):
 		s.collect(now, h, fx)
-		return
-	}
-	if !orphan || !s.view.Ending { // without an answer, the sender of an orphan keeps the acknowledgement
-		s.send(now, SetOf(from), true, gotAck, fx)
-	}
-	if inFlight {
-		s.confirm(h, from)
-	}
-	if orphan || inFlight {
-		s.collect(now, h, fx)
+	default:
+		if s.sendGotAck(from, &m.ID, true, fx); inFlight {
+			s.confirm(h, from)
+			s.collect(now, h, fx)
+		}
 	}
 }
 
-// onSetAckOfUnknown is onSetAck for a job that this node does not know.
-func (s *protocol) onSetAckOfUnknown(now int64, from uint16, m *Message, orphan bool, fx *Effects) {
-	if s.view.Leaving && orphan {
-		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
-		// this message.
-		s.send(now, s.view.Linked.Without(from), true, ackOf(m).message(&m.ID, 0), fx)
+// acceptAck marks a job as acknowledged because another node says so. It returns false if that has removed the job.
+func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor ID, fx *Effects) bool {
+	j := s.slots.get(h)
+	if j.state == Acked {
+		return true
 	}
-	switch {
-	case s.view.Ending:
-		return // the new holder may not be known yet
-	case !orphan:
-		s.dropOrphanAck(&m.ID) // a holder knows, and tells the others
-	case m.Flags&FlagEnding != 0:
-		s.keepOrphanAck(now, &m.ID, ackOf(m), fx)
+	if deleted {
+		s.noteDeleted(now, h, fx)
 	}
-	s.sendID(now, SetOf(from), MsgGotAck, &m.ID, fx)
+	return s.markAcked(now, h, j, successor, fx)
+}
+
+func (s *protocol) sendGotAck(to uint16, id *ID, known bool, fx *Effects) {
+	s.sendAfterLog(SetOf(to), &wire.GotAck{ID: *id, Known: known}, fx)
 }
 
 // handedOver reports whether this node has an at-most-once job only as a record that another node has it.
@@ -219,25 +199,26 @@ func (s *protocol) copyInFlight(h uint32, from uint16) bool {
 		return false
 	case !s.pending(h).Without(from).Empty():
 		return true
-	case s.view.Ending && c.turn > 1: // it may have taken the job back from a node that did not answer
+	case s.view.Ending && c.handovers > 1: // it may have taken the job back from a node that did not answer
 		return true
 	}
-	gave := c.turn > 0 && c.location == locationQueued && c.node != Self && c.node != from
+	gave := c.handovers > 0 && c.location == locationQueued && c.node != Self && c.node != from
 	return c.tries > 0 || c.flags&flagDraining != 0 || gave
 }
 
-// onGotAck is called when a node has heard that a job is acknowledged.
-func (s *protocol) onGotAck(now int64, from uint16, m *Message, fx *Effects) {
-	known := m.Flags&FlagKnown != 0
-	h := s.index.find(&m.ID)
+// onGotAck is called when a node has confirmed an acknowledgement.
+//
+// Invariant: the job is forgotten only when every holder has confirmed, or has left the cluster.
+func (s *protocol) onGotAck(now int64, from uint16, m *wire.GotAck, fx *Effects) {
+	h := s.index.Find(&m.ID)
 	if h == 0 {
-		s.onOrphanAnswer(now, from, &m.ID, known, fx)
+		s.onOrphanAnswer(now, from, &m.ID, m.Known, fx)
 		return
 	}
 	if s.slots.get(h).state != Acked {
 		return
 	}
-	if known {
+	if m.Known {
 		s.addHolders(h, SetOf(from), fx)
 	} else {
 		s.noteUnknown(h)
@@ -247,18 +228,24 @@ func (s *protocol) onGotAck(now int64, from uint16, m *Message, fx *Effects) {
 	}
 }
 
-// onDelJob forgets a job. If this node itself is telling the holders, it goes on until all have answered: after their
-// answers no copy can arrive here any more. The sender of DELJOB knows that only for itself.
-func (s *protocol) onDelJob(now int64, from uint16, m *Message, fx *Effects) {
+// onDelJob forgets a job.
+//
+// Invariant: a node that collects confirmations goes on until it has all. Only then can no copy arrive here any more; the
+// sender of DELJOB knows that only for itself.
+func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects) {
+	if m.FreeKey {
+		s.freeKey(&m.ID, fx)
+	}
 	s.dropOrphanAck(&m.ID)
-	h := s.index.find(&m.ID)
-	if h == 0 || s.is(&m.ID, Acked) && s.slots.copies(h).tries > 0 {
+	h := s.index.Find(&m.ID)
+	collecting := s.is(&m.ID, Acked) && s.slots.copies(h).tries > 0
+	if h == 0 || collecting {
 		return
 	}
 	if s.slots.get(h).state != Acked {
-		s.passOnDelJob(now, h, from, m.Flags, fx)
+		s.passOnDelJob(h, from, m, fx)
 		switch {
-		case m.Flags&(FlagDeleted|FlagVoid) == 0:
+		case !m.Deleted && !m.FreeKey:
 			s.end(now, h, Done, false, fx)
 		case !s.handedOver(h): // otherwise only this copy is deleted
 			s.end(now, h, Gone, false, fx)
@@ -269,34 +256,35 @@ func (s *protocol) onDelJob(now int64, from uint16, m *Message, fx *Effects) {
 
 // passOnDelJob repeats a DELJOB to nodes that have got the job from this one. The sender may not know them, or its
 // message may arrive before the job.
-func (s *protocol) passOnDelJob(now int64, h uint32, from uint16, flags uint8, fx *Effects) {
+func (s *protocol) passOnDelJob(h uint32, from uint16, m *wire.DelJob, fx *Effects) {
 	c := s.slots.copies(h)
-	gave := c != nil && c.turn > 0
+	gave := c != nil && c.handovers > 0
 	switch {
 	case gave && s.handedOver(h): // the receiver may have passed it on, and forgotten it
-		s.sendDelJob(now, s.view.Known.Without(from), &s.slots.get(h).id, flags, fx)
+		s.sendAfterLog(s.view.Known.Without(from), m, fx)
 	case gave && c.node != from, s.copyInFlight(h, from):
-		s.sendDelJob(now, s.others(h).Without(from), &s.slots.get(h).id, flags, fx)
+		s.sendAfterLog(s.others(h).Without(from), m, fx)
 	}
 }
 
 // answerAcked tells a node that a job is acknowledged that it sent a message about.
-func (s *protocol) answerAcked(now int64, h uint32, holders Set, from uint16, fx *Effects) {
+func (s *protocol) answerAcked(h uint32, holders Set, from uint16, fx *Effects) {
 	s.addHolders(h, holders, fx)
 	s.setPending(h, s.pending(h).With(from))
-	s.sendAcked(now, h, SetOf(from), fx)
+	s.sendAcked(h, SetOf(from), fx)
 }
 
-// onHolders is called when a node names holders of a job. If the job is acknowledged, these need to know.
-func (s *protocol) onHolders(now int64, h uint32, from uint16, m *Message, fx *Effects) {
-	switch {
-	case s.slots.get(h).state != Acked && m.Flags&FlagDoubt != 0:
-		s.sendCheck(now, h, m.Holders.And(s.confirmed(h)), fx)
+// onHolders is called when a node names holders of a job.
+//
+// Invariant: each node that was named as a holder gets the job's acknowledgement, also if that came first.
+func (s *protocol) onHolders(now int64, from uint16, id *ID, named Set, fx *Effects) {
+	switch h := s.index.Find(id); {
+	case h == 0:
 	case s.slots.get(h).state != Acked:
-		fresh := m.Holders.Minus(s.holders(h))
-		s.hearHolders(now, h, from, m.Holders, fx)
+		fresh := named.Minus(s.holders(h))
+		s.learnHolders(h, from, named, fx)
 		s.informAgain(now, h, fresh)
-	case s.addHolders(h, m.Holders, fx):
+	case s.addHolders(h, named, fx):
 		s.collect(now, h, fx)
 	}
 }
@@ -313,4 +301,17 @@ func (s *protocol) removeHolder(now int64, h uint32, node uint16, fx *Effects) {
 		return
 	}
 	s.logHolders(h, fx)
+}
+
+// sendAcked tells nodes that a job is acknowledged. If it was moved, the caller of the change must call TellMoved.
+func (s *protocol) sendAcked(h uint32, to Set, fx *Effects) {
+	j := s.slots.get(h)
+	if to.Empty() {
+		return
+	}
+	if note := s.arena.Get(j.body, j.chunk()); len(note) == len(ID{}) {
+		fx.Moved = append(fx.Moved, Moved{j.id, ID(note), to})
+		return
+	}
+	s.sendAfterLog(to, &wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil}, fx)
 }

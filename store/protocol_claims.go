@@ -5,7 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/memory"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A node that gets an ADDJOB with a key claims the key: it asks all nodes with a link whether they have a job with it.
@@ -16,7 +19,7 @@ import (
 //
 // A node may not have heard yet that a job is done or deleted. So those that know say so, and their word counts. That news
 // may pass from the node that got it to a holder, which tells the others and then forgets the job. So if such news may be
-// on its way (protocol_calm.go), a node asks three times: each time it can be missed only on one of these ways.
+// on its way (protocol_recent_ends.go), a node asks three times: each time it can be missed only on one of these ways.
 
 // Taken is the error of Add for a job whose key belongs to another job.
 type Taken struct{ ID ID }
@@ -43,7 +46,7 @@ type claim struct {
 
 // cost returns what Used counts for a claim.
 func (c *claim) cost() int64 {
-	return 540 + 2*stringCost(len(c.name.queue)) + stringCost(len(c.name.key)) + stringCost(len(c.spec.Body))
+	return 540 + 2*memory.StringCost(len(c.name.queue)) + memory.StringCost(len(c.name.key)) + memory.StringCost(len(c.spec.Body))
 }
 
 // claimStage is how far a claim is.
@@ -66,17 +69,7 @@ const (
 	claimAgain = 200 // milliseconds until a node is asked again that has not answered
 	claimPause = 5   // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
 	claimTries = 5   // so often it is tried again if the key was free a moment ago
-	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is calm
-)
-
-// Flags of CLAIMED.
-const (
-	FlagTaken = FlagKnown   // the key belongs to the job Origin
-	FlagBusy  = FlagWaiting // it is not settled who gets the key: ask again
-	FlagDone  = FlagEnding  // the job Done had the key, and is done
-	FlagKept  = FlagCheck   // the key stays taken for a time, also if the job Origin is done
-	FlagCalm  = FlagSearch  // see protocol_calm.go
-	FlagFreed = FlagForced  // with FlagDone: the job was deleted, which frees its key at once
+	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is quiet
 )
 
 func newClaims() claims {
@@ -86,7 +79,7 @@ func newClaims() claims {
 // keyState is what nodes know about a key.
 type keyState struct {
 	busy  bool // a job with it is about to be added
-	calm  bool // no node has heard lately that such a job has ended
+	quiet bool // no node knows of a job with it that ended recently
 	kept  ID   // a job that has it for a time, also if that is done
 	freed ID   // a job that was deleted
 	taken []ID // jobs that have it
@@ -109,10 +102,10 @@ func (k *keyState) owner() (id ID, ok bool) {
 func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 	for o := s.keys.byName[name]; o != nil; o = o.next {
 		switch {
-		case o.id == but, o.over && o.until <= now && s.index.find(&o.id) == 0:
+		case o.id == but, o.over && o.until <= now && s.index.Find(&o.id) == 0:
 		case o.over && o.until <= now:
 			k.done = append(k.done, o.id)
-		case o.given && o.over:
+		case o.handedOver && o.over:
 			k.busy = true
 		case s.is(&o.id, WaitRepl): // if its producer gives up, the job is removed
 			k.busy = true
@@ -122,7 +115,7 @@ func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 			k.taken = append(k.taken, o.id)
 		}
 	}
-	k.calm = len(k.done) == 0 && s.isCalm(now, name.key)
+	k.quiet = len(k.done) == 0 && s.isQuiet(now, name.key)
 	return k
 }
 
@@ -191,20 +184,22 @@ func (s *protocol) claimKey(now int64, c *claim, fx *Effects) {
 // askClaim asks the nodes that have not answered. If there is none, it decides.
 func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 	if c.waiting = c.waiting.And(s.claimable()); !c.waiting.Empty() {
-		s.send(now, c.waiting, false, &Message{Kind: MsgClaim, ID: c.spec.ID, Turn: c.round, Queue: c.spec.Queue, Key: c.name.key, Origin: c.owner}, fx)
+		s.send(c.waiting, &wire.Claim{ID: c.spec.ID, Round: c.round, Queue: c.spec.Queue, Key: c.name.key, Owner: c.owner}, fx)
 		s.wakeClaim(c, now+claimAgain)
 		return
 	}
 	id, taken := c.answers.owner()
+	kept := id == c.answers.kept
+	justChanged := !kept && len(c.answers.done) > 0 && c.tries < claimTries // its new owner may be done by now, too
 	switch {
-	case c.answers.busy, taken && s.mayBeDone(now, c.told), taken && id != c.answers.kept && len(c.answers.done) > 0 && c.tries < claimTries:
+	case c.answers.busy, taken && s.mayBeDone(now, c.told), taken && justChanged:
 		s.postponeClaim(now, c)
-	case taken && (id == c.answers.kept || s.orphanAcks[id] == nil):
+	case taken && (kept || s.orphanAcks[id] == nil):
 		if id != c.owner {
 			c.owner, c.sure = id, 0
 		}
-		calm := c.answers.calm && now-c.began < calmKey/2
-		if c.sure++; c.sure < claimSure && !calm {
+		quiet := c.answers.quiet && now-c.began < recentEnd/2
+		if c.sure++; c.sure < claimSure && !quiet {
 			s.claimKey(now, c, fx)
 			return
 		}
@@ -271,7 +266,7 @@ func (s *Shard) AddClaimed(now int64, id *ID, refused error, fx *Effects) {
 	if c == nil || c.stage != claimGranted {
 		return // the producer has given up
 	}
-	if refused == nil && s.index.find(id) != 0 { // no node sends a job that it did not get
+	if refused == nil && s.index.Find(id) != 0 { // no node sends a job that it did not get
 		refused = ErrRemoved
 	}
 	waits := false
@@ -292,7 +287,7 @@ func (s *protocol) tickClaims(now int64, fx *Effects) {
 		return
 	}
 	s.claims.next = maxTime
-	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), compareIDs) { // the same order in each simulation
+	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), jobid.Compare) { // the same order in each simulation
 		c := s.claims.byID[id]
 		switch {
 		case c == nil: // it was ended by another one
@@ -310,76 +305,85 @@ func (s *protocol) tickClaims(now int64, fx *Effects) {
 func (s *protocol) deleted(id *ID) bool { return s.is(id, Acked) && s.keys.byID[*id] == nil }
 
 // onClaim is called when another node asks about a key.
-func (s *protocol) onClaim(now int64, from uint16, m *Message, fx *Effects) {
-	name, answer := keyName{string(m.Queue), m.Key}, &Message{Kind: MsgClaimed, ID: m.ID, Turn: m.Turn}
-	if m.Turn == 0 { // version 0.2 asks so about a job that it has added, and would delete it if the key were taken
-		s.send(now, SetOf(from), false, answer, fx)
+//
+// Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed.
+func (s *protocol) onClaim(now int64, from uint16, m *wire.Claim, fx *Effects) {
+	name, answer := keyName{string(m.Queue), m.Key}, &wire.Claimed{ID: m.ID, Round: m.Round}
+	if m.Round == 0 { // version 0.2 asks so about a job that it has added, and would delete it if the key were taken
+		s.send(SetOf(from), answer, fx)
 		return
 	}
-	known, first := s.keyState(now, name, m.ID), s.claims.first[name]
+	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
 	if id, taken := known.owner(); taken {
-		answer.Flags |= FlagTaken
-		if answer.Origin = id; id == known.kept {
-			answer.Flags |= FlagKept
-		}
-	}
-	if known.calm {
-		answer.Flags |= FlagCalm
-	}
-	if len(known.done) > 0 {
-		answer.Flags |= FlagDone
-		answer.Done = known.done[0]
+		answer.Owner, answer.Kept = id, id == known.kept
 	}
 	switch {
-	case s.deleted(&m.Origin):
-		answer.Flags |= FlagDone | FlagFreed
-		answer.Done = m.Origin
-	case s.orphanAcks[m.Origin] != nil:
-		answer.Flags |= FlagDone
-		answer.Done = m.Origin
+	case s.deleted(&m.Owner):
+		answer.Ended, answer.Freed = m.Owner, true
+	case s.orphanAcks[m.Owner] != nil:
+		answer.Ended = m.Owner
+	case len(known.done) > 0:
+		answer.Ended = known.done[0]
 	}
-	switch {
-	case known.busy, first != nil && (first.stage == claimGranted || first.stage == claimAsks && compareIDs(first.spec.ID, m.ID) < 0):
-		answer.Flags |= FlagBusy
-	case first != nil && first.stage == claimAsks:
-		s.postponeClaim(now, first)
+	answer.Quiet, answer.Busy = known.quiet, known.busy || own.goesBefore(m.ID)
+	if !answer.Busy && own != nil && own.stage == claimAsks {
+		s.postponeClaim(now, own)
 	}
-	s.send(now, SetOf(from), false, answer, fx)
+	s.send(SetOf(from), answer, fx)
+}
+
+// goesBefore reports whether a claim of this node, which may be nil, gets the key before that of another node.
+func (c *claim) goesBefore(other ID) bool {
+	if c == nil || c.stage == claimPaused {
+		return false
+	}
+	return c.stage == claimGranted || jobid.Compare(c.spec.ID, other) < 0
 }
 
 // onClaimed is called when another node has answered.
-func (s *protocol) onClaimed(now int64, from uint16, m *Message, fx *Effects) {
+//
+// Invariant: a claim is decided only by the answers of one round, one from each linked node.
+func (s *protocol) onClaimed(now int64, from uint16, m *wire.Claimed, fx *Effects) {
 	c := s.claims.byID[m.ID]
-	if c == nil || c.stage != claimAsks || c.round != m.Turn || !c.waiting.Has(from) {
+	if c == nil || c.stage != claimAsks || c.round != m.Round || !c.waiting.Has(from) {
 		return
 	}
 	switch {
-	case m.Flags&FlagKept != 0:
-		c.answers.kept = m.Origin
-	case m.Flags&FlagTaken != 0:
-		c.answers.taken = append(c.answers.taken, m.Origin)
+	case m.Kept:
+		c.answers.kept = m.Owner
+	case m.Owner != ID{}:
+		c.answers.taken = append(c.answers.taken, m.Owner)
 	}
-	if m.Flags&FlagDone != 0 {
-		c.answers.done = append(c.answers.done, m.Done)
+	if m.Ended != (ID{}) {
+		c.answers.done = append(c.answers.done, m.Ended)
 	}
-	if m.Flags&FlagFreed != 0 {
-		c.answers.freed = m.Done
+	if m.Freed {
+		c.answers.freed = m.Ended
 	}
-	c.answers.calm = c.answers.calm && m.Flags&FlagCalm != 0
-	c.answers.busy = c.answers.busy || m.Flags&FlagBusy != 0
+	c.answers.quiet, c.answers.busy = c.answers.quiet && m.Quiet, c.answers.busy || m.Busy
 	if c.told, c.waiting = c.told.With(from), c.waiting.Without(from); c.waiting.Empty() {
 		s.askClaim(now, c, fx)
 	}
 }
 
-// hearKey notes the key of a job that another node sends.
-func (s *protocol) hearKey(now int64, m *Message, fx *Effects) {
+// withKey calls take, which handles a copy from another node, and notes the key of its job before. take may deliver the job
+// or hand it on at once, and then needs the key.
+func (s *protocol) withKey(now int64, m *wire.Copy, fx *Effects, take func() error) error {
 	name, until := keyName{m.Job.Queue, m.Key}, int64(0)
 	if m.Key == "" {
-		name = s.keys.byID[m.ID].keyName
+		o := s.keys.byID[m.ID]
+		if o == nil {
+			return take()
+		}
+		name = o.keyName
 	}
 	if m.KeyLeft > 0 {
 		until = min(now+m.KeyLeft, maxTime-1)
 	}
 	s.setKey(&m.ID, name, m.Job.Created/1e6, until, fx)
+	err := take()
+	if !s.lives(&m.ID) {
+		s.endKey(&m.ID, s.index.Find(&m.ID) == 0)
+	}
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The node that takes an ADDJOB asks others to hold copies (REPLJOB). They confirm (GOTJOB). Until SYNC nodes hold the
@@ -88,14 +89,41 @@ func (s *protocol) pickNodes(now int64, n int, not Set) Set {
 
 // sendCopy asks nodes to hold a job.
 func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
-	j := s.jobView(h)
-	if s.slots.get(h).flags&flagQueuedOnce != 0 {
-		j.NextQueue = s.delayedUntil(now, h) // the receiver needs what is left of a DELAY, not the end of a lease
+	m, j := &wire.ReplJob{Copy: s.copyOf(now, h)}, s.slots.get(h)
+	delayEnd := j.qtime
+	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
+		delayEnd = s.delayedUntil(now, h)
 	}
-	s.send(now, to, false, &Message{
-		Kind: MsgReplJob, Flags: s.endingFlag(), ID: j.ID, Number: s.slots.copies(h).number, Nacks: j.Nacks, Extra: j.Extra,
-		Holders: s.holders(h), Job: j, Attributes: s.attributesOf(h),
-	}, fx)
+	m.Job.DelayLeft = timeLeft(now, delayEnd)
+	s.send(to, m, fx)
+}
+
+// copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
+func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
+	j := s.jobView(h)
+	c := wire.Copy{
+		ID: j.ID, Counts: s.slots.get(h).counts(), Attributes: s.attributesOf(h), Holders: j.Holders, Number: s.slots.copies(h).number,
+		Job: j.onWire(now),
+	}
+	if o := s.keys.byID[j.ID]; o != nil {
+		c.Key, c.KeyLeft = o.key, timeLeft(now, o.until)
+	}
+	return c
+}
+
+// onWire returns the job as messages have it, without the rest of a delay.
+func (j *Job) onWire(now int64) wire.Job {
+	return wire.Job{
+		Queue: j.Queue, Body: j.Body, Created: j.Created, TTLLeft: max(1, j.Expires-now), Delay: j.Delay, Retry: j.Retry, Repl: j.Repl,
+	}
+}
+
+// timeLeft returns a deadline as messages have it. 0 stands for none in both.
+func timeLeft(now, deadline int64) int64 {
+	if deadline == 0 {
+		return 0
+	}
+	return max(1, deadline-now)
 }
 
 // delayedUntil returns the end of the DELAY of a copy that this node holds, if it has heard nothing about the job since
@@ -106,24 +134,43 @@ func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
 	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
 		return 0
 	}
-	if c.flags&flagLost != 0 { // its delay was over before the restart, which has moved qtime
+	if c.flags&flagUnlocated != 0 { // its delay was over before the restart, which has moved qtime
 		return 0
 	}
 	return until
 }
 
 // onReplJob takes a copy of a job for another node.
-func (s *protocol) onReplJob(now int64, from uint16, m *Message, fx *Effects) error {
-	if q := s.lookup([]byte(m.Job.Queue)); q != nil && q.pause&PauseIn != 0 && s.index.find(&m.ID) == 0 && s.orphanAcks[m.ID] == nil {
-		return ErrPaused
+//
+// Invariant: GOTJOB leaves only when the log has the copy. A job that this node knows to be acknowledged stays so.
+func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effects) error {
+	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
+	err := ErrPaused
+	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) {
+		err = s.takeCopy(now, from, &m.Copy, fx)
 	}
-	return s.takeCopy(now, from, m, fx)
+	if err != nil {
+		s.refuseCopy(now, from, &m.Copy, fx)
+	}
+	return err
+}
+
+// knows reports whether this node has a job in any state, or its acknowledgement.
+func (s *protocol) knows(id *ID) bool { return s.index.Find(id) != 0 || s.orphanAcks[*id] != nil }
+
+// refuseCopy answers a REPLJOB that this node has no space for.
+func (s *protocol) refuseCopy(now int64, from uint16, m *wire.Copy, fx *Effects) {
+	if s.index.Find(&m.ID) != 0 {
+		_ = s.takeCopy(now, from, m, fx) // the copy is here already
+		return
+	}
+	s.send(SetOf(from), &wire.Dropped{ID: m.ID}, fx)
 }
 
 // takeCopy is onReplJob for a queue that may be paused.
-func (s *protocol) takeCopy(now int64, from uint16, m *Message, fx *Effects) error {
+func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) error {
 	holders := m.Holders.With(from).With(Self)
-	h := s.index.find(&m.ID)
+	h := s.index.Find(&m.ID)
 	if h == 0 {
 		if acked, err := s.ackedBefore(now, from, m, fx); acked {
 			return err
@@ -138,23 +185,23 @@ func (s *protocol) takeCopy(now int64, from uint16, m *Message, fx *Effects) err
 		s.logJob(h, fx)
 	} else {
 		if s.slots.get(h).state == Acked {
-			s.answerAcked(now, h, holders, from, fx)
+			s.answerAcked(h, holders, from, fx)
 			return nil
 		}
-		s.hearHolders(now, h, from, holders, fx)
+		s.learnHolders(h, from, holders, fx)
 		if s.isExternal(h) { // it will forget the job, but must hear about it until then
-			s.send(now, SetOf(from), false, &Message{Kind: MsgDropped, Flags: FlagCheck, ID: m.ID}, fx)
+			s.send(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 			return nil
 		}
 	}
-	s.sendID(now, SetOf(from), MsgGotJob, &m.ID, fx)
+	s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
 	return nil
 }
 
 // addCopy adds the job of a message. It is active and not queued. If this node wants to queue it later, it asks the
 // sender first.
-func (s *protocol) addCopy(now int64, m *Message, holders Set, from uint16) (uint32, error) {
-	job := m.Job
+func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16) (uint32, error) {
+	job := &m.Job
 	if s.full() {
 		return 0, ErrFull
 	}
@@ -163,13 +210,15 @@ func (s *protocol) addCopy(now int64, m *Message, holders Set, from uint16) (uin
 		return 0, err
 	}
 	h, j := s.slots.alloc()
-	*j = job.slot()
-	j.queue, j.state = q.num, Active
-	j.flags |= flagQueuedOnce
-	j.etime = min(now+job.Expires, maxTime-1)
-	j.qtime = 0
+	*j = slot{
+		id: m.ID, ctime: job.Created, etime: min(now+job.TTLLeft, maxTime-1), queue: q.num, bodyLen: uint32(len(job.Body)),
+		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl, state: Active, flags: flagQueuedOnce,
+	}
+	if job.Delay > 0 {
+		j.flags |= flagDelay
+	}
 	if j.retry > 0 {
-		j.qtime = min(now+job.NextQueue+int64(j.retry)*1000+s.jitter(), maxTime-1)
+		j.qtime = min(now+job.DelayLeft+int64(j.retry)*1000+s.jitter(), maxTime-1)
 	}
 	s.newest = max(s.newest, j.ctime)
 	s.keepBody(j, job.Delay, job.Body)
@@ -186,22 +235,24 @@ func (s *protocol) addCopy(now int64, m *Message, holders Set, from uint16) (uin
 		}
 	}
 	s.insert(h, j, q)
-	if isDead(m.generation()) && j.retry > 0 {
+	if isDead(generationOf(m.Attributes)) && j.retry > 0 {
 		s.markDead(now, h)
 	}
 	return h, nil
 }
 
 // onGotJob is called when a node confirms that it has a job.
-func (s *protocol) onGotJob(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+//
+// Invariant: this node forgets an at-most-once job only when its latest handover is confirmed.
+func (s *protocol) onGotJob(now int64, from uint16, m *wire.GotJob, fx *Effects) {
+	h := s.index.Find(&m.ID)
 	if h == 0 {
 		return
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
 		if j.retry > 0 && !s.holders(h).Has(from) {
-			s.answerAcked(now, h, SetOf(from), from, fx)
+			s.answerAcked(h, SetOf(from), from, fx)
 		}
 		return
 	}
@@ -212,11 +263,11 @@ func (s *protocol) onGotJob(now int64, from uint16, m *Message, fx *Effects) {
 	c := s.slots.copies(h)
 	switch {
 	case c == nil:
-	case c.flags&flagGiving != 0 && c.turn == m.Turn:
-		c.flags &^= flagGiving
+	case c.flags&flagHandingOver != 0 && c.handovers == m.Handover:
+		c.flags &^= flagHandingOver
 	case c.flags&flagMoved != 0:
-		if c.turn == m.Turn {
-			s.giveKey(now, &m.ID)
+		if c.handovers == m.Handover {
+			s.handOverKey(now, &m.ID)
 			s.drop(now, h, fx)
 		}
 	case c.flags&flagSpreading != 0:
@@ -254,7 +305,7 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 			c.actAt = 0
 		})
 		if silent := s.pending(h); !silent.Empty() { // the others were told that these nodes would hold a copy
-			s.sendDoubt(now, h, s.confirmed(h), silent, fx)
+			s.sendDoubt(h, s.confirmed(h), silent, fx)
 		}
 		s.logStateAndHolders(h, false, fx)
 	}
@@ -305,16 +356,13 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 	s.notifyAdder(h, nil, fx)
 	j, confirmed := s.slots.get(h), s.confirmed(h)
 	to := s.anyOf(confirmed)
-	s.send(now, SetOf(to), false, &Message{
-		Kind: MsgEnqueue, ID: j.id, Who: to, Number: s.slots.copies(h).number, Left: max(0, j.qtime-now),
-		Attributes: s.attributesWithoutReason(h),
-	}, fx)
+	s.send(SetOf(to), s.enqueueMessage(h, max(0, j.qtime-now)), fx)
 	if !s.holders(h).In(confirmed) && j.retry == 0 {
-		s.sendDelJob(now, s.holders(h).Minus(SetOf(to)), &j.id, FlagDeleted, fx)
+		s.sendAfterLog(s.holders(h).Minus(SetOf(to)), &wire.DelJob{ID: j.id, Deleted: true}, fx)
 	}
-	s.sendID(now, s.holders(h), MsgDropped, &j.id, fx) // they take this node for a holder
-	s.reschedule(h, func() { j.state = Active })       // the producer has its answer
-	s.giveKey(now, &j.id)
+	s.sendAfterLog(s.holders(h), &wire.Dropped{ID: j.id}, fx) // they take this node for a holder
+	s.reschedule(h, func() { j.state = Active })              // the producer has its answer
+	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
 }
 
@@ -343,7 +391,7 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	}
 	fresh := s.pickNodes(now, more, holders)
 	if s.addHolders(h, fresh, fx) {
-		s.send(now, confirmed, false, &Message{Kind: MsgHolders, ID: j.id, Holders: s.holders(h)}, fx)
+		s.send(confirmed, &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	}
 	to := again.And(s.view.Linked).Or(fresh)
 	s.sendCopy(now, h, to, fx)
@@ -373,7 +421,7 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	}
 	if fresh := s.pickNodes(now, 1, s.holders(h)); !fresh.Empty() {
 		s.addHolders(h, fresh, fx)
-		s.send(now, s.confirmed(h), false, &Message{Kind: MsgHolders, ID: j.id, Holders: s.holders(h)}, fx)
+		s.send(s.confirmed(h), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 		s.sendCopy(now, h, fresh, fx)
 		return
 	}

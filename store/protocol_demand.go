@@ -2,8 +2,9 @@ package store
 
 import (
 	"crypto/sha256"
-	"errors"
 	"slices"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A queue that has consumers and no jobs tells all other nodes that it needs one (NEEDJOBS). A node that has enough
@@ -83,28 +84,21 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 		givers = givers.With(g.node)
 	}
 	if givers = givers.And(to); !givers.Empty() {
-		s.sendNeedJobs(now, q, givers, min(importMax, max(importFew, rate/len(im.givers))), fx)
+		s.sendNeedJobs(q, givers, min(importMax, max(importFew, rate/len(im.givers))), fx)
 	}
-	s.sendNeedJobs(now, q, to.Minus(givers), 1, fx)
+	s.sendNeedJobs(q, to.Minus(givers), 1, fx)
 }
 
 // sendNeedJobs tells nodes that a queue needs up to count jobs. 0 means that it needs none any more.
-func (s *protocol) sendNeedJobs(now int64, q *queue, to Set, count int, fx *Effects) {
-	var flags uint8
-	if count > 0 {
-		flags = FlagWaiting
-	}
-	if q.waiters.len == 0 {
-		flags |= FlagPolls
-	}
-	s.send(now, to, false, &Message{Kind: MsgNeedJobs, Flags: flags, Queue: []byte(q.name), Count: uint32(count)}, fx)
+func (s *protocol) sendNeedJobs(q *queue, to Set, count int, fx *Effects) {
+	s.send(to, &wire.NeedJobs{Queue: []byte(q.name), Count: uint32(count), Polls: q.waiters.len == 0}, fx)
 }
 
 // endRequest tells other nodes that a queue needs no jobs any more, if no consumer came for a while. Jobs that its
 // consumers did not fetch go to other nodes.
 func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
 	if im := q.imports; im != nil && q.waiters.len == 0 && now-im.needed > needLasts {
-		s.cancelRequest(now, q, fx)
+		s.cancelRequest(q, fx)
 	}
 	if len(s.demand) > 0 && q.live && q.waiters.len == 0 && q.jobs.Len() > 0 && !s.needs(now, q) {
 		s.serveDemand(now, q, fx)
@@ -112,9 +106,9 @@ func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
 }
 
 // cancelRequest tells the nodes that were asked for jobs of a queue to forget that.
-func (s *protocol) cancelRequest(now int64, q *queue, fx *Effects) {
+func (s *protocol) cancelRequest(q *queue, fx *Effects) {
 	if im := q.imports; im != nil && !im.requested.Empty() {
-		s.sendNeedJobs(now, q, im.requested, 0, fx)
+		s.sendNeedJobs(q, im.requested, 0, fx)
 		im.told, im.requested = Set{}, Set{}
 	}
 }
@@ -179,17 +173,15 @@ func (s *protocol) endRequestTo(name string, node uint16) {
 	}
 }
 
-// onNeedJobs gives jobs to a node whose consumers need them: up to half of what is there. If there is none, it
-// remembers that.
-func (s *protocol) onNeedJobs(now int64, from uint16, m *Message, fx *Effects) {
-	name := string(m.Queue)
-	s.dropDemand(from, demandKey(name))
+// onNeedJobs gives jobs to a node whose consumers need them: up to half of what is there.
+//
+// Invariant: the latest request of a node for a queue is either served or remembered.
+func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effects) {
+	s.dropDemand(from, demandKey(string(m.Queue)))
 	q := s.lookup(m.Queue)
-	polls := m.Flags&FlagPolls != 0
-	if q == nil || !q.live || !s.canServe(q) || !s.view.Linked.Has(from) || polls && q.keepsLast(now) {
-		if m.Flags&FlagWaiting != 0 {
-			s.noteDemand(name, need{from, polls})
-		}
+	canGive := q != nil && q.live && s.canServe(q) && s.view.Linked.Has(from)
+	if !canGive || m.Polls && q.keepsLast(now) {
+		s.noteDemand(from, m)
 		return
 	}
 	count := int(min(m.Count, importMax))
@@ -197,7 +189,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *Message, fx *Effects) {
 		count = max(1, q.jobs.Len()/2)
 	}
 	for begun := len(fx.Outbox.Buf); count > 0 && q.jobs.Len() > 0 && len(fx.Outbox.Buf)-begun < importBytes; count-- {
-		s.giveFirst(now, q, from, fx)
+		s.handOverFirst(now, q, from, fx)
 	}
 }
 
@@ -241,15 +233,18 @@ func (s *protocol) setDemand(key string, d []need) {
 }
 
 // noteDemand remembers that a node needs a job of a queue. Without space for that, the node must ask again later.
-func (s *protocol) noteDemand(name string, n need) {
-	key := demandKey(name)
+func (s *protocol) noteDemand(from uint16, m *wire.NeedJobs) {
+	if m.Count == 0 {
+		return
+	}
+	key := demandKey(string(m.Queue))
 	d := s.demand[key]
 	space := len(s.demand) < demandQueuesMax && s.mayGrow(s.usage.Other)
 	if d == nil && !space {
-		s.noteMissed(n.node)
+		s.noteMissed(from)
 		return
 	}
-	s.setDemand(key, append(d, n))
+	s.setDemand(key, append(d, need{from, m.Polls}))
 }
 
 // dropDemand forgets that a node needs a job of a queue.
@@ -275,177 +270,16 @@ func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 			return
 		}
 		answers := s.view.Linked.Has(n.node) && !s.view.Unheard.Has(n.node)
-		if answers && !(n.polls && (own || q.keepsLast(now))) {
+		keptHere := n.polls && (own || q.keepsLast(now))
+		if answers && !keptHere {
 			s.dropDemand(n.node, key)
-			s.giveFirst(now, q, n.node, fx)
+			s.handOverFirst(now, q, n.node, fx)
 		}
 	}
 }
 
-// giveFirst gives the first job of a queue to a node.
-func (s *protocol) giveFirst(now int64, q *queue, to uint16, fx *Effects) {
+// handOverFirst gives the first job of a queue to a node.
+func (s *protocol) handOverFirst(now int64, q *queue, to uint16, fx *Effects) {
 	h, _ := q.jobs.Min()
-	s.giveJob(now, h, to, fx)
-}
-
-// giveJob gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
-// job again, unless the other node answers that it did not take it.
-func (s *protocol) giveJob(now int64, h uint32, to uint16, fx *Effects) {
-	j := s.slots.get(h)
-	s.takeFromQueue(now, h, j)
-	var c *copies
-	s.reschedule(h, func() {
-		j.qtime = 0
-		c = s.addCopies(h)
-		s.setHolders(h, s.holders(h).With(to))
-		if c.turn++; c.flags&flagSpreading == 0 {
-			s.confirm(h, to)
-		}
-		if j.retry == 0 {
-			s.markMoved(now, h, j, c)
-		} else {
-			j.qtime = now + int64(j.retry)*1000 + s.jitter()
-			c.setOwn(locationQueued)
-			c.node, c.until, c.asked = to, j.qtime, askedNobody
-		}
-	})
-	s.logStateAndHolders(h, j.retry == 0, fx)
-	job := s.jobView(h)
-	job.NextQueue = 0
-	s.send(now, SetOf(to), j.retry == 0, &Message{
-		Kind: MsgYourJob, Flags: s.endingFlag(), ID: j.id, Turn: c.turn, Number: c.number, Nacks: j.nacks, Extra: j.extra,
-		Holders: s.holders(h), Job: job, Attributes: s.attributesOf(h),
-	}, fx)
-	if s.view.Ending && j.retry > 0 {
-		c.flags |= flagGiving
-		s.forwardStatement(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
-	}
-}
-
-// markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it
-// within reschedule.
-func (s *jobTable) markMoved(now int64, h uint32, j *slot, c *copies) {
-	j.flags |= flagDelivered | flagEvictable
-	s.evictable.Load(h)
-	c.flags = c.flags&^(flagDraining|flagSpreading) | flagMoved
-	c.actAt = now + movedLasts
-}
-
-// takeBack undoes markMoved.
-func (s *jobTable) takeBack(h uint32, j *slot, c *copies) {
-	s.evictable.Delete(h)
-	j.flags &^= flagEvictable | flagDelivered
-	c.flags &^= flagMoved
-	s.reschedule(h, func() { c.actAt = 0 })
-}
-
-// onRefused takes a job back that another node did not take.
-func (s *protocol) onRefused(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
-	if h == 0 {
-		return
-	}
-	j, c := s.slots.get(h), s.slots.copies(h)
-	moved := c != nil && c.flags&flagMoved != 0
-	if c == nil || c.turn != m.Turn || j.state != Active || !moved && (c.location != locationQueued || c.node != from) {
-		return
-	}
-	if s.view.Ending {
-		s.noteRefusal(now, from)
-	}
-	if moved {
-		s.takeBack(h, j, c)
-	}
-	if m.Flags&FlagKnown == 0 {
-		s.hasNone(now, h, from, false, fx)
-	}
-	s.takeBackGift(now, h, fx)
-}
-
-var errNotNeeded = errors.New("store: no consumer needs the job")
-
-// onYourJob queues a job that another node gave.
-func (s *protocol) onYourJob(now int64, from uint16, m *Message, fx *Effects) error {
-	q := s.lookup([]byte(m.Job.Queue))
-	switch {
-	case q != nil && q.pause != 0:
-		return ErrPaused
-	case m.Flags&FlagEnding == 0 && !s.needs(now, q):
-		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node
-	}
-	if isDead(m.generation()) {
-		return nil // no node gives dead jobs away
-	}
-	once := m.Job.Retry == 0
-	h := s.index.find(&m.ID)
-	if h != 0 && s.slots.get(h).state == WaitRepl && s.isExternal(h) {
-		return errNotNeeded
-	}
-	if h == 0 {
-		if acked, err := s.ackedBefore(now, from, m, fx); acked {
-			return err
-		}
-		holders := SetOf(Self)
-		if !once {
-			holders = m.Holders.With(from).With(Self)
-		}
-		m.Job.NextQueue = 0
-		var err error
-		if h, err = s.addCopy(now, m, holders, from); err != nil {
-			return err
-		}
-		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now
-			s.repair.checkSoon()
-		}
-		q = s.putInQueue(now, h, s.slots.get(h))
-		s.logJob(h, fx)
-		s.countImport(now, q, from)
-		s.serveWaiters(now, q, fx)
-	} else if !s.takeKnownJob(now, h, from, m, fx) && (once || s.slots.get(h).state == Acked) {
-		return nil // SETACK is the answer for an acknowledged job
-	}
-	if once || m.Flags&FlagEnding != 0 {
-		s.send(now, SetOf(from), true, &Message{Kind: MsgGotJob, ID: m.ID, Turn: m.Turn}, fx)
-	}
-	return nil
-}
-
-// leaveTo is called when this node has refused a job that another one gave. The job goes back there. If this node holds
-// a copy, it may have asked where the job is, and would get no answer, because the other node gave it away.
-func (s *protocol) leaveTo(now int64, from uint16, m *Message, fx *Effects) {
-	if m.Job.Retry > 0 {
-		s.onStatement(now, from, &Message{
-			Kind: MsgQueued, ID: m.ID, Who: from, Number: m.Number, Left: int64(m.Job.Retry) * 1000, Nacks: m.Nacks, Extra: m.Extra, Holders: m.Holders,
-		}, fx)
-	}
-}
-
-// takeKnownJob is onYourJob for a job that this node knows already. It returns false if the job is not queued here.
-func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *Message, fx *Effects) bool {
-	j := s.slots.get(h)
-	if j.state == Acked {
-		s.answerAcked(now, h, m.Holders.With(from), from, fx)
-		return false
-	}
-	if j.retry > 0 {
-		s.hearHolders(now, h, from, m.Holders.With(Self), fx)
-		s.slots.copies(h).observe(m.Number)
-		j.nacks, j.extra = max(j.nacks, m.Nacks), max(j.extra, m.Extra)
-	}
-	c := s.slots.copies(h)
-	switch {
-	case j.state != Active:
-		return false
-	case j.retry == 0:
-		if c == nil || c.flags&flagMoved == 0 {
-			return false
-		}
-		s.takeBack(h, j, c)
-		s.setHolders(h, SetOf(Self))
-	case c.leased(j, now):
-		s.restateLease(now, h, m.Number, SetOf(from), fx)
-		return false
-	}
-	s.countImport(now, s.queues[j.queue], from)
-	return s.enqueue(now, h, j, byMove, fx)
+	s.handOver(now, h, to, fx)
 }

@@ -1,5 +1,9 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/wire"
+)
+
 // A node that leaves the cluster hands all its jobs over (Drain). A node that stops does the same if it keeps no log
 // (Retire). With a log, its jobs come back with it, so it gives away only what others could deliver meanwhile.
 
@@ -18,7 +22,8 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	}
 	c := s.addCopies(h)
 	delayed := s.class(h) == ClassDelayed
-	if c.leased(j, now) && !delayed && !s.view.Ending || c.flags&flagDraining != 0 || len(fx.Outbox.Buf) >= maxOutbox {
+	staysWithConsumer := c.leased(j, now) && !delayed && !s.view.Ending
+	if staysWithConsumer || c.flags&flagDraining != 0 || len(fx.Outbox.Buf) >= maxOutbox {
 		return
 	}
 	to := s.pickNodes(now, 1, s.holders(h))
@@ -40,7 +45,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	})
 	s.addHolders(h, to, fx)
 	// Another holder that leaves at the same time needs to know the new one.
-	s.send(now, s.others(h).Minus(to), false, &Message{Kind: MsgHolders, ID: j.id, Holders: s.holders(h)}, fx)
+	s.send(s.others(h).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	s.sendCopy(now, h, to, fx)
 }
 
@@ -59,64 +64,28 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	case !s.view.Leaving, leased && !s.view.Ending:
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
-		s.sendDelJob(now, s.others(h), &j.id, FlagDeleted, fx)
+		s.sendAfterLog(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
 		s.drop(now, h, fx)
 		return
 	}
-	queued := j.state == Queued || j.state == Dead && j.retry == 0 // that node marks a dead job as dead when it queues it
+	deadAndAlone := j.state == Dead && j.retry == 0 // that node marks it as dead when it queues it
+	queued := j.state == Queued || deadAndAlone
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)
 	}
 	switch {
 	case leased:
-		s.sendLeased(now, h, s.others(h), MsgLeased, fx)
+		s.sendLeased(now, h, s.others(h), false, fx)
 	case queued || delayed:
 		left := int64(0)
 		if delayed {
 			left = max(0, j.qtime-now)
 		}
-		s.send(now, SetOf(to), true, &Message{
-			Kind: MsgEnqueue, ID: j.id, Who: to, Number: c.number, Left: left, Attributes: s.attributesWithoutReason(h),
-		}, fx)
+		s.sendAfterLog(SetOf(to), s.enqueueMessage(h, left), fx)
 	}
-	s.send(now, s.others(h), true, &Message{Kind: MsgDropped, ID: j.id, Holders: s.others(h)}, fx)
-	s.giveKey(now, &j.id)
+	s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
+	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
-}
-
-// onDropped is called when a node holds a job no longer.
-func (s *protocol) onDropped(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
-	if h == 0 {
-		return
-	}
-	s.onHolders(now, h, from, m, fx)
-	if !s.slots.has(h) {
-		return
-	}
-	if c := s.slots.copies(h); c != nil && m.Flags&FlagForgetful != 0 {
-		c.flags &^= flagLost | flagWasQueued // do not queue it before its RETRY is over
-	}
-	s.hasNone(now, h, from, m.Flags&FlagCheck != 0, fx)
-	if !s.slots.has(h) {
-		return
-	}
-	if !m.Holders.Empty() && s.slots.get(h).state != Acked { // the sender may have named nodes that never got a copy
-		s.askAll(now, h, s.confirmed(h), fx)
-	}
-	s.noteAbsent(h, from)
-	if s.endSearch(now, h, fx); !s.slots.has(h) {
-		return
-	}
-	switch c := s.slots.copies(h); {
-	case c == nil:
-	case c.flags&flagSpreading != 0:
-		s.noteRefusal(now, from)
-		s.copyRefused(now, h, fx)
-	case s.view.Ending && c.flags&flagDraining != 0:
-		s.noteRefusal(now, from)
-		s.reschedule(h, func() { c.flags, c.actAt = c.flags&^flagDraining, 0 }) // the next round asks another node
-	}
 }
 
 // retireJob prepares a job for the end of the process; see Retire. It reports whether the job is still to be handed
@@ -142,13 +111,13 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 // acknowledgement for them.
 func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) bool {
 	if first {
-		id, deleted := s.slots.get(h).id, s.deletedFlag(h)
+		id, deleted := s.slots.get(h).id, s.wasDeleted(h)
 		s.collect(now, h, fx)
 		if !s.slots.has(h) {
 			return false
 		}
 		if !s.pending(h).In(s.view.Linked) {
-			s.entrustAck(now, &id, ack{deleted: deleted}, fx)
+			s.entrustAck(&id, ack{deleted: deleted}, fx)
 		}
 	}
 	return !s.pending(h).And(s.view.Linked).Empty()
@@ -168,39 +137,31 @@ func (s *protocol) retireUpdate(now int64, h uint32, first bool, fx *Effects) bo
 func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first bool, fx *Effects) bool {
 	switch {
 	case j.state == Queued && s.queues[j.queue].pause == 0:
-		return s.giveAway(now, h, fx)
+		return s.handOverToAny(now, h, fx)
 	case j.state != Active || c == nil:
 		return false
-	case c.flags&flagGiving != 0 && c.location == locationQueued && c.node != Self:
+	case c.flags&flagHandingOver != 0 && c.location == locationQueued && c.node != Self:
 		wait := int64(drainWait)
 		if s.view.Linked.Has(c.node) { // its disk may be slow; if another node got the job too, both would deliver it
 			wait *= 5
 		}
-		if now-(c.until-int64(j.retry)*1000) > wait { // since giveJob, within its jitter
+		if now-(c.until-int64(j.retry)*1000) > wait { // since handOver, within its jitter
 			s.noteRefusal(now, c.node)
-			s.takeBackGift(now, h, fx) // the next round gives it to another node
+			s.cancelHandover(now, h, fx) // the next round gives it to another node
 		}
 		return true
 	case !first:
 		return false
 	case c.leased(j, now):
-		s.sendLeased(now, h, s.others(h), MsgLeased, fx)
-	case c.turn > 0 && c.location != locationUnknown && c.node != Self && c.until > now:
-		s.forwardStatement(now, h, c, s.others(h).Without(c.node), fx)
+		s.sendLeased(now, h, s.others(h), false, fx)
+	case c.handovers > 0 && c.location != locationUnknown && c.node != Self && c.until > now:
+		s.forwardLocation(now, h, c, s.others(h).Without(c.node), fx)
 	}
 	return false
 }
 
-// takeBackGift queues a job again that was given to a node that has refused it, or has not answered.
-func (s *protocol) takeBackGift(now int64, h uint32, fx *Effects) {
-	s.slots.copies(h).flags &^= flagGiving
-	j := s.slots.get(h)
-	s.queues[j.queue].imported++
-	s.enqueue(now, h, j, byMove, fx)
-}
-
-// giveAway gives a queued job to another node: to a holder if one can be reached. It returns false if no node can be.
-func (s *protocol) giveAway(now int64, h uint32, fx *Effects) bool {
+// handOverToAny gives a queued job to another node: to a holder if one can be reached. It returns false if no node can be.
+func (s *protocol) handOverToAny(now int64, h uint32, fx *Effects) bool {
 	to := s.view.Linked
 	if to.Empty() {
 		return false
@@ -211,16 +172,8 @@ func (s *protocol) giveAway(now int64, h uint32, fx *Effects) bool {
 	if holders := to.And(s.others(h)); !holders.Empty() {
 		to = holders
 	}
-	s.giveJob(now, h, s.anyOf(to), fx)
+	s.handOver(now, h, s.anyOf(to), fx)
 	return true
-}
-
-// endingFlag returns the flag for messages of a node that is about to stop.
-func (s *protocol) endingFlag() uint8 {
-	if s.view.Ending {
-		return FlagEnding
-	}
-	return 0
 }
 
 // refusing returns the nodes that take no jobs of this one now.

@@ -1,8 +1,12 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/wire"
+)
+
 // Only one holder of a job should have it in its queue or at a consumer. Before another holder queues its copy, it asks
-// (WILLQUEUE). The node that has the job answers with a statement: QUEUED, or LEASED with the time that is left. A
-// holder passes on what it heard about a third node. replication/DESIGN.md has an example and the rules.
+// (WILLQUEUE). The node that has the job answers with an announcement: QUEUED, or LEASED with the time that is left. A
+// holder passes on what it heard about a third node. PROTOCOL.md has an example and the rules.
 
 // askAllEvery is how often all holders are asked at once instead of one: each eighth time. After a partition, different
 // holders may know different nodes that have the job.
@@ -22,48 +26,54 @@ func (s *protocol) askHolders(now int64, h uint32, j *slot, c *copies, fx *Effec
 		c.asked = next
 		j.qtime = max(j.qtime, now+askAllBefore) // they need time to answer
 	})
-	s.send(now, to, false, &Message{Kind: MsgWillQueue, ID: j.id, Number: c.number, Attributes: s.attributesWithoutReason(h)}, fx)
+	s.send(to, &wire.WillQueue{ID: j.id, Number: c.number, Attributes: s.attributesWithoutReason(h)}, fx)
 }
 
 // onWillQueue answers a node that is about to queue a job.
-func (s *protocol) onWillQueue(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+//
+// Invariant: if this node has the job queued or leased, it says so with a higher number than the question's, so it is
+// believed.
+func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Effects) {
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
+		return
+	}
+	h := s.index.Find(&m.ID)
 	if h == 0 {
-		if m.Flags&FlagCheck != 0 && s.view.Complete {
-			s.send(now, SetOf(from), true, &Message{Kind: MsgDropped, Flags: FlagCheck, ID: m.ID}, fx)
+		if m.LogComplete && s.view.Complete {
+			s.sendAfterLog(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 		}
 		return
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(now, h, SetOf(from), from, fx)
+		s.answerAcked(h, SetOf(from), from, fx)
 		return
 	}
 	if !s.holders(h).Has(from) { // other holders may not know it either, and queue the job at the same time
-		s.hearHolders(now, h, from, SetOf(from), fx)
+		s.learnHolders(h, from, SetOf(from), fx)
 	}
 	c := s.slots.copies(h)
+	atThirdNode := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now
 	switch {
 	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
 		c.observe(m.Number)
 		c.setOwn(locationQueued)
-		s.sendQueued(now, h, s.others(h), 0, fx)
+		s.sendQueued(h, s.others(h), false, fx)
 	case c.leased(j, now):
-		s.restateLease(now, h, m.Number, s.others(h), fx)
-	case m.Flags&FlagSearch != 0 && (c.location == locationUnknown || c.node == Self || c.node == from || c.until <= now):
+		s.reannounceLease(now, h, m.Number, s.others(h), fx)
+	case m.Search && !atThirdNode:
 		s.answerSearch(now, h, from, fx)
-	case m.Flags&FlagSearch != 0 && c.location == locationQueued && s.pending(h).Has(c.node):
+	case m.Search && c.location == locationQueued && s.pending(h).Has(c.node):
 		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
 	case s.delayEndsSoon(now, h): // then this node may queue the job without telling anybody
 		c.observe(m.Number)
 		c.number++
-		s.sendQueued(now, h, SetOf(from), 0, fx)
+		s.sendQueued(h, SetOf(from), false, fx)
 	default:
-		known := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now
-		if known {
-			s.forwardStatement(now, h, c, SetOf(from), fx)
+		if atThirdNode {
+			s.forwardLocation(now, h, c, SetOf(from), fx)
 		}
-		if !known || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
+		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
 			s.deferTo(now, h, from)
 		}
 	}
@@ -83,7 +93,8 @@ const deferMax = 8 * askAllBefore
 // must not all queue the job at once, so they take turns.
 func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.state != Active || j.retry == 0 || c.asked != askedOne && c.asked != askedAll || !s.winsTie(to, Self, &j.id) {
+	asking := c.asked == askedOne || c.asked == askedAll
+	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
 		return
 	}
 	wait := int64(3 * askAllBefore) // the other node queues the job 2*askAllBefore after its question
@@ -103,158 +114,195 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	})
 }
 
-// sendQueued tells nodes that a job is in the queue here.
-func (s *protocol) sendQueued(now int64, h uint32, to Set, flags uint8, fx *Effects) {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	m := &Message{
-		Kind: MsgQueued, Flags: flags, ID: j.id, Who: Self, Number: c.number, Left: int64(j.retry) * 1000, Nacks: j.nacks, Extra: j.extra,
-		Attributes: s.attributesWithoutReason(h),
-	}
-	if flags&FlagForced != 0 {
+// sendQueued tells nodes that a job is in the queue here. byClient says that a command has put it there.
+func (s *protocol) sendQueued(h uint32, to Set, byClient bool, fx *Effects) {
+	m := &wire.Queued{Location: s.locationOf(h, Self, int64(s.slots.get(h).retry)*1000), ByClient: byClient}
+	if byClient {
 		m.Attributes = s.attributesOf(h)
 	}
-	s.send(now, to, false, m, fx)
+	s.send(to, m, fx)
 }
 
-// sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. k is MsgLeased or
-// MsgWorking.
-func (s *protocol) sendLeased(now int64, h uint32, to Set, k Kind, fx *Effects) {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	m := &Message{
-		Kind: k, ID: j.id, Who: Self, Number: c.number, Left: j.qtime - now, Holders: s.holders(h), Attributes: s.attributesOf(h),
-	}
-	if m.Attributes != nil && m.Attributes.BackingOff {
-		m.Flags, m.Nacks, m.Extra = FlagBackingOff, j.nacks, j.extra
-	}
-	s.send(now, to, false, m, fx)
+// sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. byClient says that a
+// command has just caused that.
+func (s *protocol) sendLeased(now int64, h uint32, to Set, byClient bool, fx *Effects) {
+	m := &wire.Leased{Location: s.locationOf(h, Self, s.slots.get(h).qtime-now), Holders: s.holders(h), ByClient: byClient}
+	m.Attributes = s.attributesOf(h)
+	m.BackingOff = m.Attributes != nil && m.Attributes.BackingOff
+	s.send(to, m, fx)
 }
 
-// restateLease tells nodes that a consumer of this node still has a job, with a newer number than that of the statement
+// locationOf returns the announcement that a node has a job for so many milliseconds.
+func (s *protocol) locationOf(h uint32, node uint16, left int64) wire.Location {
+	j := s.slots.get(h)
+	return wire.Location{
+		ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: s.attributesWithoutReason(h),
+	}
+}
+
+// reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
 // that said otherwise.
-func (s *protocol) restateLease(now int64, h uint32, number uint32, to Set, fx *Effects) {
+func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to Set, fx *Effects) {
 	c := s.slots.copies(h)
 	c.observe(number)
 	c.setOwn(locationLeased)
-	s.sendLeased(now, h, to, MsgLeased, fx)
+	s.sendLeased(now, h, to, false, fx)
 }
 
-// forwardStatement tells nodes what this node heard about another one. The time since then is taken off.
-func (s *protocol) forwardStatement(now int64, h uint32, c *copies, to Set, fx *Effects) {
-	j := s.slots.get(h)
-	m := &Message{
-		Kind: MsgQueued, ID: j.id, Who: c.node, Number: c.number, Left: c.until - now, Nacks: j.nacks, Extra: j.extra, Holders: s.holders(h),
-		Attributes: s.attributesWithoutReason(h),
-	}
+// forwardLocation passes on the announcement of another node. The time since it came is taken off.
+func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to Set, fx *Effects) {
+	l := s.locationOf(h, c.node, c.until-now)
 	if c.location == locationLeased {
-		m.Kind = MsgLeased
-		if m.Left > int64(j.retry)*1000 {
-			m.Flags = FlagBackingOff
-		}
+		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: l.Left > int64(s.slots.get(h).retry)*1000}, fx)
+	} else {
+		s.send(to, &wire.Queued{Location: l}, fx)
 	}
-	s.send(now, to, false, m, fx)
 }
 
-// onStatement is called when a node says where a job is: QUEUED, LEASED or WORKING.
-func (s *protocol) onStatement(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
-	if h == 0 || m.Who == Self {
-		return
-	}
-	j := s.slots.get(h)
-	if j.state == WaitRepl {
-		s.onGotJob(now, from, m, fx) // a node that has the job queued also holds it
-		if h = s.index.find(&m.ID); h == 0 || j.state == WaitRepl {
-			return
-		}
-	}
-	if j.state == Acked {
-		s.answerAcked(now, h, SetOf(from), from, fx)
-		return
-	}
-	s.hearHolders(now, h, from, m.Holders.With(m.Who), fx)
-	if j.state == Dead {
-		return
-	}
-	// More Nacks mean that the consumer of this node's delivery said NACK at the other node. There are two exceptions: the
-	// message is about an earlier delivery (it has fewer Extra), or about one by another node, which counted the failure.
-	c, nacked := s.slots.copies(h), m.Nacks > j.nacks && m.Extra >= j.extra && (m.Attributes == nil || !m.Attributes.newFailures)
-	if m.Kind == MsgQueued {
-		s.onQueued(now, from, m, h, fx)
-	} else {
-		s.onLeased(now, from, m, h, fx)
-	}
-	if c.node != Self && j.state == Active {
-		s.leaseReplaced(now, h, nacked, m.Who, fx)
+// announcement is a received QUEUED, LEASED or WORKING.
+type announcement struct {
+	*wire.Location
+	from        uint16
+	kind        location
+	holders     Set
+	byClient    bool
+	backingOff  bool
+	newFailures bool // the sender has counted more failed deliveries than this node had
+}
+
+// firstHand reports whether the sender speaks of itself.
+func (a *announcement) firstHand() bool { return a.from == a.Node }
+
+// onQueued is called when a job is in the queue of another node. See receiveLocation for the invariant.
+func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
+	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, queued: true, freshReason: m.ByClient}
+	if s.mergeReport(now, from, r, fx) {
+		s.receiveLocation(now, &announcement{
+			Location: &m.Location, from: from, kind: locationQueued, byClient: m.ByClient, newFailures: r.newFailures,
+		}, fx)
 	}
 }
 
 // onLeased is called when a consumer of another node has a job, or the job backs off there.
-func (s *protocol) onLeased(now int64, from uint16, m *Message, h uint32, fx *Effects) {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	j.nacks, j.extra = max(j.nacks, m.Nacks), max(j.extra, m.Extra)
-	switch own := c.leased(j, now); {
-	case m.Kind == MsgLeased && own && c.asked < askedAll: // the own lease counts until this node asks
-	case j.state == Queued:
-		s.resolveConflict(now, h, from, m, locationLeased, fx)
-	default:
-		s.acceptStatement(now, h, from, m, locationLeased, own && from == m.Who, fx)
+func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects) {
+	r := &report{id: m.ID, attributes: m.Attributes}
+	if m.BackingOff {
+		r.counts, r.backingOff, r.freshReason = &m.Counts, true, true
+	}
+	if s.mergeReport(now, from, r, fx) {
+		s.receiveLocation(now, &announcement{
+			Location: &m.Location, from: from, kind: locationLeased, holders: m.Holders, byClient: m.ByClient, backingOff: m.BackingOff,
+			newFailures: r.newFailures,
+		}, fx)
 	}
 }
 
-// onQueued is called when a job is in the queue of another node.
-func (s *protocol) onQueued(now int64, from uint16, m *Message, h uint32, fx *Effects) {
+// receiveLocation handles an announcement of the job's present generation.
+//
+// Invariant: a job leaves this node's queue only for a newer announcement from the node that has it. So of two nodes that
+// both have it queued, exactly one gives way.
+func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
+	h := s.index.Find(&a.ID)
+	if h == 0 || a.Node == Self {
+		return
+	}
+	j := s.slots.get(h)
+	if j.state == WaitRepl {
+		s.onGotJob(now, a.from, &wire.GotJob{ID: a.ID}, fx) // a node that has the job queued also holds it
+		if h = s.index.Find(&a.ID); h == 0 || j.state == WaitRepl {
+			return
+		}
+	}
+	if j.state == Acked {
+		s.answerAcked(h, SetOf(a.from), a.from, fx)
+		return
+	}
+	s.learnHolders(h, a.from, a.holders.With(a.Node), fx)
+	if j.state == Dead {
+		return
+	}
+	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
+	// is about an earlier delivery, or about one by another node, which has counted the failure.
+	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
+	if a.kind == locationQueued {
+		s.queuedElsewhere(now, h, a, fx)
+	} else {
+		s.leasedElsewhere(now, h, a, fx)
+	}
+	if s.slots.copies(h).node != Self && j.state == Active {
+		s.leaseReplaced(now, h, nacked, a.Node, fx)
+	}
+}
+
+func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	j.raiseCounts(a.Counts)
+	switch own := c.leased(j, now); {
+	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
+	case j.state == Queued:
+		s.resolveConflict(now, h, a, fx)
+	default:
+		s.acceptLocation(now, h, a, own && a.firstHand(), fx)
+	}
+}
+
+func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	// A client may end the lease from another node, unless this node has counted its command before: then the lease is
 	// newer.
-	forced := m.Flags&FlagForced != 0 && (m.Nacks > j.nacks || m.Extra > j.extra || !c.leased(j, now))
-	j.nacks, j.extra = max(j.nacks, m.Nacks), max(j.extra, m.Extra)
+	newCommand := a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries
+	forced := a.byClient && (newCommand || !c.leased(j, now))
+	j.raiseCounts(a.Counts)
 	switch {
 	case !forced && c.leased(j, now):
-		if from == m.Who {
-			s.restateLease(now, h, m.Number, SetOf(from), fx)
+		if a.firstHand() {
+			s.reannounceLease(now, h, a.Number, SetOf(a.from), fx)
 		}
 	case j.state == Queued:
-		s.resolveConflict(now, h, from, m, locationQueued, fx)
+		s.resolveConflict(now, h, a, fx)
 	default:
 		switch {
 		case c.node == Self:
 			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
-		case forced && from == m.Who && c.node != from && c.until > now:
-			s.send(now, SetOf(c.node), false, m, fx) // the sender may not know that node
+		case forced && a.firstHand() && c.node != a.from && c.until > now:
+			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx) // the sender may not know that node
 		}
-		s.acceptStatement(now, h, from, m, locationQueued, forced, fx)
+		s.acceptLocation(now, h, a, forced, fx)
 	}
 }
 
-// resolveConflict is called when another node says that it has a job that is queued here. If the statement comes from
-// that node itself and is newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
-func (s *protocol) resolveConflict(now int64, h uint32, from uint16, m *Message, l location, fx *Effects) {
-	switch j := s.slots.get(h); {
-	case from != m.Who && m.Flags&FlagForced != 0:
-		s.sendQueued(now, h, SetOf(m.Who), 0, fx)
-	case from != m.Who:
-	case s.isNewer(h, from, m):
-		s.takeFromQueue(now, h, j)
-		s.acceptStatement(now, h, from, m, l, true, fx)
+// resolveConflict is called when another node is said to have a job that is queued here. If that node says so itself, and
+// its announcement is newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
+func (s *protocol) resolveConflict(now int64, h uint32, a *announcement, fx *Effects) {
+	switch {
+	case !a.firstHand():
+		if a.kind == locationQueued && a.byClient {
+			s.sendQueued(h, SetOf(a.Node), false, fx)
+		}
+	case s.isNewer(h, a):
+		s.takeFromQueue(now, h, s.slots.get(h))
+		s.acceptLocation(now, h, a, true, fx)
 		s.logState(h, true, fx)
 	default:
-		s.sendQueued(now, h, SetOf(from), 0, fx)
+		s.sendQueued(h, SetOf(a.from), false, fx)
 	}
 }
 
-// isNewer reports whether a statement replaces what this node knows about the location of a job.
-func (s *protocol) isNewer(h uint32, from uint16, m *Message) bool {
-	switch c := s.slots.copies(h); {
-	case from == m.Who && (c.location == locationUnknown || c.node != Self && c.waitsForAnswer()):
-		return true // this is the answer that the node waits for
-	case m.Number != c.number:
-		return later(m.Number, c.number)
+// isNewer reports whether an announcement replaces what this node knows about the location of a job.
+func (s *protocol) isNewer(h uint32, a *announcement) bool {
+	c := s.slots.copies(h)
+	asking := c.node != Self && c.waitsForAnswer()
+	switch {
+	case a.firstHand() && (c.location == locationUnknown || asking):
+		return true
+	case a.Number != c.number:
+		return later(a.Number, c.number)
 	case c.location == locationUnknown:
 		return true
-	case m.Who == c.node:
-		return from == m.Who // the node itself may say that there is more time
+	case a.Node == c.node:
+		return a.firstHand() // the node itself may say that there is more time
 	default:
-		return s.winsTie(m.Who, c.node, &m.ID)
+		return s.winsTie(a.Node, c.node, &a.ID)
 	}
 }
 
@@ -263,47 +311,56 @@ func (s *protocol) winsTie(a, b uint16, id *ID) bool {
 	return greaterFor(s.limits.Nodes.ID(a), s.limits.Nodes.ID(b), id)
 }
 
-// acceptStatement notes where an active job is, and waits until the statement has expired. It ignores a stale
-// statement, unless force is set. Acting on stale statements would let two nodes ask each other again and again.
-func (s *protocol) acceptStatement(now int64, h uint32, from uint16, m *Message, l location, force bool, fx *Effects) {
+// acceptLocation notes where an active job is, and waits until the announcement has expired. It ignores a stale
+// announcement, unless force is set. Acting on stale announcements would let two nodes ask each other again and again.
+func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bool, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	left := min(m.Left, int64(j.retry)*1000)
-	if m.Flags&FlagBackingOff != 0 {
-		left = m.Left
+	left := min(a.Left, int64(j.retry)*1000)
+	if a.backingOff {
+		left = a.Left
 	}
 	until := min(now+left, maxTime-4*askOneBefore)
-	if j.retry == 0 || until <= now || !force && !s.isNewer(h, from, m) {
+	stale := !force && !s.isNewer(h, a)
+	if j.retry == 0 || until <= now || stale {
 		return
 	}
-	c.observe(m.Number)
-	c.flags &^= flagLost | flagWasQueued
+	c.observe(a.Number)
+	c.flags &^= flagUnlocated | flagWasQueued
 	// After a restart, this node must not claim a lease again, or take the job for one that is still delayed.
-	news := c.location == locationLeased && c.node == Self || j.flags&flagQueuedOnce == 0
+	wasLeasedHere := c.location == locationLeased && c.node == Self
+	mustLog := wasLeasedHere || j.flags&flagQueuedOnce == 0
 	s.reschedule(h, func() {
 		j.flags |= flagQueuedOnce
-		c.location, c.node, c.until, c.asked = l, m.Who, until, askedNobody
-		if a := s.slots.attributes(h); a != nil {
-			a.flags &^= attrBackingOff
+		c.location, c.node, c.until, c.asked = a.kind, a.Node, until, askedNobody
+		if own := s.slots.attributes(h); own != nil {
+			own.flags &^= attrBackingOff
 		}
 		j.qtime = until + s.jitter()
-		if l == locationLeased {
+		if a.kind == locationLeased {
 			j.qtime += 2 * askOneBefore // that node queues the job when the lease ends
 		}
 	})
-	if news {
+	if mustLog {
 		s.logState(h, false, fx)
 	}
 }
 
-// onEnqueue queues a job that another node hands over, after its delay.
-func (s *protocol) onEnqueue(now int64, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
-	if h == 0 {
+// enqueueMessage returns the message that lets another holder queue a job, after so many milliseconds.
+func (s *protocol) enqueueMessage(h uint32, delay int64) *wire.Enqueue {
+	return &wire.Enqueue{ID: s.slots.get(h).id, Number: s.slots.copies(h).number, DelayLeft: delay, Attributes: s.attributesWithoutReason(h)}
+}
+
+// onEnqueue queues a job that another node leaves to this one, after its delay.
+//
+// Invariant: it never queues an at-most-once job that this node has delivered, or a job that a consumer here has.
+func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	if h == 0 || !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
 		return
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch paused := s.queues[j.queue].pause&PauseIn != 0; {
-	case j.state != Active || c != nil && c.leased(j, now):
+	case j.state != Active, c != nil && c.leased(j, now):
 		return
 	case j.retry > 0 && paused:
 		return // it is queued when its time is up
@@ -320,13 +377,13 @@ func (s *protocol) onEnqueue(now int64, m *Message, fx *Effects) {
 		s.logStateAndAttributes(h, true, fx)
 		return
 	}
-	if m.Left <= 0 {
+	if m.DelayLeft <= 0 {
 		s.enqueue(now, h, j, byMove, fx)
 		return
 	}
 	s.reschedule(h, func() {
 		j.flags &^= flagQueuedOnce
-		j.qtime = min(now+m.Left, maxTime-1)
+		j.qtime = min(now+m.DelayLeft, maxTime-1)
 		if c != nil {
 			c.asked = askNever
 		}

@@ -1,5 +1,9 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/wire"
+)
+
 // LMOVE and RPOPLPUSH take a job out of one queue and put it into another. Since the id of a job says in which shard
 // its queue is, the job gets a new id. The old id counts as acknowledged, but keeps the new one in place of the body.
 // All nodes that hold the job hear of it (MOVED) and give their copy the new id in the same step. So a node has the job
@@ -89,7 +93,7 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, fx *Effects)
 	}
 	s.placePush(now, q, j, m.ToSide, fx)
 	if a := job.Attributes; a != nil {
-		s.setAttributes(h, a.renewed())
+		s.setAttributes(h, renewed(a))
 	}
 	others := job.Holders.Without(Self)
 	if !others.Empty() {
@@ -105,26 +109,8 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, fx *Effects)
 }
 
 // renewed returns the attributes of a job that was moved: what its producer said, without its history.
-func (a *Attributes) renewed() *Attributes {
+func renewed(a *Attributes) *Attributes {
 	return &Attributes{Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries}
-}
-
-// sendAcked tells nodes that a job is acknowledged. If it was moved, the caller of the change must call TellMoved.
-func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
-	j := s.slots.get(h)
-	if to.Empty() {
-		return
-	}
-	if note := s.arena.get(j.body, j.chunk()); len(note) == len(ID{}) {
-		fx.Moved = append(fx.Moved, Moved{j.id, ID(note), to})
-		return
-	}
-	m := &Message{Kind: MsgSetAck, ID: j.id, Holders: s.holders(h)}
-	if s.keys.byID[j.id] == nil {
-		m.Flags = FlagVoid
-	}
-	m.Flags |= s.deletedFlag(h)
-	s.send(now, to, true, m, fx)
 }
 
 // Moved says that some nodes must hear that a job was moved, and has a new id.
@@ -136,41 +122,37 @@ type Moved struct {
 // TellMoved tells nodes that a job was moved. from has the old id, and to the new one. If the job is done by now, or
 // was moved again, it tells them only that the old id is acknowledged: they must not make a new copy.
 func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
-	h, newH := from.index.find(&m.Old), to.index.find(&m.New)
+	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
 	if h == 0 || from.slots.get(h).state != Acked {
 		return
 	}
-	old := from.slots.get(h)
-	message := &Message{Kind: MsgSetAck, Flags: FlagDeleted, ID: old.id, Holders: from.holders(h)}
-	if newH != 0 && to.slots.get(newH).state != Acked {
-		j := *to.jobView(newH)
-		j.Body, j.Delay, j.NextQueue = nil, 0, 0
-		to.addHolders(newH, m.To, fx)
-		to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
-		from.send(now, m.To, true, &Message{Kind: MsgMoved, ID: m.New, Origin: m.Old, Holders: message.Holders, Job: &j}, fx)
-		if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
-			to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
-		}
+	if !to.lives(&m.New) {
+		from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
 		return
 	}
-	from.send(now, m.To, true, message, fx)
+	job := to.jobView(newH).onWire(now)
+	job.Body, job.Delay = nil, 0
+	to.addHolders(newH, m.To, fx)
+	to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
+	from.sendAfterLog(m.To, &wire.Moved{ID: m.New, OldID: m.Old, Job: job, Holders: from.holders(h)}, fx)
+	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
+		to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
+	}
 }
 
-// ReceiveMoved is called when a node has moved a job. If this node holds the job, it gives its copy the new id. from
-// has the old id, and to the new one. They may be the same shard.
-func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *Message, fx *Effects) {
-	h := from.index.find(&m.Origin)
-	if h != 0 && to.index.find(&m.ID) == 0 && !to.full() && from.holdsBody(h) {
-		job := *m.Job
-		view := from.jobView(h)
-		job.Body = view.Body
-		replJob := &Message{Kind: MsgReplJob, ID: m.ID, Holders: m.Holders, Job: &job}
-		if view.Attributes != nil {
-			replJob.Attributes = view.Attributes.renewed()
+// ReceiveMoved is called when a node has moved a job. from has the old id, and to the new one. They may be the same shard.
+//
+// Invariant: the copy gets its new id in the same change that acknowledges the old one.
+func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
+	h := from.index.Find(&m.OldID)
+	if h != 0 && to.index.Find(&m.ID) == 0 && !to.full() && from.holdsBody(h) {
+		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(h)
+		if moved.Job.Body = old.Body; old.Attributes != nil {
+			moved.Attributes = renewed(old.Attributes)
 		}
-		_ = to.takeCopy(now, sender, replJob, fx) // if there is no place for the queue, the sender makes another copy
+		_ = to.takeCopy(now, sender, moved, fx) // if there is no place for the queue, the sender makes another copy
 	}
-	from.onSetAck(now, sender, &Message{Kind: MsgSetAck, ID: m.Origin, Holders: m.Holders, Job: m.Job}, fx)
+	from.onSetAck(now, sender, &wire.SetAck{ID: m.OldID, Holders: m.Holders}, m.ID, fx)
 	tellAllMoved(now, from, to, fx)
 }
 

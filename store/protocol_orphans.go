@@ -4,22 +4,19 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A client may acknowledge a job at a node that does not know it. The node keeps that as an orphan ack, and tells other
 // nodes until one says that it knows the job: that one tells the holders then. Orphan acks are limited in number and
 // age. They are not logged, and ACKJOB does not count them.
 
-// ack is what a SETACK without holders says about its job.
+// ack is what an orphan ack says about its job.
 type ack struct {
 	token   int64 // the delivery that is acknowledged; 0: whatever the latest one is
-	deleted uint8 // FlagDeleted if no client has acknowledged the job: it was deleted
-}
-
-func ackOf(m *Message) ack { return ack{m.Token, m.Flags & FlagDeleted} }
-
-func (a ack) message(id *ID, flags uint8) *Message {
-	return &Message{Kind: MsgSetAck, Flags: flags | a.deleted, ID: *id, Token: a.token}
+	deleted bool  // no client has acknowledged the job: it was deleted
 }
 
 // merge returns the acknowledgement that ends the job whenever a or b does.
@@ -27,8 +24,8 @@ func (a ack) merge(b ack) ack {
 	switch {
 	case a == ack{} || b == ack{}:
 		return ack{}
-	case a.deleted != 0 || b.deleted != 0: // one with a token may be outdated, so it does not make the job done
-		return ack{deleted: FlagDeleted}
+	case a.deleted || b.deleted: // one with a token may be outdated, so it does not make the job done
+		return ack{deleted: true}
 	}
 	return ack{token: max(a.token, b.token)}
 }
@@ -74,7 +71,7 @@ func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 	}
 	o := s.orphanAcks[*id]
 	if o == nil {
-		o = &orphanAck{ack: a, etime: now + min(orphanAckLasts, int64(id.ttlMinutes())*60_000+60_000)}
+		o = &orphanAck{ack: a, etime: now + min(orphanAckLasts, int64(id.TTLMinutes())*60_000+60_000)}
 		s.orphanAcks[*id] = o
 		s.account(&s.usage.Other, orphanAckCost)
 	}
@@ -85,7 +82,7 @@ func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 // sendOrphanAck tells the nodes that may know the job. The first attempt goes only to the node that made the job, which
 // the id names, if that node can be reached.
 func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
-	s.noteNamelessEnd(now)
+	s.noteEndWithUnknownKey(now)
 	to := s.view.Known
 	if !o.wide {
 		if creator, ok := s.creator(id); ok && o.tries == 0 {
@@ -96,7 +93,7 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 	}
 	switch {
 	case !s.view.Known.In(o.confirmed):
-		s.send(now, to.Minus(o.confirmed), true, o.message(id, 0), fx)
+		s.sendAfterLog(to.Minus(o.confirmed), &wire.OrphanAck{ID: *id, Token: o.token, Deleted: o.deleted}, fx)
 	case id.AtMostOnce() && !o.again:
 		// Only one node has such a job. It may have moved to a node that had answered from one that had not.
 		o.confirmed, o.again, o.tries = Set{}, true, 0
@@ -113,7 +110,7 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 func (s *protocol) creator(id *ID) (creator uint16, ok bool) {
 	s.view.Linked.Each(func(n uint16) bool {
 		node := s.limits.Nodes.ID(n)
-		if ok = bytes.Equal(node[:idTTL-idNode], id[idNode:idTTL]); ok {
+		if ok = bytes.HasPrefix(node[:], id.Node()[:]); ok {
 			creator = n
 		}
 		return !ok
@@ -125,7 +122,7 @@ func (s *protocol) creator(id *ID) (creator uint16, ok bool) {
 // hear of the acknowledgements before it queues them.
 func (s *protocol) hurryOrphanAcks(now int64) {
 	for id, o := range s.orphanAcks {
-		if at := now + int64(id[idRand])*ackSoon/256; at < o.ptime {
+		if at := now + int64(id.Random()[0])*ackSoon/256; at < o.ptime {
 			o.ptime = at
 			s.orphanNext = min(s.orphanNext, at)
 		}
@@ -133,6 +130,46 @@ func (s *protocol) hurryOrphanAcks(now int64) {
 }
 
 const ackSoon = 500 // milliseconds
+
+// onOrphanAck is called when a node that does not know a job passes its acknowledgement on.
+//
+// Invariant: after GOTACK with "known", this node tells all holders, unless the token is outdated. A node that is stopping
+// cannot promise that, so it does not answer, and the sender keeps the acknowledgement.
+func (s *protocol) onOrphanAck(now int64, from uint16, m *wire.OrphanAck, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	if h == 0 {
+		s.onOrphanAckOfUnknown(now, from, m, fx)
+		return
+	}
+	outdated, inFlight := m.Token != 0 && s.Outdated(&m.ID, m.Token), s.copyInFlight(h, from)
+	if outdated || !s.acceptAck(now, h, m.Deleted, ID{}, fx) {
+		s.sendGotAck(from, &m.ID, true, fx)
+		return
+	}
+	if !s.view.Ending {
+		s.sendGotAck(from, &m.ID, true, fx)
+	}
+	if inFlight {
+		s.confirm(h, from)
+	}
+	s.collect(now, h, fx)
+}
+
+// onOrphanAckOfUnknown is onOrphanAck for a job that this node does not know either.
+func (s *protocol) onOrphanAckOfUnknown(now int64, from uint16, m *wire.OrphanAck, fx *Effects) {
+	if s.view.Leaving {
+		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
+		// this message.
+		s.sendAfterLog(s.view.Linked.Without(from), &wire.OrphanAck{ID: m.ID, Token: m.Token, Deleted: m.Deleted}, fx)
+	}
+	if s.view.Ending {
+		return
+	}
+	if m.Keep {
+		s.keepOrphanAck(now, &m.ID, ack{m.Token, m.Deleted}, fx)
+	}
+	s.sendGotAck(from, &m.ID, false, fx)
+}
 
 // onOrphanAnswer is called when a node says whether it knows the job of an orphan ack.
 func (s *protocol) onOrphanAnswer(now int64, from uint16, id *ID, known bool, fx *Effects) {
@@ -165,7 +202,7 @@ func (s *protocol) dropOrphanAck(id *ID) {
 
 // ackedBefore reports whether a job that another node sends was acknowledged here before. It is added as an
 // acknowledged one then, so that its holders are told. The error says that there is no place for it.
-func (s *protocol) ackedBefore(now int64, from uint16, m *Message, fx *Effects) (bool, error) {
+func (s *protocol) ackedBefore(now int64, from uint16, m *wire.Copy, fx *Effects) (bool, error) {
 	o := s.orphanAcks[m.ID]
 	switch {
 	case o == nil:
@@ -178,7 +215,7 @@ func (s *protocol) ackedBefore(now int64, from uint16, m *Message, fx *Effects) 
 	if err != nil {
 		return true, err
 	}
-	if s.dropOrphanAck(&m.ID); o.deleted != 0 {
+	if s.dropOrphanAck(&m.ID); o.deleted {
 		s.noteDeleted(now, h, fx)
 	}
 	s.acknowledge(now, h, s.slots.get(h), fx)
@@ -199,7 +236,7 @@ func (s *protocol) tickOrphanAcks(now int64, fx *Effects) {
 			due = append(due, id)
 		}
 	}
-	slices.SortFunc(due, compareIDs) // the same order in each simulation
+	slices.SortFunc(due, jobid.Compare) // the same order in each simulation
 	for _, id := range due {
 		o := s.orphanAcks[id]
 		if o.etime <= now {
@@ -213,19 +250,17 @@ func (s *protocol) tickOrphanAcks(now int64, fx *Effects) {
 	}
 }
 
-func compareIDs(a, b ID) int { return bytes.Compare(a[:], b[:]) }
-
 // entrustOrphanAcks asks another node to keep each orphan ack, because this node stops.
-func (s *protocol) entrustOrphanAcks(now int64, fx *Effects) {
-	ids := slices.SortedFunc(maps.Keys(s.orphanAcks), compareIDs)
+func (s *protocol) entrustOrphanAcks(fx *Effects) {
+	ids := slices.SortedFunc(maps.Keys(s.orphanAcks), jobid.Compare)
 	for i := range ids {
-		s.entrustAck(now, &ids[i], s.orphanAcks[ids[i]].ack, fx)
+		s.entrustAck(&ids[i], s.orphanAcks[ids[i]].ack, fx)
 	}
 }
 
 // entrustAck asks another node to keep the acknowledgement of a job.
-func (s *protocol) entrustAck(now int64, id *ID, a ack, fx *Effects) {
+func (s *protocol) entrustAck(id *ID, a ack, fx *Effects) {
 	if !s.view.Linked.Empty() {
-		s.send(now, SetOf(s.anyOf(s.view.Linked)), true, a.message(id, FlagEnding), fx)
+		s.sendAfterLog(SetOf(s.anyOf(s.view.Linked)), &wire.OrphanAck{ID: *id, Token: a.token, Deleted: a.deleted, Keep: true}, fx)
 	}
 }

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // A job should have REPLICATE copies as long as it lives. If a holder is lost for good (View.Lost), was forgotten, or
 // came back without its copies, one of the other holders makes a new copy, in the same way as ADDJOB does. If a holder
@@ -34,13 +37,13 @@ type repair struct {
 	repaired uint64            // jobs that have all copies again
 }
 
-// Copies has the figures of lost copies.
+// Copies has the statistics of lost copies.
 type Copies struct {
 	TooFew   int    // jobs that have too few copies, and that this node must copy
 	Repaired uint64 // jobs that got back the requested number of copies since the node started
 }
 
-// Copies returns the figures of lost copies.
+// Copies returns the statistics of lost copies.
 func (s *Shard) Copies() Copies { return Copies{s.repair.tooFew, s.repair.repaired} }
 
 // CheckCopies begins a check of all copies, because nodes were lost, were forgotten or have come. back has nodes that
@@ -105,7 +108,7 @@ func (s *protocol) nextRound(now int64) {
 func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	r, j, c := &s.repair, s.slots.get(h), s.slots.copies(h)
 	switch {
-	case j.retry == 0 || j.state == Acked || c != nil && c.flags&flagMoved != 0:
+	case j.retry == 0 || j.state == Acked || s.handedOver(h):
 		return 0
 	case s.awaited(h): // nodes that were away must confirm again
 		if r.level == 0 && r.ask {
@@ -114,10 +117,10 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 		return 0
 	case j.repl < 2: // no copy is missing, but a node that had the job before may not know this one
 		if r.level == 0 && r.ask {
-			s.sendCheck(now, h, s.others(h).And(r.back), fx)
+			s.sendCheck(h, s.others(h).And(r.back), fx)
 		}
 		return 0
-	case s.view.Leaving || c != nil && c.flags&(flagDraining|flagGiving) != 0:
+	case s.view.Leaving, c != nil && c.flags&(flagDraining|flagHandingOver) != 0:
 		r.skipped = true
 		return 0
 	}
@@ -127,19 +130,19 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	}
 	living := s.confirmed(h).And(s.view.Known.With(Self)).Minus(s.view.Lost) // others were forgotten while this node was down
 	if r.level == 0 && r.ask {
-		s.askHolding(now, h, living, fx)
+		s.askHolding(h, living, fx)
 	}
 	have := living.Len()
 	switch level := min(have, repairLevels-1); {
 	case have > int(j.repl):
 		if r.level == 0 && !spreading {
-			s.dropSurplus(now, h, living, fx)
+			s.dropSurplus(h, living, fx)
 		}
 	case have == int(j.repl):
 	case s.firstOf(h, living) != Self:
 		// The first one makes the new copy, but may not know that one is missing.
 		if missing := s.pending(h); r.level == 0 && !missing.Empty() {
-			s.sendDoubt(now, h, SetOf(s.firstOf(h, living)), missing, fx)
+			s.sendDoubt(h, SetOf(s.firstOf(h, living)), missing, fx)
 		}
 	case r.level == 0:
 		r.counts[level]++
@@ -151,25 +154,25 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 
 // askHolding asks other holders of a job whether they really hold it. A node that is back may have lost its copy. And
 // if a node is lost, the others count.
-func (s *protocol) askHolding(now int64, h uint32, living Set, fx *Effects) {
+func (s *protocol) askHolding(h uint32, living Set, fx *Effects) {
 	if !s.holders(h).And(s.view.Lost).Empty() {
-		s.askAll(now, h, living, fx)
+		s.askAll(h, living, fx)
 	}
-	s.sendCheck(now, h, living.And(s.repair.back), fx)
+	s.sendCheck(h, living.And(s.repair.back), fx)
 }
 
-// hearHolders adds holders of a live job that another node has named. If it names itself, that is true. The others are
+// learnHolders adds holders of a live job that another node has named. If it names itself, that is true. The others are
 // asked, since they may have been asked to hold a copy, but never got it. It reports whether one of them is new.
-func (s *protocol) hearHolders(now int64, h uint32, from uint16, named Set, fx *Effects) bool {
+func (s *protocol) learnHolders(h uint32, from uint16, named Set, fx *Effects) bool {
 	fresh := named.Minus(s.holders(h))
 	s.addHolders(h, named, fx)
 	if c := s.slots.copies(h); c != nil && c.flags&flagSpreading == 0 && named.Has(from) {
 		s.confirm(h, from)
 	}
-	s.sendCheck(now, h, fresh.Without(from), fx)
+	s.sendCheck(h, fresh.Without(from), fx)
 	if !fresh.Empty() { // two holders may have made new copies at the same time, and these do not know each other
 		others := s.others(h).And(s.view.Linked).Minus(fresh).Without(from)
-		s.send(now, others, false, &Message{Kind: MsgHolders, ID: s.slots.get(h).id, Holders: fresh}, fx)
+		s.send(others, &wire.Holders{ID: s.slots.get(h).id, Holders: fresh}, fx)
 	}
 	return !fresh.Empty()
 }
@@ -180,10 +183,12 @@ func (s *protocol) hearHolders(now int64, h uint32, from uint16, named Set, fx *
 func (s *protocol) hasNone(now int64, h uint32, node uint16, asked bool, fx *Effects) {
 	s.repair.checkSoon()
 	c := s.slots.copies(h)
-	if c == nil || s.slots.get(h).state == Acked || !asked && (c.tries == 0 || !s.pending(h).Has(node)) {
+	sentSeveral := c != nil && c.tries > 0 && s.pending(h).Has(node)
+	mayGetCopy := asked || sentSeveral
+	if c == nil || s.slots.get(h).state == Acked || !mayGetCopy {
 		s.removeHolder(now, h, node, fx)
 		if s.slots.has(h) && s.slots.get(h).state != Acked { // the others were told that this node would hold a copy
-			s.sendDoubt(now, h, s.others(h), SetOf(node), fx)
+			s.sendDoubt(h, s.others(h), SetOf(node), fx)
 		}
 		return
 	}
@@ -192,31 +197,55 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, asked bool, fx *Eff
 	}
 	s.setPending(h, s.pending(h).With(node))
 	if first := s.firstOf(h, s.confirmed(h)); first != Self { // it makes the new copy, but may not know
-		s.sendDoubt(now, h, SetOf(first), SetOf(node), fx)
+		s.sendDoubt(h, SetOf(first), SetOf(node), fx)
 	} else { // others may have been named as holders for the same reason
-		s.sendCheck(now, h, s.others(h).Minus(s.pending(h)), fx)
+		s.sendCheck(h, s.others(h).Minus(s.pending(h)), fx)
 	}
 }
 
 // sendDoubt tells nodes that some others may not hold a job.
-func (s *protocol) sendDoubt(now int64, h uint32, to, doubtful Set, fx *Effects) {
-	s.send(now, to.Minus(doubtful), false, &Message{Kind: MsgHolders, Flags: FlagDoubt | FlagCheck, ID: s.slots.get(h).id, Holders: doubtful}, fx)
+func (s *protocol) sendDoubt(h uint32, to, doubtful Set, fx *Effects) {
+	s.send(to.Minus(doubtful), &wire.DoubtCopies{ID: s.slots.get(h).id, Nodes: doubtful}, fx)
 }
 
 // askAll lets the first of the living holders of a job ask the others whether they hold it. The others ask the first
 // one.
-func (s *protocol) askAll(now int64, h uint32, living Set, fx *Effects) {
+func (s *protocol) askAll(h uint32, living Set, fx *Effects) {
 	ask := living
 	if first := s.firstOf(h, living); first != Self {
 		ask = SetOf(first)
 	}
-	s.sendCheck(now, h, ask, fx)
+	s.sendCheck(h, ask, fx)
 }
 
-// sendCheck asks nodes whether they hold a job. It names only this node as a holder, since others may hold no copy.
-func (s *protocol) sendCheck(now int64, h uint32, to Set, fx *Effects) {
-	to = to.And(s.view.Linked)
-	s.send(now, to, false, &Message{Kind: MsgHolders, Flags: FlagCheck, ID: s.slots.get(h).id, Holders: SetOf(Self)}, fx)
+// sendCheck asks nodes whether they hold a job.
+func (s *protocol) sendCheck(h uint32, to Set, fx *Effects) {
+	s.send(to.And(s.view.Linked), &wire.CheckCopy{ID: s.slots.get(h).id}, fx)
+}
+
+// onCheckCopy is called when a holder asks whether this node has a copy.
+//
+// Invariant: silence means yes. A node without the job always answers.
+func (s *protocol) onCheckCopy(now int64, from uint16, id *ID, fx *Effects) {
+	if s.index.Find(id) == 0 {
+		s.sendAfterLog(SetOf(from), &wire.Dropped{ID: *id, Asked: true, LogIncomplete: !s.view.Complete}, fx)
+		return
+	}
+	s.onHolders(now, from, id, SetOf(from), fx)
+}
+
+// onDoubtCopies is called when a holder doubts that some nodes have a copy.
+//
+// Invariant: only a node's own answer makes its copy count as lost.
+func (s *protocol) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx *Effects) {
+	switch h := s.index.Find(&m.ID); {
+	case h == 0:
+		s.onCheckCopy(now, from, &m.ID, fx)
+	case s.slots.get(h).state == Acked:
+		s.onHolders(now, from, &m.ID, m.Nodes, fx)
+	default:
+		s.sendCheck(h, m.Nodes.And(s.confirmed(h)), fx)
+	}
 }
 
 // firstOf returns which of the living holders takes care of a job's copies.
@@ -245,23 +274,25 @@ func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (
 }
 
 // dropSurplus asks a node that came back late to drop its copy of a job, because the others have enough.
-func (s *protocol) dropSurplus(now int64, h uint32, living Set, fx *Effects) {
+func (s *protocol) dropSurplus(h uint32, living Set, fx *Effects) {
 	late := living.And(s.repair.returned).And(s.view.Linked)
 	if rest := living.Minus(late); !late.Empty() && rest.Len() >= int(s.slots.get(h).repl) && s.firstOf(h, rest) == Self {
-		s.send(now, late, false, &Message{Kind: MsgSurplus, ID: s.slots.get(h).id, Holders: rest}, fx)
+		s.send(late, &wire.Surplus{ID: s.slots.get(h).id, Holders: rest}, fx)
 	}
 }
 
 // onSurplus drops the copy of a job because other nodes hold enough. If this node has the job in its queue or at a
 // consumer, the sender drops its copy instead.
-func (s *protocol) onSurplus(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+//
+// Invariant: a copy is dropped only if REPLICATE other nodes have confirmed theirs.
+func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effects) {
+	h := s.index.Find(&m.ID)
 	if h == 0 {
 		return
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(now, h, m.Holders.With(from), from, fx)
+		s.answerAcked(h, m.Holders.With(from), from, fx)
 		return
 	}
 	s.addHolders(h, m.Holders.With(from), fx)
@@ -269,9 +300,47 @@ func (s *protocol) onSurplus(now int64, from uint16, m *Message, fx *Effects) {
 	switch {
 	case j.retry == 0 || others.Len() < int(j.repl) || c.flags&^(flagPresent|flagWide) != 0:
 	case j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, c):
-		s.send(now, s.others(h), true, &Message{Kind: MsgDropped, ID: j.id, Holders: s.others(h)}, fx)
+		s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
 		s.drop(now, h, fx)
 	case j.state != Dead && m.Holders.Has(from): // the sender does not ask a second time
-		s.send(now, SetOf(from), false, &Message{Kind: MsgSurplus, ID: j.id, Holders: s.holders(h).Without(from)}, fx)
+		s.send(SetOf(from), &wire.Surplus{ID: j.id, Holders: s.holders(h).Without(from)}, fx)
+	}
+}
+
+// onDropped is called when a node holds no copy of a job.
+//
+// Invariant: it no longer counts as a copy. It stays a holder, which gets the acknowledgement, if a copy may be on its way
+// to it.
+func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	if h == 0 {
+		return
+	}
+	s.onHolders(now, from, &m.ID, m.Holders, fx)
+	if !s.slots.has(h) {
+		return
+	}
+	if c := s.slots.copies(h); c != nil && m.LogIncomplete {
+		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
+	}
+	s.hasNone(now, h, from, m.Asked, fx)
+	if !s.slots.has(h) {
+		return
+	}
+	if !m.Holders.Empty() && s.slots.get(h).state != Acked { // the sender may have named nodes that never got a copy
+		s.askAll(h, s.confirmed(h), fx)
+	}
+	s.noteAbsent(h, from)
+	if s.endSearch(now, h, fx); !s.slots.has(h) {
+		return
+	}
+	switch c := s.slots.copies(h); {
+	case c == nil:
+	case c.flags&flagSpreading != 0:
+		s.noteRefusal(now, from)
+		s.copyRefused(now, h, fx)
+	case s.view.Ending && c.flags&flagDraining != 0:
+		s.noteRefusal(now, from)
+		s.reschedule(h, func() { c.flags, c.actAt = c.flags&^flagDraining, 0 }) // the next round asks another node
 	}
 }

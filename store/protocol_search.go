@@ -1,10 +1,13 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // A node that starts has jobs in its log that other nodes hold, too. Where each of them is now, the log does not say.
 // So the node searches for those that were in its queue: as soon as it has links to all holders of a job, it asks them
-// (WILLQUEUE with FlagSearch). If one has the job, it says so. If all say that they do not have it (ABSENT), the job is
+// (WILLQUEUE with Search). If one has the job, it says so. If all say that they do not have it (ABSENT), the job is
 // queued at once, not only after its RETRY.
 //
 // A holder that does not know the job says so (DROPPED), if the logs of both nodes have everything: then it never had a
@@ -23,7 +26,7 @@ const (
 
 // search says how far a shard is with its search.
 type search struct {
-	on     bool           // there may be jobs with flagLost
+	on     bool           // there may be jobs with flagUnlocated
 	pos    int64          // where the present round goes on
 	found  bool           // it has found one
 	rounds uint8          // complete rounds since the last link began
@@ -50,20 +53,20 @@ func (s *Shard) Search(now int64, n int, fx *Effects) {
 // hurrySearch ends the pause between two rounds, because more nodes can be asked.
 func (s *protocol) hurrySearch() { s.search.nextAt, s.search.rounds = 0, 0 }
 
-// isLost reports whether nobody has told this node where a job is, since it started.
-func (s *jobTable) isLost(h uint32) bool {
+// isUnlocated reports whether nobody has told this node where a job is, since it started.
+func (s *jobTable) isUnlocated(h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	return c != nil && c.flags&flagLost != 0 && j.state == Active && c.location == locationUnknown
+	return c != nil && c.flags&flagUnlocated != 0 && j.state == Active && c.location == locationUnknown
 }
 
 func (s *protocol) searchJob(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
-	case !s.isLost(h), c.flags&flagWasQueued == 0:
+	case !s.isUnlocated(h), c.flags&flagWasQueued == 0:
 		return
 	case s.queues[j.queue].pause&PauseIn != 0, c.until > now:
 	default:
-		s.askWhere(now, h, s.others(h), SetOf(Self), fx)
+		s.askWhere(h, s.others(h), SetOf(Self), fx)
 	}
 	s.search.found = true
 }
@@ -71,7 +74,7 @@ func (s *protocol) searchJob(now int64, h uint32, fx *Effects) {
 // askWhere asks nodes whether they have a job, if all of them can answer. absent has those that do not have it. A search
 // that has begun stays open meanwhile: holders that have answered wait for this node, and do not answer one that loses
 // the tie against it.
-func (s *protocol) askWhere(now int64, h uint32, to, absent Set, fx *Effects) {
+func (s *protocol) askWhere(h uint32, to, absent Set, fx *Effects) {
 	if !to.In(s.view.Linked) {
 		if _, searching := s.search.absent[h]; searching {
 			s.search.absent[h] = absent
@@ -82,20 +85,19 @@ func (s *protocol) askWhere(now int64, h uint32, to, absent Set, fx *Effects) {
 		s.search.absent = map[uint32]Set{}
 	}
 	s.search.absent[h] = absent
-	flags := uint8(FlagSearch)
-	if s.view.Complete {
-		flags |= FlagCheck
-	}
-	s.send(now, to, false, &Message{
-		Kind: MsgWillQueue, Flags: flags, ID: s.slots.get(h).id, Number: s.slots.copies(h).number, Attributes: s.attributesWithoutReason(h),
+	s.send(to, &wire.WillQueue{
+		ID: s.slots.get(h).id, Number: s.slots.copies(h).number, Attributes: s.attributesWithoutReason(h), Search: true,
+		LogComplete: s.view.Complete,
 	}, fx)
 }
 
 // answerSearch answers a node that searches for a job, if neither this node nor another one is known to have it.
 func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
+	wasQueuedHere := s.isUnlocated(h) && c.flags&flagWasQueued != 0
+	plainCopy := s.class(h) == ClassActive || wasQueuedHere
 	switch _, searching := s.search.absent[h]; {
-	case s.class(h) != ClassActive && !(s.isLost(h) && c.flags&flagWasQueued != 0) || c.asked == askedAll || s.delayedUntil(now, h) != 0:
+	case !plainCopy || c.asked == askedAll || s.delayedUntil(now, h) != 0:
 		return // it is delayed, or about to be queued here
 	case c.location == locationLeased && c.node == from && c.until > now:
 		return // that node has lost the lease in its restart, but the consumer may go on
@@ -108,24 +110,26 @@ func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	if c.location == locationUnknown {
 		c.node, c.until = from, now+searchWait
 	}
-	s.send(now, SetOf(from), false, &Message{Kind: MsgAbsent, ID: j.id, Number: c.number, Holders: s.holders(h)}, fx)
+	s.send(SetOf(from), &wire.Absent{ID: j.id, Number: c.number, Holders: s.holders(h)}, fx)
 }
 
 // onAbsent is called when a node does not have a job that this node searches for.
-func (s *protocol) onAbsent(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+//
+// Invariant: the job is queued early only if all holders have said so, including those that the answers name.
+func (s *protocol) onAbsent(now int64, from uint16, m *wire.Absent, fx *Effects) {
+	h := s.index.Find(&m.ID)
 	if _, searching := s.search.absent[h]; h == 0 || !searching {
 		return
 	}
-	if !s.isLost(h) {
+	if !s.isUnlocated(h) {
 		delete(s.search.absent, h)
 		return
 	}
 	s.noteAbsent(h, from)
 	s.slots.copies(h).observe(m.Number)
-	if s.hearHolders(now, h, from, m.Holders, fx) {
+	if s.learnHolders(h, from, m.Holders, fx) {
 		absent := s.search.absent[h]
-		s.askWhere(now, h, s.others(h).Minus(absent), absent, fx)
+		s.askWhere(h, s.others(h).Minus(absent), absent, fx)
 		return
 	}
 	s.endSearch(now, h, fx)
@@ -141,12 +145,12 @@ func (s *protocol) noteAbsent(h uint32, from uint16) {
 // endSearch queues a job that this node searches for, if no other holder has it.
 func (s *protocol) endSearch(now int64, h uint32, fx *Effects) {
 	absent, searching := s.search.absent[h]
-	if !searching || !s.isLost(h) || !s.others(h).In(absent) {
+	if !searching || !s.isUnlocated(h) || !s.others(h).In(absent) {
 		return
 	}
 	delete(s.search.absent, h)
 	j := s.slots.get(h)
 	if s.enqueue(now, h, j, byMove, fx); s.slots.has(h) && j.state == Queued {
-		s.sendQueued(now, h, s.others(h), 0, fx)
+		s.sendQueued(h, s.others(h), false, fx)
 	}
 }

@@ -1,6 +1,11 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // When a job dies, comes back or gets another priority, the node where that happens tells the other holders (UPDATE).
 // They answer with what they know (GOTUPDATE). A death or return is repeated until all holders have confirmed it,
@@ -68,37 +73,43 @@ func (s *protocol) informNext(now int64, h uint32, a *attributes, fx *Effects) {
 			a.informed = min(a.informed+1, 10)
 		}
 	})
-	s.sendUpdate(now, h, silent, MsgUpdate, fx)
+	s.sendUpdate(h, silent, fx)
 }
 
-// sendUpdate sends the attributes of a job. k is MsgUpdate or MsgGotUpdate.
-func (s *protocol) sendUpdate(now int64, h uint32, to Set, k Kind, fx *Effects) {
+// sendUpdate sends the attributes of a job.
+func (s *protocol) sendUpdate(h uint32, to Set, fx *Effects) {
+	s.sendAfterLog(to, new(s.updateOf(h)), fx)
+}
+
+func (s *protocol) updateOf(h uint32) wire.Update {
 	j := s.slots.get(h)
-	s.send(now, to, true, &Message{
-		Kind: k, Flags: FlagKnown, ID: j.id, Nacks: j.nacks, Extra: j.extra, Holders: s.holders(h), Attributes: s.attributesOf(h),
-	}, fx)
+	return wire.Update{ID: j.id, Counts: j.counts(), Attributes: s.attributesOf(h), Holders: s.holders(h)}
 }
 
-// onUpdate answers an UPDATE; matchGeneration has applied it already. If this node knows holders that the sender does
-// not know, it tells them.
-func (s *protocol) onUpdate(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+// onUpdate applies and answers an UPDATE.
+//
+// Invariant: holders that this node knows and the sender does not are told by this node.
+func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects) {
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
+		return
+	}
+	h := s.index.Find(&m.ID)
 	switch {
 	case h == 0:
-		s.send(now, SetOf(from), false, &Message{Kind: MsgGotUpdate, ID: m.ID}, fx)
+		s.send(SetOf(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
 	case s.slots.get(h).state == Acked:
-		s.answerAcked(now, h, SetOf(from), from, fx)
+		s.answerAcked(h, SetOf(from), from, fx)
 	default:
-		s.sendUpdate(now, h, SetOf(from), MsgGotUpdate, fx)
+		s.sendAfterLog(SetOf(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
 		if s.slots.get(h).retry == 0 {
 			return // an at-most-once job has one holder
 		}
 		knew, told := s.others(h), m.Holders.With(from)
-		s.hearHolders(now, h, from, told, fx)
+		s.learnHolders(h, from, told, fx)
 		know := s.informed[h].With(Self).With(from)
 		switch more := knew.Minus(told).Minus(know); {
-		case !more.Empty() && m.generation() == 0: // a priority is told once
-			s.sendUpdate(now, h, more, MsgUpdate, fx)
+		case !more.Empty() && generationOf(m.Attributes) == 0: // a priority is told once
+			s.sendUpdate(h, more, fx)
 		case !more.Empty():
 			s.informHolders(now, h, know, fx) // also those that the sender knows: it may be lost before it has told them
 		case !s.informed[h].Empty():
@@ -107,21 +118,26 @@ func (s *protocol) onUpdate(now int64, from uint16, m *Message, fx *Effects) {
 	}
 }
 
-// onGotUpdate is called when a node answers an UPDATE: it knows now, or does not know the job.
-func (s *protocol) onGotUpdate(now int64, from uint16, m *Message, fx *Effects) {
-	h := s.index.find(&m.ID)
+// onGotUpdate is called when a node answers an UPDATE.
+//
+// Invariant: a holder counts as informed only if it has this node's generation, or does not know the job.
+func (s *protocol) onGotUpdate(now int64, from uint16, m *wire.GotUpdate, fx *Effects) {
+	h := s.index.Find(&m.ID)
 	if h == 0 {
 		return
 	}
-	if m.Flags&FlagKnown == 0 && s.slots.get(h).state != Acked {
-		s.sendCheck(now, h, s.confirmed(h).And(SetOf(from)), fx)
+	if m.Known {
+		s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
+	} else if s.slots.get(h).state != Acked {
+		s.sendCheck(h, s.confirmed(h).And(SetOf(from)), fx)
 	}
 	know, informing := s.informed[h]
-	if !informing || m.Flags&FlagKnown != 0 && m.generation() != s.generation(h) {
+	behind := m.Known && generationOf(m.Attributes) != s.generation(h)
+	if !informing || behind {
 		return
 	}
-	if s.slots.get(h).retry > 0 && m.Flags&FlagKnown != 0 {
-		s.hearHolders(now, h, from, m.Holders, fx)
+	if s.slots.get(h).retry > 0 && m.Known {
+		s.learnHolders(h, from, m.Holders, fx)
 	}
 	s.informed[h] = know.With(from)
 	if s.others(h).In(s.informed[h]) {
@@ -129,47 +145,54 @@ func (s *protocol) onGotUpdate(now int64, from uint16, m *Message, fx *Effects) 
 	}
 }
 
-// generation returns the generation of the job that a message is about.
-func (m *Message) generation() uint32 {
-	if m.Attributes == nil {
+// generationOf returns the generation of a job with these attributes, which may be nil.
+func generationOf(a *Attributes) uint32 {
+	if a == nil {
 		return 0
 	}
-	return m.Attributes.Generation
+	return a.Generation
 }
 
-// generationKinds are the messages that count only within the generation of their job.
-const generationKinds = 1<<MsgReplJob | 1<<MsgEnqueue | 1<<MsgWillQueue | 1<<MsgQueued | 1<<MsgLeased | 1<<MsgWorking | 1<<MsgYourJob |
-	1<<MsgUpdate | 1<<MsgGotUpdate
+// report is what a message says about the attributes of its job.
+type report struct {
+	id          ID
+	attributes  *Attributes  // nil: the sender knows of none
+	counts      *wire.Counts // nil: the message has none
+	queued      bool         // the message is QUEUED
+	backingOff  bool         // it announces a back-off
+	freshReason bool         // a failure has just caused it, so its reason is the latest
+	newFailures bool         // set by mergeReport: the sender has counted more failed deliveries than this node had
+}
 
-// matchGeneration takes over attributes from a message that are newer than those here. It returns false if the sender
-// is behind: then the sender is told, and the rest of the message does not count.
-func (s *protocol) matchGeneration(now int64, from uint16, m *Message, fx *Effects) bool {
-	if generationKinds>>m.Kind&1 == 0 || m.Attributes == nil && s.slots.attributed == 0 {
+// mergeReport takes over attributes from a message that are newer than those here. It returns false if the sender is
+// behind, and sends it an UPDATE then.
+//
+// Invariant: the generation of a job never falls, and what a message says about a job's location counts only within it.
+func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (current bool) {
+	if r.attributes == nil && s.slots.attributed == 0 {
 		return true
 	}
-	h := s.index.find(&m.ID)
+	h := s.index.Find(&r.id)
 	if h == 0 || s.slots.get(h).state == Acked {
 		return true
 	}
-	switch own, its := s.generation(h), m.generation(); {
+	switch own, its := s.generation(h), generationOf(r.attributes); {
 	case its > own:
-		s.adoptGeneration(now, h, from, m, fx)
+		s.adoptGeneration(now, h, from, r, fx)
 	case its < own:
-		if m.Kind != MsgGotUpdate || m.Flags&FlagKnown != 0 {
-			if s.slots.get(h).retry > 0 {
-				s.addHolders(h, SetOf(from), fx)
-			}
-			s.sendUpdate(now, h, SetOf(from), MsgUpdate, fx)
+		if s.slots.get(h).retry > 0 {
+			s.addHolders(h, SetOf(from), fx)
 		}
-		return m.Kind == MsgReplJob || m.Kind == MsgGotUpdate
-	case m.Attributes != nil:
-		s.mergeAttributes(h, m, fx)
+		s.sendUpdate(h, SetOf(from), fx)
+		return false
+	case r.attributes != nil:
+		s.mergeAttributes(h, r, fx)
 	}
 	return true
 }
 
 // adoptGeneration takes over the attributes of a later generation.
-func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, m *Message, fx *Effects) {
+func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	jobs := s.queues[j.queue].jobs
 	if j.state == Queued {
@@ -179,17 +202,17 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, m *Message,
 	s.reschedule(h, func() {
 		a = s.addAttributes(h)
 		priority, changes := a.priority, a.priorityChanges
-		s.setAttributes(h, m.Attributes)
+		s.setAttributes(h, r.attributes)
 		if changes > a.priorityChanges {
 			a.priority, a.priorityChanges = priority, changes
 		}
 		a.flags &^= attrDelivered | attrBackingOff
 		s.informLater(now, h, a, from)
 		switch {
-		case (partsOf(m.Kind)&partCounts) != 0 || m.Flags&FlagBackingOff != 0:
-			j.nacks, j.extra = m.Nacks, m.Extra
+		case r.counts != nil:
+			j.nacks, j.redeliveries = r.counts.Nacks, r.counts.Redeliveries
 		case !isDead(a.generation): // the counts began again when the job came back
-			j.nacks, j.extra = 0, 0
+			j.nacks, j.redeliveries = 0, 0
 		}
 	})
 	if j.state == Queued {
@@ -223,8 +246,8 @@ func (s *protocol) forgetLocation(now int64, h uint32, j *slot, c *copies) {
 }
 
 // mergeAttributes takes over newer attributes of the same generation.
-func (s *protocol) mergeAttributes(h uint32, m *Message, fx *Effects) {
-	its, a := m.Attributes, s.slots.attributes(h)
+func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
+	its, a := r.attributes, s.slots.attributes(h)
 	if a == nil {
 		if its.Plain() {
 			return
@@ -232,17 +255,18 @@ func (s *protocol) mergeAttributes(h uint32, m *Message, fx *Effects) {
 		a = s.addAttributes(h)
 	}
 	was := *a
-	if !its.withoutReason && len(its.Reason) > 0 && (its.Tries > a.tries || a.reasonLen == 0 || m.Flags&(FlagForced|FlagBackingOff) != 0) {
+	r.newFailures = its.Tries > a.tries
+	if latest := r.newFailures || r.freshReason || a.reasonLen == 0; latest && len(its.Reason) > 0 {
 		s.setReason(h, a, its.Reason)
 	}
-	its.newFailures = its.Tries > a.tries
-	if its.newFailures && m.Kind != MsgQueued && (partsOf(m.Kind)&partCounts == 0 || m.Nacks > s.slots.get(h).nacks) {
+	mayBeNacks := r.counts == nil || r.backingOff || r.counts.Nacks > s.slots.get(h).nacks
+	if r.newFailures && mayBeNacks && !r.queued {
 		// Another consumer had the job too. The NACKs of these failures are taken over only with the next QUEUED, where they
 		// would look like one for the delivery by this node.
 		a.flags &^= attrDelivered
 	}
 	a.tries = max(a.tries, its.Tries)
-	if its.PriorityChanges > a.priorityChanges || its.PriorityChanges == a.priorityChanges && its.Priority < a.priority {
+	if cmp.Or(cmp.Compare(its.PriorityChanges, a.priorityChanges), cmp.Compare(a.priority, its.Priority)) > 0 {
 		s.setPriority(h, its.Priority, its.PriorityChanges)
 	}
 	if *a != was {

@@ -1,18 +1,12 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/wire"
+)
+
 // Clients can wait for the end of a job (WAITJOB, or its channel). Their node asks all others to say when the job ends
 // there, and repeats that as long as a client waits. Any node may have the job, or get it later.
-
-// Outcome says how a job ended. The numbers are part of the protocol.
-type Outcome uint8
-
-const (
-	Lives       Outcome = iota
-	Done                // it was acknowledged
-	Died                // its tries were used up, or it was buried
-	Gone                // it was deleted or moved, has expired, or no node knows it
-	unknownHere         // only in messages: the sender does not know the job
-)
 
 // Ended says how a job ended.
 type Ended struct {
@@ -34,9 +28,9 @@ type watch struct {
 
 // watches has the jobs whose end somebody waits for.
 type watches struct {
-	named[watch]        // by id
-	renewed      cursor // how far RenewWatches is
-	nextAt       int64  // when it begins again
+	named.Table[watch]              // by id
+	renewed            named.Cursor // how far RenewWatches is
+	nextAt             int64        // when it begins again
 }
 
 // hurry lets RenewWatches visit all watches as soon as it can.
@@ -47,20 +41,20 @@ func (w *watches) of(id *ID) *watch {
 	if w.Len() == 0 { // each job that ends comes here
 		return nil
 	}
-	return w.find(string(id[:]))
+	return w.Find(string(id[:]))
 }
 
 const (
-	watchCost  = namedCost + 96 + 24 // bytes that Used counts for a watch
-	watchRenew = 30_000              // milliseconds until other nodes are asked again
-	watchLasts = 3 * watchRenew      // milliseconds until a node is forgotten that does not ask again
-	watchesMax = 1 << 16             // of a shard; beyond that, only jobs that are here are watched
+	watchCost  = named.EntryCost + 96 + 24 // bytes that Used counts for a watch
+	watchRenew = 30_000                    // milliseconds until other nodes are asked again
+	watchLasts = 3 * watchRenew            // milliseconds until a node is forgotten that does not ask again
+	watchesMax = 1 << 16                   // of a shard; beyond that, only jobs that are here are watched
 )
 
 // Watch lets the end of a job be reported in Effects.Ended. It returns at once how the job ended if that is known. ok is
 // false if the job is not here, and there is no space for another watch.
 func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool) {
-	if outcome = s.outcome(id); outcome != Lives && outcome != unknownHere {
+	if outcome = s.outcome(id); outcome != Lives && outcome != wire.Unknown {
 		return outcome, true
 	}
 	w := s.watchOf(id)
@@ -72,13 +66,13 @@ func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool)
 		s.dropWatch(id)
 		return Gone, true
 	}
-	s.sendID(now, w.silent, MsgWatch, id, fx)
+	s.send(w.silent, &wire.Watch{ID: *id}, fx)
 	return Lives, true
 }
 
 // gone reports whether no node knows a job. One that is down may come back with it, until it counts as lost.
 func (s *protocol) gone(id *ID, w *watch) bool {
-	return s.outcome(id) == unknownHere && w.silent.Empty() && s.view.Known.Minus(s.view.Lost).In(s.view.Linked)
+	return s.outcome(id) == wire.Unknown && w.silent.Empty() && s.view.Known.Minus(s.view.Lost).In(s.view.Linked)
 }
 
 // watchOf returns the watch of a job. It makes one if there is none, unless the job is not here and there is no space.
@@ -100,13 +94,13 @@ func (s *protocol) dropWatch(id *ID) {
 
 // outcome returns what this node knows about the end of a job.
 func (s *protocol) outcome(id *ID) Outcome {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
-		return unknownHere
+		return wire.Unknown
 	}
 	switch s.slots.get(h).state {
 	case Acked:
-		if s.deletedFlag(h) != 0 {
+		if s.wasDeleted(h) {
 			return Gone
 		}
 		return Done
@@ -120,10 +114,10 @@ func (s *protocol) outcome(id *ID) Outcome {
 // forgetting the others.
 func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 	all := &s.watches
-	if all.renewed.done && now >= all.nextAt {
-		all.renewed, all.nextAt = cursor{}, now+watchRenew
+	if all.renewed.Done() && now >= all.nextAt {
+		all.renewed, all.nextAt = named.Cursor{}, now+watchRenew
 	}
-	all.step(&all.renewed, func(name string, w *watch) bool {
+	all.Step(&all.renewed, func(name string, w *watch) bool {
 		id := ID([]byte(name))
 		if w.until <= now {
 			w.nodes = Set{}
@@ -133,7 +127,7 @@ func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 				w.own = false
 				fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: Gone, Watched: true})
 			}
-			s.sendID(now, w.silent, MsgWatch, &id, fx)
+			s.send(w.silent, &wire.Watch{ID: id}, fx)
 		}
 		if !w.own && w.nodes.Empty() {
 			s.dropWatch(&id)
@@ -146,7 +140,7 @@ func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 func (s *protocol) flushWatches(now int64, fx *Effects) {
 	for _, name := range s.watches.Keys() {
 		id := ID([]byte(name))
-		if h := s.index.find(&id); h != 0 && s.others(h).Empty() {
+		if h := s.index.Find(&id); h != 0 && s.others(h).Empty() {
 			s.end(now, h, Gone, false, fx)
 		}
 	}
@@ -154,51 +148,54 @@ func (s *protocol) flushWatches(now int64, fx *Effects) {
 }
 
 // onWatch is called when a client of another node waits for the end of a job.
+//
+// Invariant: the sender gets an answer now. Unless the job has ended, it gets another one at the end, or is asked to
+// repeat.
 func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
 	outcome := s.outcome(id)
-	if outcome == Lives || outcome == unknownHere {
+	if outcome == Lives || outcome == wire.Unknown {
 		if w := s.watchOf(id); w != nil {
 			w.nodes, w.until = w.nodes.With(from), now+watchLasts
 		} else {
 			s.noteMissed(from)
 		}
 	}
-	s.sendEnded(now, id, SetOf(from), outcome, fx)
+	s.sendEnded(id, SetOf(from), outcome, fx)
 }
 
-func (s *protocol) sendEnded(now int64, id *ID, to Set, outcome Outcome, fx *Effects) {
-	m := &Message{Kind: MsgEnded, ID: *id, Count: uint32(outcome)}
-	if h := s.index.find(id); h != 0 {
+// sendEnded tells nodes how a job has ended. "Done" waits for the log, so that no restart takes it back.
+func (s *protocol) sendEnded(id *ID, to Set, outcome Outcome, fx *Effects) {
+	m := &wire.Ended{ID: *id, Outcome: outcome}
+	if h := s.index.Find(id); h != 0 {
 		m.Queue = []byte(s.queues[s.slots.get(h).queue].name) // not every user may hear of every queue
-		if outcome == Died {
-			m.Attributes = s.attributesOf(h)
+		if a := s.attributesOf(h); a != nil && outcome == Died {
+			m.Reason = a.Reason
 		}
 	}
-	s.send(now, to, outcome == Done, m, fx)
+	s.post(to, m, outcome == Done, fx)
 }
 
-// onEnded is called when another node says how a job ended there.
-func (s *protocol) onEnded(now int64, from uint16, m *Message, fx *Effects) {
+// onEnded is called when another node says how a job has ended there.
+//
+// Invariant: "I do not know the job" ends a wait only when every member has said so since the last question.
+func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 	w := s.watches.of(&m.ID)
 	if w == nil || !w.own {
 		return
 	}
-	outcome := Outcome(m.Count)
+	outcome := m.Outcome
 	switch outcome {
 	case Lives:
 		w.silent = Set{}
 		return
-	case unknownHere:
+	case wire.Unknown:
 		knew := w.silent.Has(from)
 		if w.silent = w.silent.Without(from); !knew || !s.gone(&m.ID, w) {
 			return
 		}
 		outcome = Gone
 	}
-	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Watched: true}
-	if m.Attributes != nil {
-		e.Reason = string(m.Attributes.Reason)
-	}
+	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Reason: string(m.Reason), Watched: true}
 	if w.own = false; w.nodes.Empty() {
 		s.dropWatch(&m.ID)
 	}
@@ -214,11 +211,11 @@ func (s *protocol) end(now int64, h uint32, outcome Outcome, here bool, fx *Effe
 	}
 	e := Ended{ID: j.id, Queue: s.queues[j.queue].name, Outcome: outcome, Here: here}
 	if a := s.slots.attributes(h); a != nil && outcome == Died {
-		e.Reason = string(s.arena.get(a.reason, int(a.reasonLen)))
+		e.Reason = string(s.arena.Get(a.reason, int(a.reasonLen)))
 	}
 	if w != nil {
 		e.Watched = w.own
-		s.sendEnded(now, &j.id, w.nodes, outcome, fx)
+		s.sendEnded(&j.id, w.nodes, outcome, fx)
 		s.dropWatch(&j.id)
 	}
 	if e.Watched || here {

@@ -54,7 +54,7 @@ func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *Effects) (done bool)
 		if o == nil {
 			return true
 		}
-		if p.lastKey = o.id; !o.given && o.added <= p.CreatedUntil/1e6 && p.CreatedUntil > 0 {
+		if p.lastKey = o.id; !o.handedOver && o.added <= p.CreatedUntil/1e6 && p.CreatedUntil > 0 {
 			s.freeKey(&o.id, fx)
 			p.Freed++
 			fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0

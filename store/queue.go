@@ -140,7 +140,7 @@ func (s *jobTable) dropIdle(q *queue) {
 	s.releaseQueue(q)
 }
 
-// QueueStat has the figures of a queue. Times are in milliseconds.
+// QueueStat has the statistics of a queue. Times are in milliseconds.
 type QueueStat struct {
 	Name    string
 	Live    bool // commands see it
@@ -154,7 +154,7 @@ type QueueStat struct {
 	Oldest  int64 // the creation time of the oldest queued job, in nanoseconds; 0: there is none
 	Counts  Counts
 
-	// What this node adds to the figures of the cluster; see figures.go.
+	// What this node adds to the statistics of the cluster; see statistics.go.
 	Leased   int    // jobs that consumers of this node have
 	DeadHere int    // dead jobs that no other node counts
 	Imported uint64 // jobs that other nodes gave or refused, which are in their EventQueued and EventLeft, too
@@ -181,7 +181,7 @@ func (q *queue) stat(now int64) QueueStat {
 	return st
 }
 
-// Stat returns the figures of a live queue. If all is set, it also finds one that ScanQueues finds with all.
+// Stat returns the statistics of a live queue. If all is set, it also finds one that ScanQueues finds with all.
 func (s *jobTable) Stat(now int64, name []byte, all bool) (QueueStat, bool) {
 	if q := s.lookup(name); q != nil && (q.live || all && q.refs > 0) {
 		return q.stat(now), true
@@ -223,3 +223,6 @@ func (s *jobTable) Peek(name []byte, from, n int, newest bool, yield func(*Job) 
 	}
 	return seen
 }
+
+// LongName is the maximum length of a queue's name by default, in bytes. Clients may be allowed longer names.
+const LongName = 1024

@@ -3,6 +3,9 @@ package store
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // RecordHash returns the hash16 that says which shard a record belongs to. A record for all shards with a hash from low
@@ -18,11 +21,11 @@ func RecordHash(rec []byte) (low, high uint16, err error) {
 	case rec[0] == recFlush && len(rec) == flushSize:
 		low, high = binary.LittleEndian.Uint16(rec[1:]), binary.LittleEndian.Uint16(rec[3:])
 		if low > high {
-			return 0, 0, corrupt("flush of the hashes %d to %d", low, high)
+			return 0, 0, wire.Corrupt("flush of the hashes %d to %d", low, high)
 		}
 		return low, high, nil
 	default:
-		return 0, 0, corrupt("record of kind %d with %d bytes; this program knows the kinds 1 to %d", rec[0], len(rec), recStateAttributes)
+		return 0, 0, wire.Corrupt("record of kind %d with %d bytes; this program knows the kinds 1 to %d", rec[0], len(rec), recStateAttributes)
 	}
 	return low, low, nil
 }
@@ -32,21 +35,21 @@ func recordID(rec []byte) (*ID, error) {
 	at := 0
 	switch {
 	case len(rec) == 0:
-		return nil, corrupt("empty record")
+		return nil, wire.Corrupt("empty record")
 	case rec[0] == recPut && len(rec) >= putFixed:
 		at = 4
 	case rec[0] == recPutSet && len(rec) >= recSetHead:
 		at = recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{}) + 2
 		if len(rec) < at+len(ID{}) {
-			return nil, corrupt("a job with its holders in %d bytes", len(rec))
+			return nil, wire.Corrupt("a job with its holders in %d bytes", len(rec))
 		}
 	case rec[0] == recPutAttributes && len(rec) >= recSetHead:
 		at = recSetHead + int(binary.LittleEndian.Uint16(rec[4:]))*len(NodeID{})
-		if len(rec) >= at+attributesFixed {
-			at += attributesFixed + int(binary.LittleEndian.Uint16(rec[at+attributesFixed-2:])) + 2
+		if len(rec) >= at+wire.AttributesSize {
+			at += wire.AttributesSize + int(binary.LittleEndian.Uint16(rec[at+wire.AttributesSize-2:])) + 2
 		}
 		if len(rec) < at+len(ID{}) {
-			return nil, corrupt("a job with its attributes in %d bytes", len(rec))
+			return nil, wire.Corrupt("a job with its attributes in %d bytes", len(rec))
 		}
 	case rec[0] == recState && len(rec) == stateSize, (rec[0] == recStateSet || rec[0] == recStateAttributes) && len(rec) > stateSize:
 		at = 2
@@ -71,20 +74,19 @@ type record struct {
 	jobState     State // of a state, like the next three
 	nextQueue    int64
 	nacks        uint16
-	extra        uint16
+	redeliveries uint16
 	sync         uint16 // of a put or state, like the next two
 	holders      Set
 	attributes   *Attributes
-	pause        Pause   // of a queue
-	queue        []byte  // of a put, queue or setting
-	setting      setting // of a setting
-	low, high    uint16  // of a flush
-	clock        Clock   // of a clock
-	tail         Side    // of a list
-	token        int64   // of a token, with id
-	key          string  // of a key, with id, queue and holders
-	added, until int64   // of a key
-	schedule     Schedule
+	pause        Pause          // of a queue
+	queue        []byte         // of a put, queue, list or key
+	entry        settings.Entry // of a setting or schedule
+	low, high    uint16         // of a flush
+	clock        Clock          // of a clock
+	tail         Side           // of a list
+	token        int64          // of a token, with id
+	key          string         // of a key, with id and queue
+	added, until int64          // of a key
 }
 
 // decode decodes a record that RecordHash accepts. Its job and queue alias rec.
@@ -95,34 +97,34 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 		case noteClock:
 			var ok bool
 			if r.clock, ok = ParseClock(rec); !ok {
-				err = corrupt("a clock of %d bytes", len(rec))
+				err = wire.Corrupt("a clock of %d bytes", len(rec))
 			}
 		case noteSetting:
-			r.queue, r.setting, err = cutSetting(note)
+			r.entry, err = settings.ParseQueue(note)
 		case noteList:
 			if len(note) == 0 || Side(note[0]) != Left && Side(note[0]) != Right {
-				return corrupt("the tail of a list in %d bytes", len(note))
+				return wire.Corrupt("the tail of a list in %d bytes", len(note))
 			}
 			r.tail, r.queue = Side(note[0]), note[1:]
 		case noteToken:
 			if len(rec) != TokenSize {
-				return corrupt("a token of %d bytes", len(rec))
+				return wire.Corrupt("a token of %d bytes", len(rec))
 			}
 			r.id, r.token = ID(note), int64(binary.LittleEndian.Uint64(note[len(ID{}):]))
-			if !possible(r.token) {
-				return corrupt("the token %d", r.token)
+			if !wire.ValidTime(r.token) {
+				return wire.Corrupt("the token %d", r.token)
 			}
 		case noteKey:
 			if len(note) < len(ID{}) {
-				return corrupt("the key of a job in %d bytes", len(note))
+				return wire.Corrupt("the key of a job in %d bytes", len(note))
 			}
 			r.id, r.added = ID(note), int64(binary.LittleEndian.Uint64(rec[noteTimeAt:]))
-			if !possible(r.added) {
-				return corrupt("the key of a job that was added at %d", r.added)
+			if !wire.ValidTime(r.added) {
+				return wire.Corrupt("the key of a job that was added at %d", r.added)
 			}
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:
-			r.schedule, err = cutSchedule(note)
+			r.entry, err = settings.ParseSchedule(note)
 		}
 		return err
 	}
@@ -136,11 +138,11 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			}
 		}
 		if rec[0] == recPutAttributes {
-			if r.attributes, body, err = cutAttributes(body); err != nil {
+			if r.attributes, body, err = wire.CutAttributes(body); err != nil {
 				return err
 			}
-			if r.attributes.withoutReason {
-				return corrupt("all of a job, but without the reason of its last failure")
+			if r.attributes.WithoutReason {
+				return wire.Corrupt("all of a job, but without the reason of its last failure")
 			}
 		}
 		if r.queue, err = r.job.decode(body); err == nil {
@@ -154,7 +156,7 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 	case recQueue:
 		r.pause, r.queue = Pause(rec[1]), rec[queueHead:]
 		if r.pause > PauseIn|PauseOut {
-			return corrupt("pause %d", r.pause)
+			return wire.Corrupt("pause %d", r.pause)
 		}
 	case recFlush:
 		r.low, r.high = binary.LittleEndian.Uint16(rec[1:]), binary.LittleEndian.Uint16(rec[3:])
@@ -165,16 +167,16 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
 	le := binary.LittleEndian
 	r.kind, r.flags, r.id, r.jobState = recState, rec[1], ID(rec[2:26]), State(rec[26])
-	r.nextQueue, r.nacks, r.extra = int64(le.Uint64(rec[27:])), le.Uint16(rec[35:]), le.Uint16(rec[37:])
-	if r.jobState >= NumStates || !possible(r.nextQueue) {
-		return corrupt("state %d, next queue %d", r.jobState, r.nextQueue)
+	r.nextQueue, r.nacks, r.redeliveries = int64(le.Uint64(rec[27:])), le.Uint16(rec[35:]), le.Uint16(rec[37:])
+	if r.jobState >= NumStates || !wire.ValidTime(r.nextQueue) {
+		return wire.Corrupt("state %d, next queue %d", r.jobState, r.nextQueue)
 	}
 	if rec[0] == recState {
 		return nil
 	}
 	rest, err := r.cutHolders(rec[stateSize:], index)
 	if err == nil && rec[0] == recStateAttributes {
-		r.attributes, _, err = cutAttributes(rest)
+		r.attributes, _, err = wire.CutAttributes(rest)
 	}
 	return err
 }
@@ -182,10 +184,10 @@ func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
 // cutHolders reads sync and holders from the front of src, and returns what follows them.
 func (r *record) cutHolders(src []byte, index NodeIndex) (rest []byte, err error) {
 	if len(src) < 2 {
-		return nil, corrupt("a record is cut short")
+		return nil, wire.Corrupt("a record is cut short")
 	}
 	r.sync = binary.LittleEndian.Uint16(src)
-	r.holders, rest, err = cutSet(src[2:], index)
+	r.holders, rest, err = wire.CutSet(src[2:], index)
 	return rest, err
 }
 
@@ -209,7 +211,7 @@ const (
 type Record struct {
 	Kind string
 	ID   ID // of a put, state or del
-	// Job is what the record says about the job: everything in a put; ID, State, NextQueue, Nacks, Extra and Attributes in
+	// Job is what the record says about the job: everything in a put; ID, State, NextQueue, Nacks, Redeliveries and Attributes in
 	// a state; nil otherwise.
 	Job        *Job
 	Delivered  bool     // of a put or state: the job was delivered here
@@ -250,7 +252,7 @@ func ParseRecord(rec []byte) (Record, error) {
 		r.Job.Queue, r.Job.Attributes = r.Queue, d.attributes
 	case recState:
 		r.Kind = KindState
-		r.Job = &Job{ID: d.id, State: d.jobState, NextQueue: d.nextQueue, Nacks: d.nacks, Extra: d.extra, Attributes: d.attributes}
+		r.Job = &Job{ID: d.id, State: d.jobState, NextQueue: d.nextQueue, Nacks: d.nacks, Redeliveries: d.redeliveries, Attributes: d.attributes}
 	case recDel:
 		r.Kind = KindDel
 	case recQueue:
@@ -263,7 +265,8 @@ func ParseRecord(rec []byte) (Record, error) {
 		case noteClock:
 			r.Kind = KindClock
 		case noteSetting:
-			r.Kind, r.Pause, r.PausedAt, r.Purged = KindSetting, d.setting.pause, d.setting.pausedAt, slices.Max(d.setting.purged[:])
+			q := d.entry.(*settings.Queue)
+			r.Kind, r.Queue, r.Pause, r.PausedAt, r.Purged = KindSetting, q.Name, Pause(q.Pause), q.PausedAt, slices.Max(q.Purged[:])
 		case noteList:
 			r.Kind, r.Tail = KindList, d.tail
 		case noteToken:
@@ -271,7 +274,7 @@ func ParseRecord(rec []byte) (Record, error) {
 		case noteKey:
 			r.Kind, r.Key, r.Until = KindKey, d.key, d.until
 		case noteSchedule:
-			r.Kind, r.Schedule = KindSchedule, d.schedule
+			r.Kind, r.Schedule = KindSchedule, *d.entry.(*Schedule)
 		}
 	}
 	r.Delivered, r.QueuedOnce = d.flags&flagDelivered != 0, d.flags&flagQueuedOnce != 0

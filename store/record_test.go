@@ -25,7 +25,7 @@ func TestParseRecord(t *testing.T) {
 	id := l.add(spec)
 	put := l.onlyRecord()
 	want := l.get(id)
-	want.Turn, want.Holders = 0, Set{} // are not in the log
+	want.DeliverySeq, want.Holders = 0, Set{} // are not in the log
 	require.Equal(t, Record{Kind: KindPut, ID: id, Job: &want, QueuedOnce: true, Queue: "mail"}, put)
 	require.Equal(t, "hello", string(put.Job.Body))
 

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // When a node starts, it passes each record of its log to Replay, and then calls Settle until the shard is ready.
 
@@ -35,16 +38,14 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 	case noteClock:
 		s.clock.Clock, s.clock.known = r.clock, true
 		s.moveRecord(&s.clock.recordedIn, segment, clockSize)
-	case noteSetting:
-		s.replaySetting(&r)
+	case noteSetting, noteSchedule:
+		s.replayEntry(r.entry)
 	case noteList:
 		s.replayList(&r)
 	case noteToken:
 		s.replayToken(&r.id, r.token)
 	case noteKey:
 		s.replayKey(&r)
-	case noteSchedule:
-		s.replaySchedule(r.schedule)
 	}
 	return nil
 }
@@ -52,14 +53,14 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 // ExpectRecord is Expect for the job of a record that Replay gets next.
 func (s *jobTable) ExpectRecord(rec []byte) {
 	if id, _ := recordID(rec); id != nil {
-		s.index.expect(id)
+		s.index.Expect(id)
 	}
 }
 
 func (s *jobTable) replayPut(r *record) error {
 	j := &r.job
 	if j.State == Dead && (r.attributes == nil || !isDead(r.attributes.Generation)) {
-		return corrupt("job %s is dead, but its attributes do not say so", j.ID)
+		return wire.Corrupt("job %s is dead, but its attributes do not say so", j.ID)
 	}
 	if s.full() {
 		return ErrFull
@@ -115,7 +116,7 @@ func (s *jobTable) replayFlags(h uint32, kept byte) {
 }
 
 func (s *jobTable) replayState(r *record) error {
-	h := s.index.find(&r.id)
+	h := s.index.Find(&r.id)
 	if h == 0 {
 		return nil
 	}
@@ -124,12 +125,12 @@ func (s *jobTable) replayState(r *record) error {
 		generation = r.attributes.Generation
 	}
 	if r.jobState == Dead && !isDead(generation) {
-		return corrupt("job %s is dead, of generation %d", r.id, generation)
+		return wire.Corrupt("job %s is dead, of generation %d", r.id, generation)
 	}
 	j := s.slots.get(h)
 	s.reschedule(h, func() {
 		j.state, j.qtime, j.flags = r.jobState, r.nextQueue, j.flags&^keptFlags|r.flags&keptFlags
-		j.nacks, j.extra = r.nacks, r.extra
+		j.nacks, j.redeliveries = r.nacks, r.redeliveries
 		if !r.holders.Empty() {
 			s.replayHolders(h, r)
 		} else {
@@ -145,7 +146,7 @@ func (s *jobTable) replayState(r *record) error {
 }
 
 func (s *jobTable) replayDel(id *ID) {
-	if h := s.index.find(id); h != 0 {
+	if h := s.index.Find(id); h != 0 {
 		s.forget(h)
 	}
 }
@@ -230,12 +231,8 @@ func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *
 	if pos == 0 && trust.Shift != 0 {
 		s.shift = trust.Shift
 		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
-		for _, st := range s.settings.Scan {
-			for k, until := range st.purged {
-				if until != 0 {
-					st.purged[k] = min(max(1, until+s.shift), maxTime-1)
-				}
-			}
+		for row := range s.settings.All {
+			row.Entry = row.MapTimes(func(ms int64) int64 { return min(max(1, ms+s.shift), maxTime-1) })
 		}
 	}
 	next = s.walk(pos, n, func(h uint32) { s.settleJob(now, h, trust, fx, sum) })
@@ -332,7 +329,7 @@ func (s *jobTable) settleCopies(now int64, h uint32, j *slot, c *copies, alone, 
 		a.flags &^= attrBackingOff
 	}
 	if c.location == locationUnknown && (queued || s.class(h) == ClassActive && s.delayedUntil(now, h) == 0) {
-		if c.flags |= flagLost; queued {
+		if c.flags |= flagUnlocated; queued {
 			c.flags |= flagWasQueued
 		}
 	}

@@ -16,7 +16,7 @@ func TestNodesAgreeOnTheLastRun(t *testing.T) {
 	m.pass(10)
 	for i, ran := range []int64{3000, 5000} {
 		n := m.nodes[i]
-		n.apply(func(s *Shard) { s.NoteRun(m.now, "name", ran, &n.fx) })
+		n.apply(func(s *Shard) { s.NoteRun("name", ran, &n.fx) })
 	}
 	m.pass(10)
 	for _, n := range m.nodes {

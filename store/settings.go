@@ -1,255 +1,182 @@
 package store
 
 import (
-	"encoding/binary"
-	"slices"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
 )
 
-// PAUSE bcast and QPURGE bcast are valid for all nodes, also for those that join or return later. Each node keeps what
-// was said last about a queue, and tells it to a node when it has a new link to it.
+// This file logs, sends, repeats and expires the entries of the replicated table (package settings), whatever their
+// kind. A shard has the entries whose names have one of its hashes. pauses.go, purge_broadcast.go and schedules.go write them.
 
-// setting is what was last said about a queue for all nodes.
-type setting struct {
-	pause      Pause
-	pausedAt   int64 // ms: the latest PAUSE wins; 0: there was none
-	purged     purgeTimes
-	recordedIn uint32 // the log segment with its record, or a later one; 0: none
-}
+// entryNotes has the kind of note that records each kind of entry.
+var entryNotes = [...]byte{settings.KindQueue: noteSetting, settings.KindSchedule: noteSchedule}
 
-// purgeTimes says for each class until which creation time jobs are purged, in milliseconds. ClassAcked stands
-// for the keys of jobs that have ended; see PurgeKeys.
-type purgeTimes [numJobClasses]int64
+func entryRecordSize(e settings.Entry) int64 { return int64(noteHead + e.RecordSize()) }
 
-const (
-	settingNews = 600_000 // milliseconds in which a setting is told again to all nodes, if one of them is lost
-	settingsMax = 1 << 16 // queues of a shard, beyond which the commands of clients are refused
-)
-
-// settingCost returns what Used counts for a setting.
-func settingCost(name string) int64 { return namedCost + 80 + stringCost(len(name)) }
-
-// MaySet reports whether a client may say PAUSE bcast or QPURGE bcast for a queue: the error is ErrTooManySettings or
-// ErrNoMemory. What other nodes and the log say has no such limit, because its client has had its answer.
-func (s *Shard) MaySet(name []byte) error {
-	switch {
-	case s.settings.find(string(name)) != nil:
-	case s.settings.Len() >= settingsMax:
-		return ErrTooManySettings
-	case !s.mayGrow(s.usage.Settings) && !s.hasQueue(name):
-		return ErrNoMemory
+// entryPart returns the part of a usage that counts an entry.
+func (u *Usage) entryPart(e settings.Entry) *int64 {
+	if kind, _ := e.Key(); kind == settings.KindSchedule {
+		return &u.Schedules
 	}
-	return nil
+	return &u.Settings
 }
 
-// settingOf returns the setting of a queue. It makes one if there is none.
-func (s *jobTable) settingOf(name []byte) *setting {
-	key := string(name)
-	st := s.settings.find(key)
-	if st == nil {
-		st = &setting{}
-		s.settings.Set(key, st)
-		s.account(&s.usage.Settings, settingCost(key))
+// putEntry replaces the entry with the same key, in memory only.
+func (s *jobTable) putEntry(e settings.Entry) *settings.Row {
+	row := s.settings.Find(e.Key())
+	if row == nil {
+		row = s.settings.Set(e)
+	} else {
+		s.releaseEntry(row)
+		row.Entry = e
 	}
-	return st
+	s.account(s.usage.entryPart(e), e.Cost())
+	return row
 }
 
-func (s *jobTable) dropSetting(name string, st *setting) {
-	s.noteSettingRecord(name, st, 0)
-	s.settings.Delete(name)
-	s.account(&s.usage.Settings, -settingCost(name))
+// releaseEntry stops counting the memory and the record of a row.
+func (s *jobTable) releaseEntry(row *settings.Row) {
+	s.moveRecord(&row.Segment, 0, entryRecordSize(row.Entry))
+	s.account(s.usage.entryPart(row.Entry), -row.Cost())
 }
 
-// latest returns when something was last said about a queue, by the clock of the node that said it.
-func (st *setting) latest() int64 { return max(st.pausedAt, slices.Max(st.purged[:])) }
-
-// endSettings ends all settings, because this node has left its cluster. dropEnded forgets them.
-func (s *jobTable) endSettings(fx *Effects) {
-	for name, st := range s.settings.Scan {
-		st.pause, st.pausedAt, st.purged = 0, 0, purgeTimes{}
-		s.logSetting(name, st, fx)
+// storeEntry replaces the entry with the same key, and logs that.
+func (s *jobTable) storeEntry(e settings.Entry, fx *Effects) {
+	s.logEntry(s.putEntry(e), fx)
+	if kind, name := e.Key(); kind == settings.KindSchedule {
+		fx.Scheduled = append(fx.Scheduled, name)
 	}
 }
 
-// pauseAll notes a PAUSE for all nodes, and tells them. A node whose link does not answer is told too: it may have
-// heard of the pause, and must hear when it ends.
-func (s *protocol) pauseAll(now int64, name []byte, p Pause, fx *Effects) {
-	st := s.settingOf(name)
-	st.pause, st.pausedAt = p, max(now, st.pausedAt+1)
-	s.logSetting(string(name), st, fx)
-	s.sendPause(now, s.view.Known, name, st, fx)
-}
-
-func (s *protocol) sendPause(now int64, to Set, name []byte, st *setting, fx *Effects) {
-	s.send(now, to, false, &Message{Kind: MsgPause, Queue: name, Count: uint32(st.pause), Who: Self, Left: st.pausedAt}, fx)
-}
-
-// onPause is called when another node says PAUSE for all.
-func (s *Shard) onPause(now int64, m *Message, fx *Effects) error {
-	var last setting
-	if st := s.settings.find(string(m.Queue)); st != nil {
-		last = *st
-	}
-	p, at := Pause(m.Count)&(PauseIn|PauseOut), m.Left
-	if at < last.pausedAt || at == last.pausedAt && p <= last.pause {
-		return nil
-	}
-	q, err := s.queueToPause(m.Queue, p)
-	if err != nil {
-		return err
-	}
-	st := s.settingOf(m.Queue)
-	st.pause, st.pausedAt = p, at
-	s.logSetting(string(m.Queue), st, fx)
-	s.pauseQueue(now, q, p, fx)
-	return nil
-}
-
-// queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
-func (s *jobTable) queueToPause(name []byte, p Pause) (*queue, error) {
-	if p == 0 && s.PauseState(name) == 0 {
-		return nil, nil
-	}
-	return s.intern(name)
-}
-
-// pauseQueue sets the pause of a queue that queueToPause has returned.
-func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
-	if q == nil {
-		return
-	}
-	s.makeLive(q, now)
-	if q.pause != p {
-		q.pause = p
-		s.logQueue(q, fx)
-	}
-	s.serveWaiters(now, q, fx)
-}
-
-// PurgeElsewhere tells the other nodes to purge a queue too: the jobs of some classes that were created up to the time
-// until, in milliseconds. Call NotePurge when this node has done it.
-func (s *Shard) PurgeElsewhere(now int64, name []byte, which Classes, until int64, fx *Effects) {
-	s.createAfter(until)
-	s.sendPurge(now, s.view.Known, name, which, until, fx)
-}
-
-func (s *protocol) sendPurge(now int64, to Set, name []byte, which Classes, until int64, fx *Effects) {
-	s.send(now, to, true, &Message{Kind: MsgPurge, Queue: name, Count: uint32(which), Who: Self, Left: until}, fx)
-}
-
-// PurgeNews returns the classes for which this node has not done a QPURGE that is valid for all nodes.
-func (s *Shard) PurgeNews(name []byte, which Classes, until int64) (news Classes) {
-	st := s.settings.find(string(name))
-	for k := range numJobClasses {
-		if which>>k&1 != 0 && (st == nil || until > st.purged[k]) {
-			news |= k.Of()
-		}
-	}
-	return news
-}
-
-// NotePurge notes that this node has done a QPURGE that is valid for all nodes.
-func (s *Shard) NotePurge(name []byte, which Classes, until int64, fx *Effects) {
-	st := s.settingOf(name)
-	for k := range numJobClasses {
-		if which>>k&1 != 0 {
-			st.purged[k] = max(st.purged[k], until)
-		}
-	}
-	s.logSetting(string(name), st, fx)
-}
-
-// tellSetting tells nodes with a new link what is valid for all nodes. The others hear what is new, because the node
-// that said it may be lost. A node that is suspected or slow is told too: it gets no other new link.
-func (s *protocol) tellSetting(now int64, to Set, name string, st *setting, fx *Effects) {
-	if now-st.latest() <= settingNews {
-		to = to.Or(s.view.Linked)
-	}
-	if st.pausedAt != 0 {
-		s.sendPause(now, to, []byte(name), st, fx)
-	}
-	for k, until := range st.purged {
-		if until == 0 || slices.Index(st.purged[:], until) < k {
-			continue
-		}
-		var which Classes
-		for other, u := range st.purged {
-			if u == until {
-				which |= Class(other).Of()
-			}
-		}
-		s.sendPurge(now, to, []byte(name), which, until, fx)
+// mergeEntry stores what is new in an entry.
+func (s *jobTable) mergeEntry(e settings.Entry, fx *Effects) {
+	if merged, changed := s.settings.Merge(e); changed {
+		s.storeEntry(merged, fx)
 	}
 }
 
-// settingFixed is the size of a setting in the log, without the name of its queue.
-const settingFixed = noteHead + 1 + 8 + 8*int(numJobClasses)
-
-// appendSetting appends a setting to a note: pause 1 | paused at 8 | purged until 8 for each class | name.
-func appendSetting(dst []byte, name string, pause Pause, pausedAt int64, purged *purgeTimes) []byte {
-	dst = append(appendNote(dst, Hash16([]byte(name)), noteSetting), byte(pause))
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(pausedAt))
-	for _, until := range purged {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(until))
-	}
-	return append(dst, name...)
+// writeEntry merges an entry that this node has made, and sends it to all others. That includes nodes whose link does not
+// answer: they get no new link if they recover in time.
+func (s *protocol) writeEntry(e settings.Entry, fx *Effects) {
+	s.mergeEntry(e, fx)
+	s.sendEntry(s.view.Known, e, fx)
 }
 
-// cutSetting reads what appendSetting wrote after the head of the note.
-func cutSetting(src []byte) (name []byte, st setting, err error) {
-	if len(src) < settingFixed-noteHead || src[0] > byte(PauseIn|PauseOut) {
-		return nil, st, corrupt("the setting of a queue has %d bytes", len(src))
+// sendEntry sends an entry when this node's log has it: others delete jobs or count a run because of it. A pause does not
+// wait, so that it reaches the others before its client gets the reply.
+func (s *protocol) sendEntry(to Set, e settings.Entry, fx *Effects) {
+	for _, m := range e.Messages() {
+		_, pause := m.(*wire.Pause)
+		s.post(to, m, !pause, fx)
 	}
-	le := binary.LittleEndian
-	st.pause, st.pausedAt, src = Pause(src[0]), int64(le.Uint64(src[1:])), src[9:]
-	for k := range st.purged {
-		st.purged[k], src = int64(le.Uint64(src)), src[8:]
-		if !possible(st.purged[k]) {
-			return nil, st, corrupt("a queue is purged until %d", st.purged[k])
-		}
-	}
-	if !possible(st.pausedAt) {
-		return nil, st, corrupt("a queue was paused at %d", st.pausedAt)
-	}
-	return src, st, nil
 }
 
-// logSetting writes the record of a setting.
-func (s *jobTable) logSetting(name string, st *setting, fx *Effects) {
-	if s.segment == 0 {
-		return
-	}
-	s.noteSettingRecord(name, st, s.segment)
-	purged := st.purged
-	for k := range purged {
-		purged[k] = s.logTime(purged[k])
-	}
-	fx.Journal.Buf = appendSetting(fx.Journal.Buf, name, st.pause, st.pausedAt, &purged)
-	fx.Journal.end()
-	fx.Journal.Awaited = true
-}
+// recentEntry is how long an entry counts as recent, in milliseconds.
+const recentEntry = 600_000
 
-// noteSettingRecord notes that the record of a setting is in segment; 0: it is not needed.
-func (s *jobTable) noteSettingRecord(name string, st *setting, segment uint32) {
-	s.moveRecord(&st.recordedIn, segment, int64(settingFixed+len(name)))
-}
-
-// rewriteSettings goes on with writing the records of settings again that are in segments before below, as long as they
-// fit.
-func (s *jobTable) rewriteSettings(below uint32, fits func(int64) bool, fx *Effects) (done bool) {
-	return s.settings.step(&s.rewritten.settings, func(name string, st *setting) bool {
-		if st.recordedIn >= below {
-			return true
-		}
-		if !fits(int64(settingFixed + len(name))) {
+// resendEntries goes on with sending the table to nodes with a new link. Recent entries go to all nodes, because the link
+// that has changed may be that of their writer, which was lost before it had reached everybody.
+func (s *protocol) resendEntries(now int64, to Set, at *settings.Cursor, fx *Effects) (done bool) {
+	return s.settings.Step(at, func(row *settings.Row) bool {
+		switch {
+		case len(fx.Outbox.Buf) >= maxOutbox:
 			return false
+		case planted.Is(planted.SilentPause):
+		case now-row.WrittenAt() <= recentEntry:
+			s.sendEntry(to.Or(s.view.Linked), row.Entry, fx)
+		default:
+			s.sendEntry(to, row.Entry, fx)
 		}
-		s.logSetting(name, st, fx)
 		return true
 	})
 }
 
-func (s *jobTable) replaySetting(r *record) {
-	st := s.settingOf(r.queue)
-	st.pause, st.pausedAt, st.purged = r.setting.pause, r.setting.pausedAt, r.setting.purged
-	s.noteSettingRecord(string(r.queue), st, s.segment)
+// clearEntries makes all entries blank, because this node has left its cluster. expireEntries forgets them.
+func (s *protocol) clearEntries(fx *Effects) {
+	for row := range s.settings.All {
+		s.storeEntry(row.Blank(), fx)
+	}
+	s.expiry.nextAt = 0
+}
+
+// logEntry writes the record of a row.
+func (s *jobTable) logEntry(row *settings.Row, fx *Effects) {
+	if s.segment == 0 {
+		return
+	}
+	s.moveRecord(&row.Segment, s.segment, entryRecordSize(row.Entry))
+	kind, name := row.Key()
+	fx.Journal.Buf = row.MapTimes(s.logTime).AppendRecord(appendNote(fx.Journal.Buf, Hash16([]byte(name)), entryNotes[kind]))
+	fx.Journal.end()
+	fx.Journal.Awaited = true
+}
+
+// rewriteEntries goes on with writing the records again that are in segments before below, as long as they fit.
+func (s *jobTable) rewriteEntries(below uint32, fits func(int64) bool, fx *Effects) (done bool) {
+	return s.settings.Step(&s.rewritten, func(row *settings.Row) bool {
+		if row.Segment >= below {
+			return true
+		}
+		if !fits(entryRecordSize(row.Entry)) {
+			return false
+		}
+		s.logEntry(row, fx)
+		return true
+	})
+}
+
+func (s *jobTable) replayEntry(e settings.Entry) {
+	s.moveRecord(&s.putEntry(e).Segment, s.segment, entryRecordSize(e))
+}
+
+// Entries that have ended are kept for nodes that have not received them. All times are in milliseconds.
+const (
+	keptForAbsent = 7 * 24 * 3600_000 // a node that was away for longer does not get them
+	arrivalTime   = 10_000            // after it a message has arrived, or its link has failed
+	membersKnown  = 1000              // after its start, a node knows its peers
+	expiryPause   = 60_000            // between two searches for old entries, unless memory is short
+)
+
+// expiry says how far the search for old entries is.
+type expiry struct {
+	at       settings.Cursor
+	nextAt   int64 // when the next search begins
+	absentAt int64 // when some member was last away or behind; 0 before the first search
+}
+
+// allMembersCurrent reports whether each member has a link, and was sent the whole table over it.
+func (s *protocol) allMembersCurrent() bool {
+	v := s.view
+	return v.Known.Empty() || v.Known.In(v.Linked.Or(v.Leavers)) && !s.catchUp.pending()
+}
+
+// expireEntries goes on with forgetting entries that have ended. If memory is short, it does not keep them for nodes that
+// may join later: it forgets those that all members have.
+func (s *protocol) expireEntries(now int64) {
+	e := &s.expiry
+	if e.absentAt == 0 || !s.allMembersCurrent() {
+		e.absentAt = now
+	}
+	before := now - keptForAbsent
+	switch {
+	case s.pressure == MemoryEnough:
+	case s.view.Known.Empty() && now-e.absentAt > membersKnown:
+		before, e.nextAt = maxTime, now
+	case now-e.absentAt > arrivalTime:
+		before, e.nextAt = now-arrivalTime, now
+	}
+	if now < e.nextAt {
+		return
+	}
+	done := s.settings.Step(&e.at, func(row *settings.Row) bool {
+		if row.Ended() && row.WrittenAt() < before {
+			s.releaseEntry(row)
+			s.settings.Delete(row.Entry)
+		}
+		return true
+	})
+	if done {
+		e.at, e.nextAt = settings.Cursor{}, now+expiryPause
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/settings"
 )
 
 // pauseAt says PAUSE bcast at a node.
@@ -50,13 +52,12 @@ func TestPauseAtANodeWhoseClockIsBehind(t *testing.T) {
 	require.Equal(t, []Pause{0, 0, 0}, m.pauses("q"))
 }
 
-
 // purgeAll is QPURGE bcast at a node.
 func (m *mesh) purgeAll(node int, queue string) {
 	n := m.nodes[node]
 	n.apply(func(s *Shard) {
 		n.purge(queue, Purgeable)
-		s.PurgeElsewhere(m.now, []byte(queue), Purgeable, m.now, &n.fx)
+		s.PurgeElsewhere([]byte(queue), Purgeable, m.now, &n.fx)
 		s.NotePurge([]byte(queue), Purgeable, m.now, &n.fx)
 	})
 }
@@ -85,7 +86,7 @@ func TestNodeLearnsSettings(t *testing.T) {
 	for _, n := range m.nodes[1:] {
 		require.Zero(t, n.s.PauseState([]byte("ended")))
 		require.Equal(t, PauseOut, n.s.PauseState([]byte("paused")))
-		require.Zero(t, n.s.PurgeNews([]byte("purged"), Purgeable, t0+10))
+		require.Zero(t, Purgeable&Classes(n.s.settings.QueueOf("purged").PurgedBefore(t0+10)))
 	}
 	require.Equal(t, []string{"down", "", "", ""}, m.states(old))
 	require.Equal(t, []string{"down", "", "", ""}, m.states(dead))
@@ -104,7 +105,7 @@ func TestNodeLearnsSettings(t *testing.T) {
 func TestPurgesOfClasses(t *testing.T) {
 	t.Parallel()
 	r := newTestShard(t)
-	news := func(until int64) Classes { return r.s.PurgeNews([]byte("q"), Purgeable, until) }
+	news := func(until int64) Classes { return Purgeable & Classes(r.s.settings.QueueOf("q").PurgedBefore(until)) }
 	r.s.NotePurge([]byte("q"), ClassDead.Of(), t0+100, &r.fx)
 	r.s.NotePurge([]byte("q"), ClassDead.Of()|ClassQueued.Of(), t0+50, &r.fx)
 	require.Equal(t, Purgeable&^(ClassDead.Of()|ClassQueued.Of()), news(t0+50))
@@ -127,9 +128,9 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	same := func() {
 		t.Helper()
 		fresh, _ := l.restart(Trust{Complete: true})
-		require.Equal(t, 3, fresh.s.settings.Len())
-		for name, st := range l.s.settings.Scan {
-			require.Equal(t, *st, *fresh.s.settings.find(name), name)
+		require.Equal(t, 3, fresh.s.settings.Len(settings.KindQueue))
+		for row := range l.s.settings.All {
+			require.Equal(t, row, fresh.s.settings.Find(row.Key()))
 		}
 		l.requireSame(fresh)
 	}
@@ -140,8 +141,8 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	l.saveRecords()
 	same()
 	fresh, _ := l.restart(Trust{Complete: true, Shift: 5000})
-	require.Equal(t, l.now+5000, fresh.s.settings.find("purged").purged[ClassDead])
-	require.Equal(t, l.s.settings.find("free").pausedAt, fresh.s.settings.find("free").pausedAt)
+	require.Equal(t, l.now+5000, fresh.s.settings.QueueOf("purged").Purged[ClassDead])
+	require.Equal(t, l.s.settings.QueueOf("free").PausedAt, fresh.s.settings.QueueOf("free").PausedAt)
 }
 
 // A node that has left its cluster forgets what was valid there, also after a restart. So it does not tell its next
@@ -163,7 +164,7 @@ func TestSettingsEndWithTheCluster(t *testing.T) {
 		require.Empty(t, r.fx.Outbox.Mail)
 		require.Zero(t, r.s.PauseState([]byte("paused")))
 		r.s.Sweep(r.now, 300_000, 10, &r.fx)
-		require.Zero(t, r.s.settings.Len())
+		require.Zero(t, r.s.settings.Len(settings.KindQueue))
 	}
 	require.Empty(t, l.liveBytes())
 }
@@ -179,11 +180,11 @@ func TestOldSettingsAreForgotten(t *testing.T) {
 	l.saveRecords()
 	l.now += keptForAbsent
 	l.s.Sweep(l.now, 300_000, 10, &l.fx)
-	require.Equal(t, 3, l.s.settings.Len())
+	require.Equal(t, 3, l.s.settings.Len(settings.KindQueue))
 	l.now += expiryPause
 	l.s.Sweep(l.now, 300_000, 10, &l.fx)
-	require.Equal(t, 1, l.s.settings.Len())
-	require.NotNil(t, l.s.settings.find("paused"))
+	require.Equal(t, 1, l.s.settings.Len(settings.KindQueue))
+	require.NotNil(t, l.s.settings.Find(settings.KindQueue, "paused"))
 	l.rewrite()
 	require.Len(t, l.segments[0], 2, "the pause of this node, and that of all")
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Errors of Add, and of the methods that name a queue.
@@ -110,16 +112,16 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 				fx.Wakes = append(fx.Wakes, t.waiter)
 			}
 		}
-		s.cancelRequest(now, q, fx)
+		s.cancelRequest(q, fx)
 		if s.limits.Queues != nil {
 			s.limits.Queues.Give()
 		}
 	}
 	for _, h := range slices.Sorted(maps.Keys(s.adders)) {
-		s.sendDelJob(now, s.others(h), &s.slots.get(h).id, FlagVoid|FlagDeleted, fx)
+		s.withdraw(h, fx)
 		s.notifyAdder(h, ErrRemoved, fx)
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), compareIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), jobid.Compare) {
 		c := s.claims.byID[id]
 		if s.account(&s.usage.Other, -c.cost()); c.spec.Adder != nil {
 			fx.Added = append(fx.Added, Added{c.spec.Adder, ErrRemoved})
@@ -138,8 +140,6 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 		for _, key := range s.purges.Keys() {
 			s.dropPurge(key)
 		}
-		s.expiry.nextAt = 0
-		s.endSettings(fx)
-		s.endSchedules(now, fx)
+		s.clearEntries(fx)
 	}
 }

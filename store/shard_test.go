@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/jobid"
 )
 
 const t0 = int64(1_700_000_000_000)
@@ -26,7 +28,7 @@ func newTestShard(t testing.TB) *testShard {
 }
 
 func (r *testShard) id(queue string, once bool) ID {
-	return NewID(Hash16([]byte(queue)), [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, once)
+	return jobid.New(Hash16([]byte(queue)), [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, once)
 }
 
 func (r *testShard) spec(queue, body string) *Spec {

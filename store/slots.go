@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/memory"
+import (
+	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // Flags of a slot.
 const (
@@ -9,27 +12,27 @@ const (
 	flagEvictable              // the job will never be delivered again; see jobTable.evictable
 	flagDelay                  // the arena has the four bytes of DELAY before the body
 
-	turnShift = 4 // the bits above the flags count the deliveries, modulo 16
+	seqShift = 4 // the bits above the flags count the deliveries, modulo 16
 )
 
 // slot has what every job has. It contains no pointers, so that the garbage collector need not look at ten million of
 // them. Times are in milliseconds, except ctime.
 type slot struct {
-	id      ID
-	ctime   int64 // creation time in nanoseconds, unique in the shard; decides the order in the queue
-	etime   int64 // when the TTL ends
-	qtime   int64 // when the job enters its queue (again); 0: never
-	queue   uint32
-	body    uint32 // where the arena has delay and body
-	bodyLen uint32 // bytes
-	retry   uint32 // seconds; 0: at most once
-	next    uint32 // timer list
-	prev    uint32 // timer list; for the first one the bucket, with bucketTag
-	nacks   uint16
-	extra   uint16 // additional deliveries
-	repl    uint16
-	state   State
-	flags   uint8
+	id           ID
+	ctime        int64 // creation time in nanoseconds, unique in the shard; decides the order in the queue
+	etime        int64 // when the TTL ends
+	qtime        int64 // when the job enters its queue (again); 0: never
+	queue        uint32
+	body         uint32 // where the arena has delay and body
+	bodyLen      uint32 // bytes
+	retry        uint32 // seconds; 0: at most once
+	next         uint32 // timer list
+	prev         uint32 // timer list; for the first one the bucket, with bucketTag
+	nacks        uint16
+	redeliveries uint16 // additional deliveries
+	repl         uint16
+	state        State
+	flags        uint8
 }
 
 const slotSize = 80 // bytes; a test checks it
@@ -172,4 +175,11 @@ func (s *slots) release(h uint32) {
 		s.slabs[num] = nil
 		s.free = append(s.free, num)
 	}
+}
+
+func (j *slot) counts() wire.Counts { return wire.Counts{Nacks: j.nacks, Redeliveries: j.redeliveries} }
+
+// raiseCounts takes over the counts of another node where they are higher.
+func (j *slot) raiseCounts(c wire.Counts) {
+	j.nacks, j.redeliveries = max(j.nacks, c.Nacks), max(j.redeliveries, c.Redeliveries)
 }

@@ -4,14 +4,18 @@ import (
 	"encoding/binary"
 
 	"github.com/tidwall/btree"
+
+	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/index"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // jobTable has the jobs and queues of a shard in memory, and writes their records for the log. It sends no messages.
 type jobTable struct {
 	limits          Limits
 	slots           slots
-	index           *index
-	arena           arena
+	index           *index.Index
+	arena           arena.Arena
 	wheel           wheel
 	names           map[string]*queue
 	lastNamed       *queue // the last result of lookup; most commands name the same queue again
@@ -41,9 +45,8 @@ type jobTable struct {
 	shift     int64  // ms by which this node's clock is ahead of the log's
 	clock     loggedClock
 
-	settings  named[setting] // what is valid for all nodes, by queue
-	schedules named[schedule]
-	rewritten struct{ settings, schedules cursor } // how far Rewrite is with them
+	settings  settings.Table  // what is valid for all nodes
+	rewritten settings.Cursor // how far Rewrite is with it
 
 	tokens map[ID]jobToken // of jobs that were delivered with one
 	keys   *keys           // of jobs that were added with one
@@ -57,8 +60,8 @@ type jobTable struct {
 // init empties the table. Its time starts at now, in milliseconds.
 func (s *jobTable) init(now int64) {
 	s.counts.Jobs = [numJobClasses]int{}
-	s.slots, s.arena = slots{}, arena{}
-	s.index = newIndex(&s.slots)
+	s.slots, s.arena = slots{}, arena.Arena{}
+	s.index = index.New(func(h uint32) *ID { return &s.slots.get(h).id })
 	s.wheel = wheel{slots: &s.slots, cur: now}
 	s.names, s.lastNamed = map[string]*queue{}, nil
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
@@ -92,11 +95,11 @@ func (j *slot) chunk() int {
 func (s *jobTable) Queues() int { return s.liveQueues }
 
 // Expect says that a job will be named soon. If this is said of several jobs first, it is faster to find them.
-func (s *jobTable) Expect(id *ID) { s.index.expect(id) }
+func (s *jobTable) Expect(id *ID) { s.index.Expect(id) }
 
 // Get returns a view of a job.
 func (s *jobTable) Get(id *ID) (*Job, bool) {
-	h := s.index.find(id)
+	h := s.index.Find(id)
 	if h == 0 {
 		return nil, false
 	}
@@ -127,7 +130,7 @@ func (s *jobTable) unschedule(h uint32) {
 }
 
 // full reports whether the shard cannot address another job.
-func (s *jobTable) full() bool { return s.arena.full() || s.slots.limit() > bucketTag-slabSlots }
+func (s *jobTable) full() bool { return s.arena.Full() || s.slots.limit() > bucketTag-slabSlots }
 
 // fill writes a new job into its slot.
 func (s *jobTable) fill(now int64, j *slot, q *queue, spec *Spec) {
@@ -150,7 +153,7 @@ func (s *jobTable) fill(now int64, j *slot, q *queue, spec *Spec) {
 // keepBody copies the delay and the body of a job into the arena.
 func (s *jobTable) keepBody(j *slot, delay uint32, body []byte) {
 	var mem []byte
-	j.body, mem = s.arena.alloc(j.chunk())
+	j.body, mem = s.arena.Alloc(j.chunk())
 	if delay > 0 {
 		binary.LittleEndian.PutUint32(mem, delay)
 		mem = mem[delayBytes:]
@@ -160,9 +163,9 @@ func (s *jobTable) keepBody(j *slot, delay uint32, body []byte) {
 
 // insert makes a job known whose slot is filled. It is not in its queue's order yet.
 func (s *jobTable) insert(h uint32, j *slot, q *queue) {
-	s.index.insert(h)
+	s.index.Insert(h)
 	q.refs++
-	s.used += jobCost + int64(chunkSize(j.chunk()))
+	s.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	s.schedule(h)
 }
 
@@ -184,9 +187,9 @@ func (s *jobTable) remove(h uint32, fx *Effects) {
 		s.dropToken(&j.id)
 		s.endKey(&j.id, true)
 	}
-	s.index.remove(&j.id)
-	s.used -= jobCost + int64(chunkSize(j.chunk()))
-	s.arena.release(j.body)
+	s.index.Remove(&j.id)
+	s.used -= jobCost + int64(arena.ChunkSize(j.chunk()))
+	s.arena.Release(j.body)
 	s.slots.release(h)
 	q.refs--
 	s.releaseQueue(q)
@@ -205,11 +208,11 @@ func (s *jobTable) removeFromOrder(h uint32, j *slot, q *queue) {
 // jobView returns a view of a job. The next call overwrites it.
 func (s *jobTable) jobView(h uint32) *Job {
 	j := s.slots.get(h)
-	mem := s.arena.get(j.body, j.chunk())
+	mem := s.arena.Get(j.body, j.chunk())
 	s.shown = Job{
 		ID: j.id, Queue: s.queues[j.queue].name, Body: mem, State: j.state, Repl: j.repl,
-		Nacks: j.nacks, Extra: j.extra, Retry: j.retry,
-		Created: j.ctime, Expires: j.etime, NextQueue: j.qtime, Turn: j.flags >> turnShift,
+		Nacks: j.nacks, Redeliveries: j.redeliveries, Retry: j.retry,
+		Created: j.ctime, Expires: j.etime, NextQueue: j.qtime, DeliverySeq: j.flags >> seqShift,
 		Holders: s.holders(h),
 	}
 	if a := s.slots.attributes(h); a != nil {
@@ -304,13 +307,13 @@ func (s *jobTable) toAcked(h uint32, j *slot, successor ID, fx *Effects) {
 		s.dropToken(&j.id)
 		s.endKey(&j.id, false)
 		s.dropAttributes(h)
-		s.used -= int64(chunkSize(j.chunk()))
-		s.arena.release(j.body)
+		s.used -= int64(arena.ChunkSize(j.chunk()))
+		s.arena.Release(j.body)
 		j.body, j.bodyLen, j.flags = 0, 0, j.flags&keptFlags
 		if successor != (ID{}) {
 			j.bodyLen = uint32(len(successor))
 			s.keepBody(j, 0, successor[:])
-			s.used += int64(chunkSize(j.chunk()))
+			s.used += int64(arena.ChunkSize(j.chunk()))
 		}
 		j.state, j.qtime = Acked, 0
 	})
@@ -354,4 +357,4 @@ func (s *jobTable) random() uint64 {
 }
 
 // anyOf returns a random member of a set that is not empty.
-func (s *jobTable) anyOf(set Set) uint16 { return set.at(int(s.random() % uint64(set.Len()))) }
+func (s *jobTable) anyOf(set Set) uint16 { return set.At(int(s.random() % uint64(set.Len()))) }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A token says which delivery of a job a consumer has got. It is the time of the delivery in milliseconds, or one more
@@ -71,7 +72,7 @@ func (s *jobTable) HasDelivery(id *ID, token int64) bool {
 	if !s.is(id, Active) || s.tokens[*id].value != token {
 		return false
 	}
-	a := s.slots.attributes(s.index.find(id))
+	a := s.slots.attributes(s.index.Find(id))
 	return a == nil || a.flags&attrBackingOff == 0 // otherwise the consumer has given it back
 }
 
@@ -125,16 +126,16 @@ func (s *jobTable) settleTokens() {
 	}
 }
 
-// tellLease tells nodes with a new link about a job with a token, and about its lease. They may know only an older token.
-func (s *protocol) tellLease(now int64, to Set, h uint32, fx *Effects) {
+// resendLease tells nodes with a new link about a job with a token, and about its lease. They may know only an older token.
+func (s *protocol) resendLease(now int64, to Set, h uint32, fx *Effects) {
 	j := s.slots.get(h)
 	if to = to.And(s.others(h)); to.Empty() || s.tokens[j.id].value == 0 {
 		return
 	}
 	switch {
 	case s.slots.copies(h).leased(j, now):
-		s.sendLeased(now, h, to, MsgLeased, fx)
+		s.sendLeased(now, h, to, false, fx)
 	case j.retry > 0: // any message carries the token
-		s.send(now, to, false, &Message{Kind: MsgHolders, ID: j.id, Holders: SetOf(Self)}, fx)
+		s.send(to, &wire.Holders{ID: j.id, Holders: SetOf(Self)}, fx)
 	}
 }

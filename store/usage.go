@@ -59,6 +59,3 @@ const partReserve = 64 << 10
 
 // mayGrow reports whether a command may add to a part of Usage that has so many bytes.
 func (s *jobTable) mayGrow(part int64) bool { return s.pressure < MemoryExceeded || part < partReserve }
-
-// stringCost returns what the runtime allocates for a string of n bytes, about.
-func stringCost(n int) int64 { return int64(n+n/16+15) &^ 15 }

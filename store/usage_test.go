@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Used counts about what the heap grows by, for all that clients and other nodes can make a shard keep. The test is not
@@ -28,11 +30,11 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 		"settings of long ones": func(r *testShard, i int) { r.s.NotePurge(name(i, 1000), Purgeable, r.now, &r.fx) },
 		"deleted schedules":     func(r *testShard, i int) { r.s.SetSchedule(r.now, string(name(i, 12)), "", r.now, &r.fx) },
 		"purges": func(r *testShard, i int) {
-			r.s.PurgeLater(r.now, &Message{Queue: name(i, 12), Count: uint32(Purgeable), Left: r.now}, 0)
+			r.s.PurgeLater(r.now, 1, &wire.Purge{Queue: name(i, 12), Classes: uint8(Purgeable), Until: r.now}, 0)
 		},
 		"orphan acks": func(r *testShard, _ int) { r.s.Ack(r.now, new(r.id("q", false)), &r.fx) },
 		"watches":     func(r *testShard, _ int) { r.s.Watch(r.now, new(r.id("q", false)), &r.fx) },
-		"demand":      func(r *testShard, i int) { r.s.noteDemand(string(name(i, 24)), need{node: 1}) },
+		"demand":      func(r *testShard, i int) { r.s.noteDemand(1, &wire.NeedJobs{Queue: name(i, 24), Count: 1}) },
 		"claims": func(r *testShard, i int) {
 			sp := r.spec("q", strings.Repeat("b", 200))
 			sp.Unique = name(i, 12)

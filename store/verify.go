@@ -3,6 +3,9 @@ package store
 import (
 	"fmt"
 	"slices"
+
+	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/memory"
 )
 
 // Verify checks everything that must be true between two changes. It returns an error that describes the first wrong
@@ -62,8 +65,8 @@ func (s *Shard) VerifyCounts() error {
 		return broken("%d jobs, the queues count %d", jobs, refs)
 	case max(queued, s.evictable.Len(), len(s.adders), len(s.wide)) > jobs:
 		return broken("%d jobs, %d queued, %d evictable, %d adders, %d wide sets", jobs, queued, s.evictable.Len(), len(s.adders), len(s.wide))
-	case s.index.count != jobs:
-		return broken("%d jobs, %d in the index", jobs, s.index.count)
+	case s.index.Len() != jobs:
+		return broken("%d jobs, %d in the index", jobs, s.index.Len())
 	case s.used < least:
 		return broken("%d bytes accounted, %d jobs and %d queues are at least %d", s.used, jobs, named, least)
 	}
@@ -83,7 +86,7 @@ type recount struct {
 	leased, deadHere         []int // by queue
 	informed, attributed     int
 	evictable, adders, wides int
-	chunks                   chunks
+	chunks                   arena.Chunks
 	live                     map[uint32]int64 // bytes of records by segment
 }
 
@@ -108,13 +111,13 @@ func (s *Shard) verifyStructure(now int64) error {
 	if err := s.wheel.verify(); err != nil {
 		return err
 	}
-	if err := s.index.verify(); err != nil {
+	if err := s.index.Verify(s.slots.live, s.slots.known); err != nil {
 		return err
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
 	var err error
-	if sum.chunks, err = s.arena.verify(); err != nil {
+	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
 	}
 	for h := range s.slots.all {
@@ -137,16 +140,16 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	if j.state >= NumStates || int(j.queue) >= len(s.queues) || s.queues[j.queue] == nil {
 		return s.badJob(h, "it has no state or no queue")
 	}
-	if s.index.find(&j.id) != h {
+	if s.index.Find(&j.id) != h {
 		return s.badJob(h, "it is not in the index")
 	}
 	if j.etime < now {
 		return s.badJob(h, "its TTL was over before %d", now)
 	}
-	if !s.arena.claim(sum.chunks, j.body, j.chunk()) {
+	if !s.arena.Claim(sum.chunks, j.body, j.chunk()) {
 		return s.badJob(h, "its body is missing, or belongs to another job")
 	}
-	sum.used += jobCost + int64(chunkSize(j.chunk()))
+	sum.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	sum.refs[j.queue]++
 	sum.classes[j.queue][s.class(h)]++
 	if s.withConsumer(h, j) {
@@ -154,8 +157,8 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	if t := s.slots.attributes(h); t != nil {
 		sum.attributed++
-		sum.used += attributesSize + int64(chunkSize(int(t.reasonLen)))
-		if !s.arena.claim(sum.chunks, t.reason, int(t.reasonLen)) {
+		sum.used += attributesSize + int64(arena.ChunkSize(int(t.reasonLen)))
+		if !s.arena.Claim(sum.chunks, t.reason, int(t.reasonLen)) {
 			return s.badJob(h, "its reason is missing, or belongs to another job")
 		}
 		if t.informAt != 0 {
@@ -195,14 +198,10 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	return nil
 }
 
-// wideSet reports whether nodes can be Set.high.
+// wideSet reports whether nodes can be the high part of a Set.
 func wideSet(nodes []uint16) bool {
-	for i, n := range nodes {
-		if n < setLow || i > 0 && n <= nodes[i-1] {
-			return false
-		}
-	}
-	return true
+	_, high := SetOf(nodes...).Parts()
+	return slices.Equal(high, nodes)
 }
 
 // verifySums compares what the shard counts with the sums.
@@ -211,7 +210,7 @@ func (s *Shard) verifySums(sum *recount) error {
 	parts := s.recountUsage()
 	sum.used += parts.Total() - parts.Queues // verifyQueues has added these
 	switch {
-	case !freed(s.freeQueues, len(s.queues), func(i int) bool { return s.queues[i] == nil }):
+	case !memory.ListsFree(s.freeQueues, len(s.queues), func(i int) bool { return s.queues[i] == nil }):
 		return broken("the free places of queues are not %v", s.freeQueues)
 	case sum.used != s.used:
 		return broken("%d bytes are used, %d are accounted", sum.used, s.used)
@@ -235,7 +234,7 @@ func (s *Shard) verifySums(sum *recount) error {
 	if err := s.verifyOrder(s.evictable.Scan, s.before, func(j *slot) bool { return j.flags&flagEvictable != 0 }); err != nil {
 		return err
 	}
-	if err := sum.chunks.left(); err != nil {
+	if err := sum.chunks.Left(); err != nil {
 		return err
 	}
 	if s.segment == 0 { // a queue that is dropped then says nothing of its record
@@ -254,14 +253,9 @@ func (s *Shard) verifySums(sum *recount) error {
 			sum.live[o.recordedIn] += o.recordSize()
 		}
 	}
-	for _, sc := range s.schedules.Scan {
-		if s.inLog(sc.recordedIn) {
-			sum.live[sc.recordedIn] += sc.recordSize()
-		}
-	}
-	for name, st := range s.settings.Scan {
-		if s.inLog(st.recordedIn) {
-			sum.live[st.recordedIn] += int64(settingFixed + len(name))
+	for row := range s.settings.All {
+		if s.inLog(row.Segment) {
+			sum.live[row.Segment] += entryRecordSize(row.Entry)
 		}
 	}
 	for i, n := range s.liveBytes.bytes {
@@ -283,7 +277,7 @@ func (s *Shard) verifySums(sum *recount) error {
 func (s *Shard) verifyOthers() error {
 	for id, d := range s.orphanAcks {
 		switch at := min(d.ptime, d.etime); {
-		case s.index.find(&id) != 0:
+		case s.index.Find(&id) != 0:
 			return broken("job %s is known, but has an orphan acknowledgement: %+v", id, *d)
 		case at < s.orphanNext:
 			return broken("the orphan acknowledgement of job %s is due at %d, before the next look at %d: %+v", id, at, s.orphanNext, *d)
@@ -325,7 +319,7 @@ func (s *Shard) verifyKeys() error {
 			over++
 		}
 		live := s.lives(&id)
-		if !s.loading && (live == o.over || o.over && o.until == 0 && s.index.find(&id) == 0) {
+		if !s.loading && (live == o.over || o.over && o.until == 0 && s.index.Find(&id) == 0) {
 			return broken("job %s has the key %q, alive %t, over %t, until %d", id, o.keyName, live, o.over, o.until)
 		}
 	}
@@ -420,6 +414,6 @@ func (s *Shard) badJob(h uint32, format string, a ...any) error {
 	if c := s.slots.copies(h); c != nil {
 		others = fmt.Sprintf("copies %+v %v", *c, s.wide[h])
 	}
-	return broken("job %s: %s; handle %d, created %d, expires %d, next queue %d, queue number %d, retry %d, state %d, flags %#x, nacks %d, extra %d, repl %d, body %#x of %d; %s",
-		j.id, fmt.Sprintf(format, a...), h, j.ctime, j.etime, j.qtime, j.queue, j.retry, j.state, j.flags, j.nacks, j.extra, j.repl, j.body, j.bodyLen, others)
+	return broken("job %s: %s; handle %d, created %d, expires %d, next queue %d, queue number %d, retry %d, state %d, flags %#x, nacks %d, redeliveries %d, repl %d, body %#x of %d; %s",
+		j.id, fmt.Sprintf(format, a...), h, j.ctime, j.etime, j.qtime, j.queue, j.retry, j.state, j.flags, j.nacks, j.redeliveries, j.repl, j.body, j.bodyLen, others)
 }

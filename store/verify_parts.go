@@ -1,5 +1,9 @@
 package store
 
+import (
+	"github.com/disqo/disqo/store/memory"
+)
+
 // known reports whether h is the handle of a job. h may be any number.
 func (s *slots) known(h uint32) bool {
 	if h == 0 || int((h-1)/slabSlots) >= len(s.slabs) || s.slabs[(h-1)/slabSlots] == nil {
@@ -22,26 +26,9 @@ func (s *slots) all(yield func(h uint32) bool) {
 	}
 }
 
-// freed reports whether list has each free one of n places exactly once, and nothing else.
-func freed(list []uint32, n int, free func(i int) bool) bool {
-	seen := make([]bool, n)
-	for _, i := range list {
-		if int(i) >= n || seen[i] || !free(int(i)) {
-			return false
-		}
-		seen[i] = true
-	}
-	for i := range n {
-		if free(i) && !seen[i] {
-			return false
-		}
-	}
-	return true
-}
-
 // verify checks that each slot is used or free, and counted as such.
 func (s *slots) verify() error {
-	if !freed(s.free, len(s.slabs), func(i int) bool { return s.slabs[i] == nil }) {
+	if !memory.ListsFree(s.free, len(s.slabs), func(i int) bool { return s.slabs[i] == nil }) {
 		return broken("the list of free slabs is wrong: %v", s.free)
 	}
 	live, partial := 0, 0
@@ -98,42 +85,6 @@ func (sl *slab) verify(num int) error {
 	return nil
 }
 
-// verify checks that the index has an entry for each job, in the right table and not before the bucket of its hash.
-func (x *index) verify() error {
-	entries := 0
-	if x.newest != 0 {
-		if !x.slots.known(x.newest.handle()) {
-			return broken("the newest entry of the index has %d, which is gone", x.newest.handle())
-		}
-		entries++
-	}
-	for _, t := range [...]*hashTable{&x.old, &x.cur} {
-		from := 0
-		if t == &x.old {
-			from = x.moved
-		}
-		if len(t.segs) < t.n/segBuckets || t.n%segBuckets != 0 {
-			return broken("the index has %d segments for %d buckets", len(t.segs), t.n)
-		}
-		for at := from; at < len(t.segs)*segBuckets; at++ {
-			e := t.at(at)
-			switch {
-			case e == 0:
-				continue
-			case !x.slots.known(e.handle()):
-				return broken("bucket %d of the index has %d, which is gone", at, e.handle())
-			case x.of(e.hash()) != t || t.home(e.hash()) > at:
-				return broken("bucket %d of the index has %d, which is not where its hash says", at, e.handle())
-			}
-			entries++
-		}
-	}
-	if entries != x.count || x.count != x.slots.live {
-		return broken("%d jobs; the index counts %d and has %d entries", x.slots.live, x.count, entries)
-	}
-	return nil
-}
-
 // verify checks that each job has one timer, which fires no later than its deadline.
 func (w *wheel) verify() error {
 	timers, on := 0, make([]bool, len(w.slots.slabs)*slabSlots)
@@ -175,106 +126,4 @@ func (w *wheel) verify() error {
 		}
 	}
 	return broken("%d timers for %d jobs", timers, w.slots.live)
-}
-
-// chunks says which chunks of an arena are free or in use.
-type chunks struct {
-	pages []pageChunks
-	large []bool // by index
-}
-
-type pageChunks struct {
-	taken []uint64 // by chunk
-	used  int      // chunks whose owner was not found yet
-}
-
-// take marks a chunk as used, and reports whether it was not marked before.
-func (p *pageChunks) take(chunk int) bool {
-	bit := uint64(1) << (chunk % 64)
-	was := p.taken[chunk/64]
-	p.taken[chunk/64] |= bit
-	return was&bit == 0
-}
-
-// verify checks the pages, and returns their free chunks.
-func (a *arena) verify() (chunks, error) {
-	none := func(i int) bool { return a.pages[i] == nil }
-	if !freed(a.freePages, len(a.pages), none) || !freed(a.freeLarge, len(a.large), func(i int) bool { return a.large[i] == nil }) {
-		return chunks{}, broken("the list of free pages or of free large bodies is wrong: %v, %v", a.freePages, a.freeLarge)
-	}
-	c := chunks{pages: make([]pageChunks, len(a.pages)), large: make([]bool, len(a.large))}
-	for i, mem := range a.large {
-		c.large[i] = mem == nil
-	}
-	var partial [numClasses]int
-	for num, p := range a.pages {
-		if p == nil {
-			continue
-		}
-		if p.class >= numClasses || len(p.mem) != pageSize || int(p.bump) > pageSize/classSize(int(p.class)) {
-			return chunks{}, broken("page %d: class %d, %d bytes, %d chunks", num, p.class, len(p.mem), p.bump)
-		}
-		size := classSize(int(p.class))
-		pc := pageChunks{taken: make([]uint64, pageSize/size/64+1), used: int(p.used)}
-		free := 0
-		for next := p.free; next != 0; free++ {
-			if next > p.bump || !pc.take(int(next)-1) {
-				return chunks{}, broken("page %d: the list of free chunks has %d", num, next)
-			}
-			m := p.mem[int(next-1)*size:]
-			next = uint16(m[0]) | uint16(m[1])<<8
-		}
-		hasFree := p.free != 0 || int(p.bump) < pageSize/size
-		l := a.partial[p.class]
-		if pc.used+free != int(p.bump) || hasFree != (p.at >= 0) || hasFree && (p.at >= len(l) || l[p.at] != uint32(num)) {
-			return chunks{}, broken("page %d: class %d, %d chunks used, %d free, of %d; listed at %d", num, p.class, pc.used, free, p.bump, p.at)
-		}
-		if hasFree {
-			partial[p.class]++
-		}
-		c.pages[num] = pc
-	}
-	for class, n := range partial {
-		if n != len(a.partial[class]) {
-			return chunks{}, broken("class %d: %d pages have free chunks, %d are listed", class, n, len(a.partial[class]))
-		}
-	}
-	return c, nil
-}
-
-// claim marks the n bytes of a ref as used. It returns false if they do not exist, or belong to another job.
-func (a *arena) claim(c chunks, ref uint32, n int) bool {
-	if ref == 0 || n == 0 {
-		return ref == 0 && n == 0
-	}
-	if ref&largeBit != 0 {
-		i := int(ref &^ largeBit)
-		if i >= len(a.large) || len(a.large[i]) != n || c.large[i] {
-			return false
-		}
-		c.large[i] = true
-		return true
-	}
-	num, chunk := int(ref>>chunkBits)-1, int(ref&(1<<chunkBits-1))
-	if num < 0 || num >= len(a.pages) || a.pages[num] == nil {
-		return false
-	}
-	p, claims := a.pages[num], &c.pages[num]
-	claims.used--
-	return n <= maxShared && classOf(n) == int(p.class) && chunk < int(p.bump) && claims.take(chunk)
-}
-
-// left checks that all chunks have an owner.
-func (c *chunks) left() error {
-	for num, p := range c.pages {
-		if p.used != 0 {
-			return broken("page %d: %d chunks belong to no job", num, p.used)
-		}
-	}
-	for i, taken := range c.large {
-		if !taken {
-			return broken("large body %d belongs to no job", i)
-		}
-	}
-	return nil
 }

@@ -7,26 +7,29 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // shardWithEverything returns a shard that has something of everything that Verify checks.
 func shardWithEverything(t testing.TB) *testShard {
 	r, _ := shardWithAllStates(t)
-	big := r.spec("q", string(bytes.Repeat([]byte("b"), 2*maxShared)))
+	big := r.spec("q", string(bytes.Repeat([]byte("b"), 16<<10)))
 	big.Delay = 50
 	r.add(big)
 	for _, name := range []string{"w1", "w2", "w2"} {
 		_, err := r.s.Block(r.now, []byte(name), Taking{}, &testWaiter{}, &r.fx)
 		require.NoError(t, err)
 	}
-	require.NoError(t, r.s.Receive(r.now, 1, &Message{Kind: MsgNeedJobs, Queue: []byte("h"), Flags: FlagWaiting, Count: 1}, &r.fx))
+	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.NeedJobs{Queue: []byte("h"), Count: 1}), &r.fx))
 	require.NoError(t, r.s.SetPause(r.now, []byte("p"), PauseIn, false, &r.fx))
 	index := r.s.limits.Nodes.(*listIndex)
 	for n := len(*index); n <= 70; n++ {
 		*index = append(*index, NodeID{byte(n), 1})
 	}
 	far := r.add(r.spec("q", "far"))
-	require.NoError(t, r.s.Receive(r.now, 1, &Message{Kind: MsgHolders, ID: far, Holders: SetOf(1, 70)}, &r.fx))
+	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Holders{ID: far, Holders: SetOf(1, 70)}), &r.fx))
 	r.check()
 	return r
 }
@@ -70,7 +73,7 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`its name belongs to another queue`:   func(r *testShard) { r.s.names["w1"] = r.s.names["w2"] },
 		`bytes accounted, `:                   func(r *testShard) { r.s.used = 1 },
 		`-5 live bytes in segment 1`:          func(r *testShard) { r.s.liveBytes.bytes[0] = -5 },
-		`in the index`:                        func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.index.remove(&r.s.slots.get(h).id) },
+		`in the index`:                        func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.index.Remove(&r.s.slots.get(h).id) },
 		`ends of its list of waiters`:         func(r *testShard) { r.s.names["w1"].waiters.last = nil },
 		`is not visible`: func(r *testShard) {
 			q := r.s.names["q"]
@@ -81,22 +84,12 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`bytes are used`:              func(r *testShard) { r.s.used++ },
 		`bytes are live in segment 1`: func(r *testShard) { r.s.liveBytes.bytes[0]++ },
 		`are live in segment 1, none`: func(r *testShard) { r.s.liveBytes = tally{} },
-		`is not in the index`: func(r *testShard) {
-			h, _, _ := r.jobInState(Queued)
-			other, _, _ := r.jobInState(Active)
-			id := &r.s.slots.get(h).id
-			r.s.index.cur.segs[0][r.s.index.probe(&r.s.index.cur, id)] = newEntry(id, other)
-		},
-		`of the index has 999, which is gone`: func(r *testShard) {
-			h, _, _ := r.jobInState(Queued)
-			id := &r.s.slots.get(h).id
-			r.s.index.cur.segs[0][r.s.index.probe(&r.s.index.cur, id)] = newEntry(id, 999)
-		},
-		`"q": it has`:              func(r *testShard) { r.s.names["q"].refs--; r.s.names["p"].refs++ },
-		`of its jobs are queued`:   func(r *testShard) { r.s.names["q"].jobs.PopMin() },
-		`where it does not belong`: func(r *testShard) { h, _, _ := r.findJob(leased); r.s.names["q"].jobs.Load(h) },
-		`out of order`:             func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.slots.get(h).ctime = 1 << 62 },
-		`jobs are evictable`:       func(r *testShard) { r.s.evictable.PopMin() },
+		`is not in the index`:         func(r *testShard) { _, j, _ := r.jobInState(Queued); j.id.Random()[5]++ },
+		`"q": it has`:                 func(r *testShard) { r.s.names["q"].refs--; r.s.names["p"].refs++ },
+		`of its jobs are queued`:      func(r *testShard) { r.s.names["q"].jobs.PopMin() },
+		`where it does not belong`:    func(r *testShard) { h, _, _ := r.findJob(leased); r.s.names["q"].jobs.Load(h) },
+		`out of order`:                func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.slots.get(h).ctime = 1 << 62 },
+		`jobs are evictable`:          func(r *testShard) { r.s.evictable.PopMin() },
 		`its TTL was over`: func(r *testShard) {
 			h, j, _ := r.jobInState(Queued)
 			r.s.wheel.stop(h)
@@ -126,22 +119,25 @@ func TestVerifyFindsFaults(t *testing.T) {
 			_, _, c := r.findJob(func(_ *slot, c *copies) bool { return c != nil && c.flags == flagPresent })
 			c.holders &^= 1
 		},
-		`its body is missing`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.body += 1 << chunkBits << 8 },
+		`its body is missing`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.body += 1 << 20 },
 		`or belongs to another job`: func(r *testShard) {
 			_, a, _ := r.jobInState(Queued)
 			_, b, _ := r.findJob(func(j *slot, _ *copies) bool { return j != a && j.bodyLen == a.bodyLen && j.flags&flagDelay == 0 })
 			b.body = a.body
 		},
-		`large body 1 belongs to no job`: func(r *testShard) { r.s.arena.allocLarge(maxShared + 1) },
-		`1 chunks belong to no job`:      func(r *testShard) { r.s.arena.alloc(4) },
-		`the list of free chunks`:        func(r *testShard) { r.s.arena.pages[0].free = 77 },
+		`large body 1 belongs to no job`: func(r *testShard) { r.s.arena.Alloc(1 << 20) },
+		`1 chunks belong to no job`:      func(r *testShard) { r.s.arena.Alloc(4) },
 		`slab 0: the list of free slots`: func(r *testShard) { r.s.slots.slabs[0].free = 1 },
 		`slab 0: slot`:                   func(r *testShard) { h, j, _ := r.findJob(leased); r.s.wheel.stop(h); *j = slot{} },
-		`slots are live,`:                func(r *testShard) { r.s.slots.live++; r.s.names["q"].refs++; r.s.index.count++ },
-		`has no state or no queue`:       func(r *testShard) { _, j, _ := r.jobInState(Queued); j.queue = 99 },
-		`has a wrong link`:               func(r *testShard) { r.s.names["w2"].waiters.first.queue = nil },
-		`its list has 2 waiters`:         func(r *testShard) { r.s.names["w2"].waiters.len = 3 },
-		`before the next look`:           func(r *testShard) { r.s.orphanNext = maxTime },
+		`slots are live,`: func(r *testShard) {
+			r.s.slots.slabs[0].used++
+			r.s.slots.slabs[0].bump++
+			r.s.slots.slabs[0].slot[r.s.slots.slabs[0].bump-1].id[0] = 1
+		},
+		`has no state or no queue`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.queue = 99 },
+		`has a wrong link`:         func(r *testShard) { r.s.names["w2"].waiters.first.queue = nil },
+		`its list has 2 waiters`:   func(r *testShard) { r.s.names["w2"].waiters.len = 3 },
+		`before the next look`:     func(r *testShard) { r.s.orphanNext = maxTime },
 		`is known, but has an orphan acknowledgement`: func(r *testShard) {
 			h, _, _ := r.jobInState(Queued)
 			r.s.orphanAcks[r.s.slots.get(h).id] = &orphanAck{etime: maxTime, ptime: maxTime}
@@ -175,8 +171,8 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`but has a body`: func(r *testShard) {
 			h, j, _ := r.jobInState(Acked)
 			j.bodyLen = 4
-			j.body, _ = r.s.arena.alloc(4)
-			r.s.used += int64(chunkSize(4))
+			j.body, _ = r.s.arena.Alloc(4)
+			r.s.used += int64(arena.ChunkSize(4))
 			r.s.liveBytes.add(r.s.slots.recordedIn(h), 4)
 		},
 		`flags of a live job`:          func(r *testShard) { _, _, c := r.jobInState(Acked); c.flags |= flagDraining },
@@ -213,16 +209,13 @@ func TestVerifyOfCorruptMemory(t *testing.T) {
 	for range rounds {
 		r := shardWithEverything(t)
 		s := r.s
-		sl, p := s.slots.slabs[0], s.arena.pages[0]
+		sl := s.slots.slabs[0]
 		spoil := []func(){
 			func() { changeByte(rnd, sl.slot[:min(40, slabSlots)]) },
 			func() { changeByte(rnd, sl.copies[:min(40, slabSlots)]) },
-			func() { changeByte(rnd, s.index.cur.segs[0][:]) },
 			func() { changeByte(rnd, s.wheel.head[:]) },
 			func() { changeByte(rnd, s.wheel.set[:]) },
 			func() { sl.free, sl.bump, sl.at = rnd.Uint32N(2000), rnd.Uint32N(2000), rnd.IntN(3)-1 },
-			func() { p.class, p.free, p.at = uint8(rnd.Uint32()), uint16(rnd.Uint32()), rnd.IntN(3)-1 },
-			func() { p.bump = uint16(rnd.Uint32()) },
 			func() { s.wheel.cur = rnd.Int64() },
 		}
 		for range 1 + rnd.IntN(3) {

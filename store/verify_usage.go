@@ -8,11 +8,8 @@ func (s *Shard) recountUsage() (u Usage) {
 	for _, o := range s.keys.byID {
 		u.Keys += o.cost()
 	}
-	for _, sc := range s.schedules.Scan {
-		u.Schedules += sc.cost()
-	}
-	for name := range s.settings.Scan {
-		u.Settings += settingCost(name)
+	for row := range s.settings.All {
+		*u.entryPart(row.Entry) += row.Cost()
 	}
 	for _, c := range s.claims.byID {
 		u.Other += c.cost()

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 func (n *meshNode) watch(id ID) (outcome Outcome) {
@@ -187,7 +189,7 @@ func TestWithdrawnJobsAreNotDone(t *testing.T) {
 		"DELJOB":   func(s *Shard, now int64, id *ID, fx *Effects) { s.Delete(now, id, fx) },
 		"FLUSHALL": func(s *Shard, now int64, _ *ID, fx *Effects) { s.Flush(now, 0, 65535, fx) },
 		"refused": func(s *Shard, now int64, id *ID, fx *Effects) {
-			require.NoError(t, s.Receive(now, 2, &Message{Kind: MsgDropped, ID: *id}, fx))
+			require.NoError(t, s.Receive(now, 2, wire.Wrap(&wire.Dropped{ID: *id}), fx))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

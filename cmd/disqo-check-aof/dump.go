@@ -75,7 +75,7 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *store.Record, rec []by
 
 // progress prints the fields that put and state records have in common.
 func progress(out *bufio.Writer, r *store.Record) {
-	fmt.Fprintf(out, " next=%s nacks=%d extra=%d", formatTime(r.Job.NextQueue), r.Job.Nacks, r.Job.Extra)
+	fmt.Fprintf(out, " next=%s nacks=%d extra=%d", formatTime(r.Job.NextQueue), r.Job.Nacks, r.Job.Redeliveries)
 	if r.Delivered {
 		fmt.Fprint(out, " delivered")
 	}

@@ -110,7 +110,7 @@ func newLine(b *aof.Batch, r *store.Record, rec []byte, wrong error) *line {
 		l.ID = r.ID.String()
 	}
 	if j := r.Job; j != nil {
-		l.progressLine = &progressLine{j.State.String(), j.NextQueue, j.Nacks, j.Extra, r.Delivered, r.QueuedOnce, nil}
+		l.progressLine = &progressLine{j.State.String(), j.NextQueue, j.Nacks, j.Redeliveries, r.Delivered, r.QueuedOnce, nil}
 		if t := j.Attributes; t != nil {
 			reason, _ := textOf(t.Reason)
 			l.attributesLine = &attributesLine{t.Priority, t.MaxTries, t.Tries, t.BackoffFirst, t.BackoffMax, t.BackingOff, t.Generation, reason}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // testLog is a log and the shard that writes to it.
@@ -53,7 +54,7 @@ func (r *testLog) commit() {
 func (r *testLog) add(queue, body string) store.ID {
 	r.t.Helper()
 	r.ids++
-	id := store.NewID(store.Hash16([]byte(queue)), [2]uint64{r.ids, r.ids}, [4]byte{1}, 3600, false)
+	id := jobid.New(store.Hash16([]byte(queue)), [2]uint64{r.ids, r.ids}, [4]byte{1}, 3600, false)
 	spec := &store.Spec{ID: id, Queue: []byte(queue), Body: []byte(body), Retry: 60, TTL: 3600, Repl: 1}
 	_, err := r.s.Add(r.now, spec, &r.fx)
 	require.NoError(r.t, err)
@@ -183,7 +184,7 @@ func TestNotes(t *testing.T) {
 	require.NoError(t, r.s.SetPause(r.now, []byte("news"), store.PauseIn, true, &r.fx))
 	r.commit()
 	for i := range 2 {
-		spec := &store.Spec{ID: store.NewID(store.Hash16([]byte("list")), [2]uint64{9, uint64(i)}, [4]byte{1}, 3600, false), Queue: []byte("list"), Retry: 60, TTL: 3600, Repl: 1, Side: store.Left}
+		spec := &store.Spec{ID: jobid.New(store.Hash16([]byte("list")), [2]uint64{9, uint64(i)}, [4]byte{1}, 3600, false), Queue: []byte("list"), Retry: 60, TTL: 3600, Repl: 1, Side: store.Left}
 		_, err := r.s.Add(r.now, spec, &r.fx)
 		require.NoError(t, err)
 		r.commit()

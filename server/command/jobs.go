@@ -149,7 +149,7 @@ func showJob(s *session.Session, j *node.Job, known bool, elements int) {
 		{"delay", int64(j.Delay)},
 		{"retry", int64(j.Retry)},
 		{"nacks", int64(j.Nacks)},
-		{"additional-deliveries", int64(j.Extra)},
+		{"additional-deliveries", int64(j.Redeliveries)},
 	} {
 		r.BulkString(f.name)
 		r.Int(f.value)

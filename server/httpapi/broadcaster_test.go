@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/stats"
 )
 
 // fakeBroker is a broker whose state is set by the test.
@@ -28,7 +29,7 @@ type fakeBroker struct {
 type brokerState struct {
 	Figures
 	Queues  []node.QueueStat
-	cluster map[string]node.QueueFigures
+	cluster map[string]stats.Queue
 }
 
 func (s *fakeBroker) Ready() error                    { return NotReady("it is a test") }
@@ -38,7 +39,7 @@ func (s *fakeBroker) Open() bool                      { return true }
 func (s *fakeBroker) MaySeeFigures(Login, bool) error { return nil }
 func (s *fakeBroker) Figures() Figures                { return s.update(func(*brokerState) {}).Figures }
 func (s *fakeBroker) Queues() []node.QueueStat        { return s.update(func(*brokerState) {}).Queues }
-func (s *fakeBroker) ClusterQueues() (map[string]node.QueueFigures, int) {
+func (s *fakeBroker) ClusterQueues() (map[string]stats.Queue, int) {
 	return maps.Clone(s.update(func(*brokerState) {}).cluster), 2
 }
 func (s *fakeBroker) Dashboard() string { return "ro" }
@@ -154,7 +155,7 @@ func TestClusterInEvents(t *testing.T) {
 		time.Sleep(tickInterval / 2) // between two ticks
 		set := func(in int64) {
 			b.update(func(f *brokerState) {
-				f.cluster = map[string]node.QueueFigures{"a b": {Queued: 7, In: in, InRate: 3}, "far": {Dead: 2, Consumers: 1}}
+				f.cluster = map[string]stats.Queue{"a b": {Queued: 7, In: in, InRate: 3}, "far": {Dead: 2, Consumers: 1}}
 			})
 		}
 		set(100)

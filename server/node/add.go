@@ -6,6 +6,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Add adds a job and returns its id. It sets ID and External in the spec, and Repl and Sync if they are 0: see
@@ -68,7 +69,7 @@ func (n *Node) plan(spec *store.Spec, async, lowMemory bool) error {
 
 // newID returns the id for a new job of the queue with that hash.
 func (n *Node) newID(hash uint16, ttl uint32, atMostOnce bool) store.ID {
-	return store.NewID(hash, [2]uint64{n.rand(), n.rand()}, n.identity.Load().idPrefix, ttl, atMostOnce)
+	return jobid.New(hash, [2]uint64{n.rand(), n.rand()}, n.identity.Load().idPrefix, ttl, atMostOnce)
 }
 
 // fillCopies sets Repl and Sync if they are 0. If the producer set neither, Sync counts only peers whose links answer,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // testCluster has nodes whose messages arrive in the next tick.
@@ -45,7 +46,7 @@ func newTestCluster(t *testing.T, size int) *testCluster {
 		peers = append(peers, Peer{ID: fmt.Sprintf("%040x", 0x1234567*(i+1))})
 	}
 	for i, p := range peers {
-		m := &testNode{c: c, kinds: uint8(store.LastKind), scheduledJob: plainJob}
+		m := &testNode{c: c, kinds: uint8(wire.LastKind), scheduledJob: plainJob}
 		m.start(p.ID, uint64(i))
 		c.nodes = append(c.nodes, m)
 	}
@@ -127,7 +128,7 @@ func (m *testNode) State(id store.NodeID) replication.LinkState {
 func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) bool {
 	o, data := m.peer(to), slices.Clone(frames)
 	typ := data[replication.FrameOverhead-1]
-	if typ == byte(store.MsgFigures) {
+	if typ == byte(wire.KindStats) {
 		m.c.sent++
 	}
 	require.LessOrEqual(m.c.t, typ, o.kinds)

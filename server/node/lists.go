@@ -6,6 +6,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The methods in this file use a queue as a list of Redis. Push and Move are atomic by themselves. The others work in
@@ -208,18 +209,14 @@ func (n *Node) forMove(m *store.Move) reservation {
 	return toMove(size, m.To)
 }
 
-// receiveMoved gives a copy the id and queue that the job has got at another node.
-func (n *Node) receiveMoved(sender uint16, m *store.Message) error {
+// receiveMoved handles the LMOVE of a peer. If the log has no space, it does nothing, and the peer repeats the message.
+func (n *Node) receiveMoved(sender uint16, m *wire.Moved) {
 	size := 0
-	n.Get(&m.Origin, func(j *store.Job) { size = len(j.Body) })
-	err := n.changeTwo(n.byHash(m.Origin.Hash()), n.byHash(m.ID.Hash()), toMove(size, []byte(m.Job.Queue)), &LogPos{},
+	n.Get(&m.OldID, func(j *store.Job) { size = len(j.Body) })
+	_ = n.changeTwo(n.byHash(m.OldID.Hash()), n.byHash(m.ID.Hash()), toMove(size, []byte(m.Job.Queue)), &LogPos{},
 		func(from, to *store.Shard, now int64, fx *store.Effects) {
 			store.ReceiveMoved(now, from, to, sender, m, fx)
 		})
-	if err != nil {
-		return errRefused // the sender repeats the message
-	}
-	return nil
 }
 
 // announceMove announces a move to the other nodes. If the log has no space for that, the shard with the old id tries

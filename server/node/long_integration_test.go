@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 func TestManySchedulesAtOnceLong(t *testing.T) { manySchedulesAtOnce(t, 100_000) }
@@ -19,7 +20,7 @@ func TestLookupByHashOfTooManyQueues(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
 	n, old := c.nodes[0], c.nodes[1]
-	old.kinds = uint8(store.MsgSchedule)
+	old.kinds = uint8(wire.KindSchedule)
 	var id store.ID
 	for i := range 50_001 {
 		id = old.addAlone(strconv.Itoa(i))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Rights are about queues, but a job's id has only 16 bits of a hash of its queue, and a user can find a name with the
@@ -65,11 +66,11 @@ type lookupPeers struct {
 	withoutLookup store.Set // they answer, but do not know it
 }
 
-// add adds a node. last is the highest kind of message that it knows.
-func (p *lookupPeers) add(number uint16, answers bool, last store.Kind) {
+// add adds a node.
+func (p *lookupPeers) add(number uint16, answers, knowsLookup bool) {
 	switch p.known = p.known.With(number); {
 	case !answers:
-	case last >= store.MsgFound:
+	case knowsLookup:
 		p.withLookup = p.withLookup.With(number)
 	default:
 		p.withoutLookup = p.withoutLookup.With(number)
@@ -194,7 +195,7 @@ func (l *lookup) settle() {
 func (n *Node) ask(q question) {
 	if !q.to.Empty() {
 		_ = n.apply(n.byHash(q.id.Hash()), reservation{}, &LogPos{},
-			func(s *store.Shard, now int64, fx *store.Effects) { s.AskQueue(now, q.to, &q.id, q.round, fx) })
+			func(s *store.Shard, now int64, fx *store.Effects) { s.AskQueue(q.to, &q.id, q.round, fx) })
 	}
 }
 
@@ -233,7 +234,7 @@ func (n *Node) foundSoFar(l *lookup) Found {
 }
 
 // receiveFound handles the answer to a LOOKUP.
-func (n *Node) receiveFound(from uint16, m *store.Message) {
+func (n *Node) receiveFound(from uint16, m *wire.Found) {
 	t := &n.lookups
 	t.mu.Lock()
 	l := t.byID[m.ID]
@@ -242,9 +243,9 @@ func (n *Node) receiveFound(from uint16, m *store.Message) {
 	ends := false
 	switch {
 	case l == nil || !l.Open:
-	case m.Flags&store.FlagKnown != 0:
+	case m.Known:
 		queues, ends = []string{string(m.Queue)}, true
-	case m.Turn == l.round:
+	case m.Round == l.round:
 		l.absent = l.absent.With(from)
 		if ends = t.nobodyKnows(l); !ends && t.peers.withLookup.In(l.absent) {
 			q = t.advance(l, n.clock.Now())

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // addAlone adds a job of which no other node gets a copy.
@@ -71,7 +72,7 @@ func TestLookupAsksTwice(t *testing.T) {
 	c.wire = nil
 	number := (*n.peers.senders.Load())[nodeID(peer.ID())].number
 	for range 2 { // a repeated answer does not count for the next round
-		n.receiveFound(number, &store.Message{Kind: store.MsgFound, ID: id, Turn: 1})
+		n.receiveFound(number, &wire.Found{ID: id, Round: 1})
 	}
 	require.True(t, n.foundSoFar(l).Open)
 	c.run(time.Second)
@@ -119,7 +120,7 @@ func TestLookupByHash(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 3)
 	n, old := c.nodes[0], c.nodes[2]
-	old.kinds = uint8(store.MsgSchedule)
+	old.kinds = uint8(wire.KindSchedule)
 	twin := sameHash("billing")
 	old.addAlone(twin)
 	c.run(10 * time.Second)

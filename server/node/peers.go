@@ -13,6 +13,7 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Bus connects a node to its peers. Its functions may be called from any goroutine.
@@ -173,7 +174,7 @@ func nodeID(id string) (out store.NodeID) {
 
 // hello returns how this node introduces itself to a peer.
 func (n *Node) hello() replication.Hello {
-	h := replication.Hello{ID: nodeID(n.ID()), Cluster: n.peers.bus.Name, Leaving: n.Leaving(), Boot: n.startID, Kinds: uint8(store.LastKind)}
+	h := replication.Hello{ID: nodeID(n.ID()), Cluster: n.peers.bus.Name, Leaving: n.Leaving(), Boot: n.startID, Kinds: uint8(wire.LastKind)}
 	host, port, busPort := n.peers.bus.Address()
 	h.Host, h.Port, h.BusPort = host, uint16(port), uint16(busPort)
 	return h

@@ -74,7 +74,7 @@ func (n *Node) askAgain() {
 	var asked store.Set
 	n.onEachShard(func(s *store.Shard, now int64, fx *store.Effects) {
 		missed := s.Missed()
-		s.AskAgain(now, asked, fx)
+		s.AskAgain(asked, fx)
 		asked = asked.Or(missed)
 	})
 }

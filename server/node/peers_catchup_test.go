@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A peer does all broadcast purges, however many come at once.
@@ -132,7 +133,7 @@ func TestPurgeComesBeforeHandOver(t *testing.T) {
 	sp := spec("q", "b")
 	sp.Repl = 1
 	add(t, b.Node, sp)
-	b.addPeerPurge(&store.Message{Kind: store.MsgPurge, Queue: []byte("q"), Count: uint32(store.Purgeable), Left: c.now})
+	b.receiveMessage(1, wire.Wrap(&wire.Purge{Queue: []byte("q"), Classes: uint8(store.Purgeable), Until: c.now}))
 	b.Retire()
 	b.HandOverSome()
 	c.run(time.Second)

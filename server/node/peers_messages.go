@@ -2,7 +2,6 @@ package node
 
 import (
 	"encoding/hex"
-	"errors"
 	"log/slog"
 
 	"github.com/disqo/disqo/aof"
@@ -10,6 +9,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // maxKeptFrame is the largest buffer for messages that a shard keeps for reuse, in bytes.
@@ -57,7 +57,7 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	p := &n.peers
 	p.resetMu.RLock()
 	defer p.resetMu.RUnlock()
-	peer, kind := (*p.senders.Load())[from], store.Kind(typ)
+	peer, kind := (*p.senders.Load())[from], wire.Kind(typ)
 	switch {
 	case peer == nil:
 		return
@@ -65,75 +65,98 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		p.unknownKinds.Add(1)
 		return
 	}
-	var m *store.Message
 	var err error
 	switch kind {
-	case store.MsgFigures:
-		err = n.receiveFigures(from, payload)
-	case store.MsgPublish:
+	case wire.KindStats:
+		err = n.stats.Receive(from, payload)
+	case wire.KindPublish:
 		err = n.receivePublished(from, peer.number, payload)
 	default:
-		m, err = store.DecodeMessage(kind, payload, p.index)
+		var e wire.Envelope
+		if e, err = wire.Decode(kind, payload, p.index); err == nil {
+			n.noteSession(from, session)
+			n.receiveMessage(peer.number, e)
+		}
 	}
 	if err != nil {
 		n.reportInvalid(from, err)
-		return
-	}
-	if m == nil {
-		return
-	}
-	n.noteSession(from, session)
-	if errors.Is(n.applyMessage(peer.number, m), errRefused) {
-		_ = n.apply(n.byHash(m.Hash()), reservation{}, &LogPos{},
-			func(s *store.Shard, now int64, fx *store.Effects) { s.Refuse(now, peer.number, m, fx) })
 	}
 }
 
-// errRefused means that this node cannot do what a message asks for.
-var errRefused = errors.New("node: it leaves, or has no memory or disk space")
-
-// applyMessage applies a message to its shard. If the node has no space for that, it returns errRefused.
-func (n *Node) applyMessage(from uint16, m *store.Message) error {
-	need := forJobs(1)
-	switch m.Kind {
-	case store.MsgReplJob, store.MsgYourJob:
-		if n.Leaving() || n.MemoryLevel() > 0 {
-			return errRefused
-		}
-		need = reservation{m.PutSize() + aof.RecordOverhead + changeSize, aof.Ordinary}
-	case store.MsgNeedJobs:
-		need = forJobs(store.MostGiven)
-	case store.MsgPurge:
-		n.addPeerPurge(m)
-		return nil
-	case store.MsgPause:
-		if len(m.Queue) > store.LongName && n.MemoryLevel() > 0 {
-			return errRefused
-		}
-		need.bytes += 2 * len(m.Queue) // the pause of this node, and what is valid for all
-	case store.MsgSchedule:
-		need.bytes += len(m.Queue) + len(m.Key)
-	case store.MsgMoved:
-		return n.receiveMoved(from, m)
-	case store.MsgLookup: // this needs no space in the log, so that a node with a full disk answers, too
-		return n.apply(n.byHash(m.Hash()), reservation{}, &LogPos{},
-			func(s *store.Shard, now int64, fx *store.Effects) { s.AnswerQueue(now, from, m, fx) })
-	case store.MsgFound:
+// receiveMessage passes a message to the part of the node that handles it. Most go to the shard of their job or queue.
+func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
+	sh := n.byHash(e.Hash)
+	switch m := e.Message.(type) {
+	case *wire.Resend:
+		n.repeatFor(from)
+	case *wire.Purge:
+		n.applyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { s.PurgeLater(now, from, m, n.emptyAt.Load()) })
+	case *wire.Moved:
+		n.receiveMoved(from, m)
+	case *wire.Lookup:
+		n.applyUnlogged(sh, func(s *store.Shard, _ int64, fx *store.Effects) { s.AnswerQueue(from, m, fx) })
+	case *wire.Found:
 		n.receiveFound(from, m)
-		return nil
-	case store.MsgEnded:
+	case *wire.Ended:
 		n.receiveOutcome(from, m)
+		n.applyMessage(sh, from, e)
+	default:
+		n.applyMessage(sh, from, e)
 	}
-	if m.Attributes != nil && m.Job == nil {
-		need.bytes += len(m.Attributes.Reason)
+}
+
+// applyMessage lets a shard receive a message, or refuse it if the node has no space for what it asks.
+func (n *Node) applyMessage(sh *shard, from uint16, e wire.Envelope) {
+	need, ok := n.spaceFor(e.Message)
+	ok = ok && n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		_ = s.Receive(now, from, e, fx) // the shard itself tells the sender if it does not take a job
+	}) == nil
+	if !ok {
+		n.applyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.Refuse(now, from, e.Message, fx) })
 	}
-	err := n.apply(n.byHash(m.Hash()), need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-		_ = s.Receive(now, from, m, fx) // the shard itself tells the sender if it does not take a job
-	})
-	if err != nil {
-		return errRefused
+}
+
+// applyUnlogged applies a change that needs no space in the log, so it also works when the disk is full.
+func (n *Node) applyUnlogged(sh *shard, change func(*store.Shard, int64, *store.Effects)) {
+	_ = n.apply(sh, reservation{}, &LogPos{}, change)
+}
+
+// spaceFor returns what a message may write to the log. ok is false if this node leaves, or has no memory for it.
+func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
+	need, ok = forJobs(1), true
+	switch m := message.(type) {
+	case *wire.ReplJob:
+		return n.spaceForCopy(&m.Copy)
+	case *wire.YourJob:
+		return n.spaceForCopy(&m.Copy)
+	case *wire.NeedJobs:
+		need = forJobs(store.MostGiven)
+	case *wire.Pause:
+		need.bytes += 2 * len(m.Queue) // the pause of this node, and the entry of the table
+		ok = len(m.Queue) <= store.LongName || n.MemoryLevel() == 0
+	case *wire.Schedule:
+		need.bytes += len(m.Name) + len(m.Text)
+	case *wire.Queued:
+		need.bytes += reasonSize(m.Attributes)
+	case *wire.Leased:
+		need.bytes += reasonSize(m.Attributes)
+	case *wire.Update:
+		need.bytes += reasonSize(m.Attributes)
+	case *wire.GotUpdate:
+		need.bytes += reasonSize(m.Attributes)
 	}
-	return nil
+	return need, ok
+}
+
+func (n *Node) spaceForCopy(c *wire.Copy) (need reservation, ok bool) {
+	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize, aof.Ordinary}, !n.Leaving() && n.MemoryLevel() == 0
+}
+
+func reasonSize(a *store.Attributes) int {
+	if a == nil {
+		return 0
+	}
+	return len(a.Reason)
 }
 
 // reportInvalid counts a message that no node can have sent. It logs at most one line a minute for each peer.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // slowPing is how long a peer may take to answer a ping before the node prefers other peers, in milliseconds.
@@ -63,7 +64,7 @@ func (n *Node) readLinks() {
 			}
 		}
 		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
-		asked.add(m.number, answers, store.Kind(st.Kinds))
+		asked.add(m.number, answers, n.knows(id, wire.KindLookup))
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
 				leavers = append(leavers, m.number)
@@ -188,6 +189,6 @@ func (n *Node) SettleLinks() {
 }
 
 // knows reports whether a peer understands messages of a kind. Every peer knows those of the previous release.
-func (n *Node) knows(peer store.NodeID, kind store.Kind) bool {
+func (n *Node) knows(peer store.NodeID, kind wire.Kind) bool {
 	return n.peers.links.State(peer).Kinds >= uint8(kind)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // PublishMax is the maximum size of a message in bytes. With the name of its channel, it has at most PublishTotalMax.
@@ -63,7 +64,7 @@ func (n *Node) Publish(channel, message []byte) {
 	if p.links == nil || len(senders) == 0 {
 		return
 	}
-	frame := replication.AppendFrame(make([]byte, 0, len(channel)+len(message)+publishOverhead), byte(store.MsgPublish), func(dst []byte) []byte {
+	frame := replication.AppendFrame(make([]byte, 0, len(channel)+len(message)+publishOverhead), byte(wire.KindPublish), func(dst []byte) []byte {
 		return append(append(binary.AppendUvarint(dst, uint64(len(channel))), channel...), message...)
 	})
 	p.publishing.Lock()
@@ -94,7 +95,7 @@ func (n *Node) receivePublished(from store.NodeID, number uint16, payload []byte
 	case n.peers.bus.Published == nil:
 	case bytes.HasPrefix(channel, []byte(JobChannel)):
 		// Each node publishes on these for its own clients only. So this is from a client of a node of version 0.2.
-	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !n.knows(from, store.MsgLookup): // version 0.2 lets its clients publish there
+	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !n.knows(from, wire.KindLookup): // version 0.2 lets its clients publish there
 		n.confirmDead(number, channel, message)
 	default:
 		n.peers.bus.Published(channel, message)

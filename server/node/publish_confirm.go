@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Nodes of version 0.2 let their clients publish on the channels of dead jobs, and pass that on like their own notices.
@@ -47,20 +48,16 @@ func (n *Node) confirmDead(from uint16, channel, text []byte) {
 		return
 	}
 	_ = n.apply(n.byHash(id.Hash()), reservation{}, &LogPos{},
-		func(s *store.Shard, now int64, fx *store.Effects) { s.AskOutcome(now, from, &id, fx) })
+		func(s *store.Shard, now int64, fx *store.Effects) { s.AskOutcome(from, &id, fx) })
 }
 
 // receiveOutcome publishes the notice that an ENDED message confirms.
-func (n *Node) receiveOutcome(from uint16, m *store.Message) {
+func (n *Node) receiveOutcome(from uint16, m *wire.Ended) {
 	notice, ok := n.lookups.notices.take(noticeKey{from, m.ID})
-	if !ok || store.Outcome(m.Count) != store.Died {
+	if !ok || m.Outcome != store.Died {
 		return
 	}
-	var reason []byte
-	if m.Attributes != nil {
-		reason = m.Attributes.Reason
-	}
-	if _, said, _ := bytes.Cut(notice.text, []byte(" ")); bytes.Equal(said, reason) {
+	if _, said, _ := bytes.Cut(notice.text, []byte(" ")); bytes.Equal(said, m.Reason) {
 		n.peers.bus.Published(notice.channel, notice.text)
 	}
 }

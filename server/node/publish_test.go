@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A message goes once to each linked node.
@@ -36,7 +36,7 @@ func TestMalformedPublish(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
 	for i, payload := range [][]byte{nil, {1}, {0x80}, {5, 'a', 'b'}, slices.Repeat([]byte{0xff}, 11)} {
-		c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(store.MsgPublish), payload)
+		c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(wire.KindPublish), payload)
 		invalid, _ := c.nodes[0].BadMessages()
 		require.Equal(t, int64(i+1), invalid)
 	}
@@ -47,7 +47,7 @@ func TestForgedEndsAreDropped(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
 	n, old := c.nodes[0], c.nodes[1]
-	old.kinds = uint8(store.MsgSchedule)
+	old.kinds = uint8(wire.KindSchedule)
 	var got []string
 	n.peers.bus.Published = func(channel, message []byte) { got = append(got, string(channel)+" "+string(message)) }
 	living, dead := old.addAlone("q"), old.addAlone("q")

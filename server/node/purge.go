@@ -26,7 +26,7 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 			return
 		}
 		if refused = s.MaySet(name); refused == nil {
-			s.PurgeElsewhere(now, name, classes, now, fx)
+			s.PurgeElsewhere(name, classes, now, fx)
 		}
 	})
 	err = firstError(err, refused)
@@ -49,20 +49,10 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 func (n *Node) endBroadcastPurge(p *store.Purging, classes store.Classes, logged *LogPos) error {
 	name := []byte(p.Queue)
 	return n.apply(n.byQueue(name), reservation{changeSize + len(name), aof.Urgent}, logged,
-		func(s *store.Shard, now int64, fx *store.Effects) {
+		func(s *store.Shard, _ int64, fx *store.Effects) {
 			s.NotePurge(name, classes, p.ToldAt, fx)
-			s.PurgeElsewhere(now, name, classes, p.ToldAt, fx)
+			s.PurgeElsewhere(name, classes, p.ToldAt, fx)
 		})
-}
-
-// addPeerPurge handles the PURGE of a peer.
-func (n *Node) addPeerPurge(m *store.Message) {
-	if m.Flags&store.FlagRepeat != 0 {
-		n.repeatFor(m.Who)
-		return
-	}
-	_ = n.apply(n.byQueue(m.Queue), reservation{}, &LogPos{},
-		func(s *store.Shard, now int64, _ *store.Effects) { s.PurgeLater(now, m, n.emptyAt.Load()) })
 }
 
 // One upkeep deletes about peerPurgeJobs jobs and keys for the purges of peers. Each step counts as peerPurgeStep more.

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // ClusterStats returns what the node knows about the queues of its cluster.
@@ -64,7 +65,7 @@ func (n statsNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
 }
 
 func (n statsNode) Send(to store.NodeID, payload []byte) {
-	frame := append(replication.BeginFrame(make([]byte, 0, replication.FrameOverhead+len(payload)), byte(store.MsgFigures)), payload...)
+	frame := append(replication.BeginFrame(make([]byte, 0, replication.FrameOverhead+len(payload)), byte(wire.KindStats)), payload...)
 	replication.EndFrame(frame, 0)
 	n.peers.links.Post(to, frame, nil)
 }

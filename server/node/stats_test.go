@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // requireStats checks what each node says about a queue. The counts of jobs that came and left are not compared.
@@ -166,7 +167,7 @@ func TestStatsOfADeletedImport(t *testing.T) {
 func TestMalformedStats(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, 2)
-	c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(store.MsgFigures), []byte{10, 2, 'q'})
+	c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(wire.KindStats), []byte{10, 2, 'q'})
 	invalid, _ := c.nodes[0].BadMessages()
 	require.EqualValues(t, 1, invalid)
 }

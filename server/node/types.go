@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Types of other packages that the methods of Node use. Package server needs only this import.
@@ -42,7 +43,7 @@ const (
 )
 
 // IDLen is the length of a job's ID as text, in bytes.
-const IDLen = store.IDLen
+const IDLen = jobid.TextLen
 
 // The ends of a list.
 const (
@@ -99,7 +100,7 @@ const NeverSync = aof.No
 
 // Errors of the methods of Node. *Shortage is another one.
 var (
-	ErrBadID         = store.ErrBadID
+	ErrBadID         = jobid.ErrBadID
 	ErrPaused        = store.ErrPaused
 	ErrMaxLen        = store.ErrMaxLen
 	ErrTooManyQueues = store.ErrTooManyQueues
@@ -117,8 +118,8 @@ var (
 	ErrNotEmpty      = aof.ErrNotEmpty
 )
 
-// ParseID parses the text form of a job id; see store.ParseID.
-func ParseID(text []byte) (id ID, ok bool, err error) { return store.ParseID(text) }
+// ParseID parses the text form of a job id; see jobid.Parse.
+func ParseID(text []byte) (id ID, ok bool, err error) { return jobid.Parse(text) }
 
 // ParsePolicy returns the policy with that name: always, everysec or no.
 func ParsePolicy(name string) (Policy, bool) { return aof.ParsePolicy(name) }

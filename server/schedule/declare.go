@@ -92,7 +92,7 @@ func (s *Scheduler) setText(st Store, name, text string, times *cron.Times, guar
 			case !done:
 			case keepProgress:
 				stored.Text, stored.At = text, at
-				t.AmendSchedule(now, stored, fx)
+				t.AmendSchedule(stored, fx)
 			default:
 				room = t.SetSchedule(at, name, text, wall, fx)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // fakeNode implements Node and Table, with virtual time. It keeps the jobs that were added, and no others.
@@ -127,7 +128,7 @@ func (n *fakeNode) AddJob(spec *store.Spec) (id store.ID, waits bool, err error)
 	}
 	n.jobs = append(n.jobs, fakeJob{spec, n.SystemTime()})
 	n.now += n.addTime
-	spec.ID = store.NewID(0, [2]uint64{uint64(len(n.jobs)), uint64(len(n.jobs))}, [4]byte{1}, 60, false)
+	spec.ID = jobid.New(0, [2]uint64{uint64(len(n.jobs)), uint64(len(n.jobs))}, [4]byte{1}, 60, false)
 	if n.waits {
 		n.waiting[spec.ID] = spec
 	}
@@ -155,9 +156,9 @@ func (n *fakeNode) SetSchedule(now int64, name, text string, wall int64, _ *stor
 	return true
 }
 
-func (n *fakeNode) AmendSchedule(_ int64, sc store.Schedule, _ *store.Effects) { n.table[sc.Name] = sc }
+func (n *fakeNode) AmendSchedule(sc store.Schedule, _ *store.Effects) { n.table[sc.Name] = sc }
 
-func (n *fakeNode) NoteRun(_ int64, name string, ran int64, _ *store.Effects) {
+func (n *fakeNode) NoteRun(name string, ran int64, _ *store.Effects) {
 	sc := n.table[name]
 	sc.Ran, sc.Runs = ran, sc.Runs+1
 	n.table[name] = sc

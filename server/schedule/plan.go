@@ -112,7 +112,7 @@ func (s *Scheduler) restoreProgress(stored, had store.Schedule) {
 	// Without space in the log, another node does it.
 	_ = s.node.Update(had.Name, len(had.Text), true, func(t Table, now int64, fx *store.Effects) {
 		if t.ScheduleOf(had.Name) == stored {
-			t.AmendSchedule(now, had, fx)
+			t.AmendSchedule(had, fx)
 		}
 	})
 }

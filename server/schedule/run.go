@@ -235,10 +235,10 @@ func (r *run) announce(counts bool) {
 		switch stored := t.ScheduleOf(name); {
 		case stored.Text != text, r.overtaken(stored.Ran):
 		case counts:
-			t.NoteRun(now, name, r.upTo, fx)
+			t.NoteRun(name, r.upTo, fx)
 		default:
 			stored.Ran = r.upTo
-			t.AmendSchedule(now, stored, fx)
+			t.AmendSchedule(stored, fx)
 		}
 	})
 }

@@ -20,8 +20,8 @@ const never = math.MaxInt64
 type Table interface {
 	ScheduleOf(name string) store.Schedule
 	SetSchedule(now int64, name, text string, wall int64, fx *store.Effects) (ok bool)
-	AmendSchedule(now int64, sc store.Schedule, fx *store.Effects)
-	NoteRun(now int64, name string, ran int64, fx *store.Effects)
+	AmendSchedule(sc store.Schedule, fx *store.Effects)
+	NoteRun(name string, ran int64, fx *store.Effects)
 }
 
 // Store reads and changes the stored schedules.

@@ -132,7 +132,7 @@ func (p *Pop) none(r *resp.Reply) {
 func (s *Session) take(queue []byte, side node.Side, count int) (got int, err error) {
 	limit, first := len(s.Reply.B)+s.ReplyLimit(), len(s.sent)
 	return s.Node.Fetch([][]byte{queue}, node.Taking{Side: side}, count, &s.Logged, func(j *node.Job) bool {
-		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
+		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
 		s.AddBody(j.Body)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
 		s.sent = append(s.sent, d)

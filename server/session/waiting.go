@@ -63,7 +63,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	s.Reply.Array(req.Count)
 	head := len(s.Reply.B) - from
 	got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, func(j *node.Job) bool {
-		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, start: s.sentBytes + uint64(len(s.Reply.B))}
+		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, start: s.sentBytes + uint64(len(s.Reply.B))}
 		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
 		s.sent = append(s.sent, d)
@@ -151,7 +151,7 @@ func (w *waiter) Deliver(j *node.Job) {
 		w.reply.Bulk(j.Body)
 		return
 	}
-	d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.Turn, popped: w.pop != nil, start: uint64(len(w.reply.B))}
+	d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: w.pop != nil, start: uint64(len(w.reply.B))}
 	if w.pop != nil {
 		w.pop.from = j.Queue
 		w.reply.Bulk(j.Body)
@@ -337,7 +337,7 @@ func WriteJob(r *resp.Reply, queue string, j *node.Job, with Extras) {
 		r.BulkString("nacks")
 		r.Int(int64(j.Nacks))
 		r.BulkString("additional-deliveries")
-		r.Int(int64(j.Extra))
+		r.Int(int64(j.Redeliveries))
 	}
 	if with.Token {
 		r.BulkString("token")

@@ -50,3 +50,6 @@ func FreeBody(b []byte) {
 		bodies[(len(b)+bodyStep-1)/bodyStep].Put(&b)
 	}
 }
+
+// StringCost returns what the runtime allocates for a string of n bytes, about.
+func StringCost(n int) int64 { return int64(n+n/16+15) &^ 15 }

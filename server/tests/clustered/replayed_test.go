@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/tests/servertest"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // framesOf splits the recorded bytes of a link into frames.
@@ -114,7 +114,7 @@ func recordTraffic(t *testing.T) *traffic {
 				switch typ := typeOf(f); {
 				case typ == helloFrame:
 					tr.hellos[at] = f
-				case typ >= byte(store.MsgReplJob) && at == 0:
+				case typ >= byte(wire.KindReplJob) && at == 0:
 					tr.sent = append(tr.sent, f)
 				}
 			}
@@ -136,12 +136,12 @@ func recordTraffic(t *testing.T) *traffic {
 func TestReplayedFrames(t *testing.T) {
 	t.Parallel()
 	tr := recordTraffic(t)
-	kinds := map[store.Kind]int{}
+	kinds := map[wire.Kind]int{}
 	for _, f := range tr.sent {
-		kinds[store.Kind(typeOf(f))]++
+		kinds[wire.Kind(typeOf(f))]++
 	}
 	t.Logf("%d frames: %v", len(tr.sent), kinds)
-	for _, k := range []store.Kind{store.MsgReplJob, store.MsgGotJob, store.MsgSetAck, store.MsgYourJob, store.MsgNeedJobs} {
+	for _, k := range []wire.Kind{wire.KindReplJob, wire.KindGotJob, wire.KindSetAck, wire.KindYourJob, wire.KindNeedJobs} {
 		require.NotZero(t, kinds[k], k)
 	}
 	seed := rand.Uint64()

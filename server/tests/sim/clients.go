@@ -53,7 +53,7 @@ type delivery struct {
 // node holds a lock.
 func (c *clients) newDelivery(p *proc, v *store.Job) delivery {
 	c.deliveredAt[v.ID] = append(c.deliveredAt[v.ID], c.s.now)
-	d := delivery{id: v.ID, queue: v.Queue, body: string(v.Body), lease: v.NextQueue, turn: v.Turn, token: v.Token, sentAt: c.s.now, by: p, boot: p.boot}
+	d := delivery{id: v.ID, queue: v.Queue, body: string(v.Body), lease: v.NextQueue, turn: v.DeliverySeq, token: v.Token, sentAt: c.s.now, by: p, boot: p.boot}
 	j := cmp.Or(c.find(v.ID), c.newcomer)
 	if j == nil {
 		return d // checkDelivery fails

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -15,11 +15,11 @@ func (s *sim) checkFigures() {
 	for end := s.now + figuresTime; ; s.advance(s.now + second) {
 		totals, wrong := s.countJobs(), ""
 		for _, name := range s.clients.queues() {
-			first, _, _ := s.procs[0].node.ClusterQueue(name)
+			first, _, _ := s.procs[0].node.ClusterStats().Queue(name)
 			for _, p := range s.procs {
-				got, nodes, _ := p.node.ClusterQueue(name)
+				got, nodes, _ := p.node.ClusterStats().Queue(name)
 				t := totals[string(name)]
-				if got != first || got.Queued != t.queued || got.Dead < t.dead || got.Dead > t.dead+t.doubtful || nodes != len(s.procs) && got != (node.QueueFigures{}) {
+				if got != first || got.Queued != t.queued || got.Dead < t.dead || got.Dead > t.dead+t.doubtful || nodes != len(s.procs) && got != (stats.Queue{}) {
 					wrong = string(name)
 				}
 			}
@@ -30,7 +30,7 @@ func (s *sim) checkFigures() {
 		if s.violates("figures", nil, wrong != "") {
 			var said []node.QueueFigures
 			for _, p := range s.procs {
-				got, _, _ := p.node.ClusterQueue([]byte(wrong))
+				got, _, _ := p.node.ClusterStats().Queue([]byte(wrong))
 				said = append(said, got)
 			}
 			s.fail("figures", nil, "queue %s has %+v, but the nodes say %+v", wrong, totals[wrong], said)

@@ -2,9 +2,10 @@ package sim
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // writeHistory writes a line if the history of this job is wanted.
@@ -46,25 +47,21 @@ func (c *clients) writeMessage(l *link, data []byte, arrives bool) {
 	}
 }
 
-// details returns the fields of a message that are set.
-func details(m *store.Message) string {
+// details returns the fields of a message that are set, without those that the history has anyway.
+func details(m wire.Envelope) string {
+	v := reflect.ValueOf(m.Message).Elem()
 	var list []string
-	for i, name := range []string{"known", "forced", "waiting", "backing off", "ending"} { // in the order of store.FlagKnown
-		if m.Flags>>i&1 != 0 {
-			list = append(list, name)
+	for _, field := range reflect.VisibleFields(v.Type()) {
+		switch value := v.FieldByIndex(field.Index); {
+		case value.IsZero(), field.Name == "Node": // its number is not that of the simulation
+		case value.Kind() == reflect.Bool:
+			list = append(list, field.Name)
+		case value.CanInt(), value.CanUint():
+			list = append(list, fmt.Sprint(field.Name, " ", value))
 		}
 	}
-	if m.Left != 0 {
-		list = append(list, fmt.Sprintf("%d ms left", m.Left))
+	if m.Token != 0 {
+		list = append(list, fmt.Sprint("token ", m.Token))
 	}
-	if m.Number != 0 {
-		list = append(list, fmt.Sprintf("number %d", m.Number))
-	}
-	if m.Turn != 0 {
-		list = append(list, fmt.Sprintf("turn %d", m.Turn))
-	}
-	if len(list) == 0 {
-		return ""
-	}
-	return ": " + strings.Join(list, ", ")
+	return fmt.Sprintf(" (%s: %s)", v.Type().Name(), strings.Join(list, ", "))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file follows the copies of each job: which nodes have got one, which have lost it, and when that is repaired.
@@ -27,8 +28,8 @@ func (j *job) holder(p *proc) *holder {
 }
 
 // bringsCopy reports whether messages of a kind give the receiver a copy of a job.
-func bringsCopy(k store.Kind) bool {
-	return k == store.MsgReplJob || k == store.MsgYourJob || k == store.MsgMoved
+func bringsCopy(k wire.Kind) bool {
+	return k == wire.KindReplJob || k == wire.KindYourJob || k == wire.KindMoved
 }
 
 // jobIn returns the job that a frame is about, or nil.
@@ -43,10 +44,10 @@ func (c *clients) jobIn(frame []byte) *job {
 // notePost is called when a node sends a frame to another one.
 func (c *clients) notePost(from, to *proc, frame []byte) {
 	kind := frameKind(frame)
-	if kind == store.MsgDropped {
+	if kind == wire.KindDropped {
 		c.noteHandOver(from, frame)
 	}
-	if !bringsCopy(kind) && kind != store.MsgSetAck {
+	if !bringsCopy(kind) && kind != wire.KindSetAck {
 		return
 	}
 	m, err := decodeFrame(frame)
@@ -57,11 +58,11 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	if j == nil {
 		return
 	}
-	if kind == store.MsgYourJob {
+	if kind == wire.KindYourJob {
 		delete(c.lostRequests, wait{j.queue, to, from})
 	}
 	j.holder(from)
-	if kind == store.MsgSetAck && m.Holders.Empty() {
+	if _, orphan := m.Message.(*wire.OrphanAck); orphan {
 		j.orphanAck = true
 	}
 	if bringsCopy(kind) || from.stopping { // a node that stops leaves its acknowledgements to another one
@@ -71,11 +72,11 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 
 // watchCopy calls receive, which gives a frame to a node. It notes if the node gets or drops a copy because of that.
 func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
-	var m *store.Message
-	if kind := frameKind(frame); bringsCopy(kind) || kind == store.MsgSetAck {
+	var m wire.Envelope
+	if kind := frameKind(frame); bringsCopy(kind) || kind == wire.KindSetAck {
 		m, _ = decodeFrame(frame) // the node complains about a bad frame
 	}
-	if m == nil || c.find(m.ID) == nil {
+	if m.Message == nil || c.find(m.ID) == nil {
 		receive()
 		return
 	}
@@ -85,12 +86,13 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 		h.copyAt, h.last = c.s.now, delivery{}
 	}
 	checkStale := func(string, bool) {}
-	orphan := m.Kind == store.MsgSetAck && m.Holders.Empty() && m.Token != 0 && !j.ackSent
+	ack, orphan := m.Message.(*wire.OrphanAck)
+	orphan = orphan && ack.Token != 0 && !j.ackSent
 	if orphan {
-		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: m.Token})
+		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: ack.Token})
 	}
 	receive()
-	ended := m.Kind == store.MsgSetAck && had && !p.hasLive(m.ID)
+	ended := m.Kind == wire.KindSetAck && had && !p.hasLive(m.ID)
 	if checkStale("ACKJOB at another node", ended); !ended {
 		return
 	}
@@ -161,7 +163,7 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 		return
 	}
 	j := c.byID[m.ID]
-	if j == nil || j.settled() || m.Holders.Empty() { // without holders, it never had a copy
+	if j == nil || j.settled() || m.Message.(*wire.Dropped).Holders.Empty() { // without holders, it never had a copy
 		return
 	}
 	if j.handedOverBy == p && j.handedOverAt == c.s.now {
@@ -275,7 +277,7 @@ func (c *clients) noteMisdelivery(l *link, frame []byte) {
 	}
 	c.writeHistory(j, "fault: %v from node %d to node %d is misdelivered", frameKind(frame), l.from.num, l.to.num)
 	j.faults.note(misdelivery, c.s.now+longestMisdelivery+newsTime)
-	if frameKind(frame) == store.MsgYourJob {
+	if frameKind(frame) == wire.KindYourJob {
 		c.lostRequests[wait{j.queue, l.to, l.from}] = true
 	}
 }

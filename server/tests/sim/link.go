@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // dial connects after some time, and tries again until it succeeds. It replaces an earlier attempt.
@@ -132,11 +133,11 @@ func mayMisdeliver(data []byte) bool {
 }
 
 // frameKind returns the kind of the message in a frame.
-func frameKind(data []byte) store.Kind { return store.Kind(data[replication.FrameOverhead-1]) }
+func frameKind(data []byte) wire.Kind { return wire.Kind(data[replication.FrameOverhead-1]) }
 
 // decodeFrame returns the message in a frame. The numbers of nodes in it have no meaning.
-func decodeFrame(data []byte) (*store.Message, error) {
-	return store.DecodeMessage(frameKind(data), data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
+func decodeFrame(data []byte) (wire.Envelope, error) {
+	return wire.Decode(frameKind(data), data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
 }
 
 const longestMisdelivery = 2 * second

@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 const (
@@ -268,7 +269,7 @@ func (ls *links) State(id store.NodeID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong}
 	if l.up {
 		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), uint64(l.to.boot)
-		st.Kinds = uint8(store.LastKind)
+		st.Kinds = uint8(wire.LastKind)
 		if l.to.alive {
 			st.MemoryUsed, st.MemoryMax = l.to.node.Used(), l.to.maxMemory
 		}
@@ -300,7 +301,7 @@ func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) 
 		l.reset()
 		return false
 	}
-	if frameKind(frames) == store.MsgFigures {
+	if frameKind(frames) == wire.KindStats {
 		s.net.figuresMessages++
 		s.net.figuresBytes += int64(len(frames))
 	} else {

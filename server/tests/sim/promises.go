@@ -1,6 +1,9 @@
 package sim
 
-import "github.com/disqo/disqo/store"
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // A node that says GOTJOB has promised to hold a copy. If its log is synced for each reply, it has that copy after
 // every crash. A copy that is lost would soon be replaced, so the simulator checks each promise by itself.
@@ -8,17 +11,17 @@ import "github.com/disqo/disqo/store"
 // notePromise is called when a message arrives. DROPPED ends a promise, and so does giving an at-most-once job away.
 func (c *clients) notePromise(from *proc, data []byte) {
 	kind := frameKind(data)
-	if kind != store.MsgGotJob && kind != store.MsgDropped && kind != store.MsgYourJob || !from.alwaysSyncs() {
+	if kind != wire.KindGotJob && kind != wire.KindDropped && kind != wire.KindYourJob || !from.alwaysSyncs() {
 		return
 	}
 	m, err := decodeFrame(data)
-	if err != nil || c.byID[m.ID] == nil || kind == store.MsgYourJob && !m.ID.AtMostOnce() {
+	if err != nil || c.byID[m.ID] == nil || kind == wire.KindYourJob && !m.ID.AtMostOnce() {
 		return
 	}
 	if from.promised == nil {
 		from.promised = map[*job]bool{}
 	}
-	from.promised[c.byID[m.ID]] = kind == store.MsgGotJob
+	from.promised[c.byID[m.ID]] = kind == wire.KindGotJob
 }
 
 // rememberPromises is called before a process crashes.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 )
 
@@ -20,7 +21,7 @@ const (
 func (c *clients) addSchedule() {
 	p := c.s.procs[0]
 	p.on(p.boot, func() {
-		s := &node.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery), Add: [][]byte{[]byte(c.queueName(0))}}
+		s := &schedule.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery), Add: [][]byte{[]byte(c.queueName(0))}}
 		_ = p.node.SetSchedule(s, nil, &node.LogPos{}) // a full log returns an error
 	})
 }
@@ -74,7 +75,7 @@ func (c *clients) endSchedule() {
 		}
 	}
 	const want = scheduleCheck / second / scheduleEvery
-	known := p.node.HasSchedule(scheduleName) // all nodes may have lost it
+	known := p.node.Scheduler().Has(scheduleName) // all nodes may have lost it
 	if known && c.s.profile.misdelivered == 0 && (n < want-1 || n > want+2) {
 		c.s.fail("schedule", nil, "the schedule has run %d times in %d s, not %d times", n, scheduleCheck/second, want)
 	}

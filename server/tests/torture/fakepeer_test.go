@@ -16,6 +16,8 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // fakePeer is a broker whose only peer is down, and a test that acts as this peer. Without cluster-secret the broker
@@ -27,27 +29,27 @@ type fakePeer struct {
 	self, id store.NodeID // the IDs of the broker and the peer
 
 	mu       sync.Mutex
-	messages map[store.Kind][][]byte // what the broker sent to the peer
+	messages map[wire.Kind][][]byte // what the broker sent to the peer
 }
 
 func newFakePeer(t *testing.T, directives ...string) *fakePeer {
 	t.Helper()
 	a, b := twoBrokers(t, append(directives, "--cluster-node-timeout", "60000")...)
-	l := &fakePeer{p: a, c: a.Dial(t), bus: busAddr(t, a), messages: map[store.Kind][][]byte{}}
+	l := &fakePeer{p: a, c: a.Dial(t), bus: busAddr(t, a), messages: map[wire.Kind][][]byte{}}
 	at := busAddr(t, b)
 	l.self, l.id = nodeID(t, l.c.Self().ID), nodeID(t, b.Dial(t).Self().ID)
 	b.Kill(t)
 	listenAs(t, at, l.id[:], func(typ byte, payload []byte) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.messages[store.Kind(typ)] = append(l.messages[store.Kind(typ)], payload)
+		l.messages[wire.Kind(typ)] = append(l.messages[wire.Kind(typ)], payload)
 	})
 	servertest.Until(t, "the broker has a link to the fake peer", waitTimeout, func() bool { return l.received(linkHello) > 0 && l.c.Linked(1) })
 	return l
 }
 
 // received returns how many messages of a kind the peer received.
-func (l *fakePeer) received(k store.Kind) int {
+func (l *fakePeer) received(k wire.Kind) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.messages[k])
@@ -80,11 +82,11 @@ func (l *fakePeer) messagesAbout(t *testing.T, job, queue string) (list []*messa
 func TestPeerWithDamagedFrames(t *testing.T) {
 	l := newFakePeer(t)
 	job := l.c.Job("mine", "body", "REPLICATE", "1")
-	good := (&message{kind: store.MsgNeedJobs, queue: "none", count: 1}).frame()
+	good := (&message{kind: wire.KindNeedJobs, queue: "none", count: 1}).frame()
 	length := func(n uint32) []byte {
-		return append(binary.LittleEndian.AppendUint32(nil, n), 0, 0, 0, 0, 1, byte(store.MsgDelJob))
+		return append(binary.LittleEndian.AppendUint32(nil, n), 0, 0, 0, 0, 1, byte(wire.KindDelJob))
 	}
-	flipped := (&message{kind: store.MsgDelJob, id: binaryID(t, job)}).frame()
+	flipped := (&message{kind: wire.KindDelJob, id: binaryID(t, job)}).frame()
 	flipped[4] ^= 1
 	const most = 513 << 20 // see package replication: the largest job with everything around it
 	before := measureUsage(t, l.p, l.c)
@@ -98,9 +100,9 @@ func TestPeerWithDamagedFrames(t *testing.T) {
 		{"length 2^31", "a frame's length is 2147483648", length(1 << 31)},
 		{"length 2^32-1", "a frame's length is 4294967295", length(math.MaxUint32)},
 		{"checksum", "checksum", flipped},
-		{"version 0", "version 0", frameOf(0, byte(store.MsgDelJob), flipped[10:])},
-		{"version 3", "version 3", frameOf(3, byte(store.MsgDelJob), flipped[10:])},
-		{"version 255", "version 255", frameOf(255, byte(store.MsgDelJob), flipped[10:])},
+		{"version 0", "version 0", frameOf(0, byte(wire.KindDelJob), flipped[10:])},
+		{"version 3", "version 3", frameOf(3, byte(wire.KindDelJob), flipped[10:])},
+		{"version 255", "version 255", frameOf(255, byte(wire.KindDelJob), flipped[10:])},
 		{"hello again", "type 1", linkFrame(linkHello, helloOf(l.id[:], clusterName))},
 		{"pong", "type 3", linkFrame(linkPong, make([]byte, 8))},
 		{"bye", "so long", linkFrame(linkBye, []byte("so long"))},
@@ -140,14 +142,14 @@ func TestPeerWithWrongCounts(t *testing.T) {
 	for _, typ := range []byte{7, 8, 9} { // reserved for later versions of links
 		frames = append(frames, linkFrame(typ, []byte("x")))
 	}
-	for typ := int(store.LastKind) + 1; typ <= 255; typ++ {
+	for typ := int(wire.LastKind) + 1; typ <= 255; typ++ {
 		frames = append(frames, linkFrame(byte(typ), []byte(strings.Repeat("x", typ))))
 	}
 	p.send(t, frames...)
 	p.sync(t)
 	refused, unknown := l.messageErrors(t)
 	require.Equal(t, 0, refused)
-	require.Equal(t, 255-int(store.LastKind), unknown)
+	require.Equal(t, 255-int(wire.LastKind), unknown)
 
 	frames = frames[:0]
 	for _, m := range l.messagesAbout(t, ids[0], "mine") {
@@ -219,8 +221,8 @@ func TestPeerWithWrongCounts(t *testing.T) {
 		}
 	}
 	job := func(change func(m *message)) {
-		for _, k := range []store.Kind{store.MsgReplJob, store.MsgYourJob} {
-			m := l.messagesAbout(t, ids[0], "mine")[k-store.MsgReplJob]
+		for _, k := range []wire.Kind{wire.KindReplJob, wire.KindYourJob} {
+			m := l.messagesAbout(t, ids[0], "mine")[k-wire.KindReplJob]
 			change(m)
 			p.send(t, m.frame())
 			sent++
@@ -285,9 +287,9 @@ func TestPeerWithExtremeValues(t *testing.T) {
 			*j = jobPart{math.MaxInt64, last, last, math.MaxUint32, math.MaxUint32, math.MaxUint16, ""}
 		},
 	} {
-		for _, k := range []store.Kind{store.MsgReplJob, store.MsgYourJob} {
-			m := l.messagesAbout(t, ids[0], "theirs")[k-store.MsgReplJob]
-			m.id = store.NewID(store.Hash16([]byte("theirs")), [2]uint64{rng.Uint64(), rng.Uint64()}, [4]byte(l.id[:4]), 86_400, false)
+		for _, k := range []wire.Kind{wire.KindReplJob, wire.KindYourJob} {
+			m := l.messagesAbout(t, ids[0], "theirs")[k-wire.KindReplJob]
+			m.id = jobid.New(store.Hash16([]byte("theirs")), [2]uint64{rng.Uint64(), rng.Uint64()}, [4]byte(l.id[:4]), 86_400, false)
 			change(&m.job)
 			p.send(t, m.frame(), m.frame())
 			copies++
@@ -311,10 +313,10 @@ func TestPeerWithExtremeValues(t *testing.T) {
 
 	used := cpu(t, l.p)
 	var from uint32
-	for k, n := range map[store.Kind]int{store.MsgHolders: 4096, store.MsgSetAck: 1000} {
-		m := l.messagesAbout(t, ids[1], "mine")[k-store.MsgReplJob]
+	for k, n := range map[wire.Kind]int{wire.KindHolders: 4096, wire.KindSetAck: 1000} {
+		m := l.messagesAbout(t, ids[1], "mine")[k-wire.KindReplJob]
 		m.id = binaryID(t, ids[1])
-		if k == store.MsgSetAck { // about an unknown job
+		if k == wire.KindSetAck { // about an unknown job
 			m.id[5]++
 		}
 		m.holders = inventedIDs(n, &from)
@@ -325,14 +327,14 @@ func TestPeerWithExtremeValues(t *testing.T) {
 	}
 	require.Less(t, cpu(t, l.p)-used, 10*time.Second)
 
-	m := &message{kind: store.MsgNeedJobs, queue: "mine", count: math.MaxUint32}
+	m := &message{kind: wire.KindNeedJobs, queue: "mine", count: math.MaxUint32}
 	p.send(t, m.frame())
 	p.sync(t)
-	servertest.Until(t, "the broker gives jobs away", waitTimeout, func() bool { return l.received(store.MsgYourJob) >= jobs/4 })
-	given := l.received(store.MsgYourJob)
+	servertest.Until(t, "the broker gives jobs away", waitTimeout, func() bool { return l.received(wire.KindYourJob) >= jobs/4 })
+	given := l.received(wire.KindYourJob)
 	t.Logf("NEEDJOBS for 2^32-1 of %d jobs: it gave %d away", jobs, given)
 	require.LessOrEqual(t, given, store.MostGiven)
-	p.send(t, (&message{kind: store.MsgNeedJobs, queue: "mine", count: 0}).frame())
+	p.send(t, (&message{kind: wire.KindNeedJobs, queue: "mine", count: 0}).frame())
 	p.sync(t)
 	_ = p.Close()
 
@@ -362,7 +364,7 @@ func TestPeerThatInventsNodes(t *testing.T) {
 	used := cpu(t, l.p)
 	var from uint32
 	for range 8 {
-		p.send(t, (&message{kind: store.MsgHolders, id: id, holders: inventedIDs(4096, &from)}).frame())
+		p.send(t, (&message{kind: wire.KindHolders, id: id, holders: inventedIDs(4096, &from)}).frame())
 		p.sync(t)
 	}
 	used = cpu(t, l.p) - used
@@ -376,17 +378,17 @@ func TestPeerThatInventsNodes(t *testing.T) {
 // Long names of invented queues use little memory beside the memory that maxmemory limits.
 func TestPeerWithLongNames(t *testing.T) {
 	t.Parallel()
-	for _, k := range []store.Kind{store.MsgNeedJobs, store.MsgPause} {
+	for _, k := range []wire.Kind{wire.KindNeedJobs, wire.KindPause} {
 		t.Run(k.String(), func(t *testing.T) {
 			l := newFakePeer(t, "--maxmemory", "16mb")
 			before := measureUsage(t, l.p, l.c)
 			p := l.dial(t)
 			for i := range 3000 {
-				m := &message{kind: k, flags: store.FlagWaiting, count: 1, queue: fmt.Sprintf("%05d", i) + strings.Repeat("x", 60_000)}
+				m := &message{kind: k, count: 1, queue: fmt.Sprintf("%05d", i) + strings.Repeat("x", 60_000)}
 				p.send(t, m.frame())
 			}
 			p.sync(t)
-			p.send(t, (&message{kind: store.MsgPause, count: 1, queue: "mine"}).frame())
+			p.send(t, (&message{kind: wire.KindPause, count: 1, queue: "mine"}).frame())
 			p.sync(t)
 			require.Equal(t, "+in\r\n", l.c.Do("PAUSE", "mine", "state"), "a queue with a normal name still works")
 			_ = p.Close()

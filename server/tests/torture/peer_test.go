@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The types of frames, see replication/frame.go.
@@ -158,7 +160,7 @@ func answer(nc net.Conn, id []byte, got func(typ byte, payload []byte)) error {
 
 // message is a message about a job or a queue, see store/message.go. It is encoded as it is, even if it makes no sense.
 type message struct {
-	kind    store.Kind
+	kind    wire.Kind
 	flags   byte
 	turn    byte
 	id      store.ID
@@ -187,21 +189,21 @@ const (
 	partJob
 )
 
-var partsOf = map[store.Kind]byte{
-	store.MsgReplJob: partNumber | partHolders | partJob | partCounts, store.MsgYourJob: partNumber | partHolders | partJob | partCounts,
-	store.MsgEnqueue: partState | partNumber, store.MsgWillQueue: partNumber, store.MsgQueued: partState | partNumber | partCounts,
-	store.MsgLeased: partState | partNumber | partHolders, store.MsgWorking: partState | partNumber | partHolders,
-	store.MsgSetAck: partHolders, store.MsgHolders: partHolders, store.MsgDropped: partHolders,
-	store.MsgNeedJobs: partQueue, store.MsgPause: partQueue, store.MsgPurge: partState | partQueue,
-	store.MsgUpdate: partCounts | partHolders, store.MsgGotUpdate: partCounts | partHolders,
-	store.MsgAbsent: partNumber | partHolders, store.MsgSurplus: partHolders,
+var partsOf = map[wire.Kind]byte{
+	wire.KindReplJob: partNumber | partHolders | partJob | partCounts, wire.KindYourJob: partNumber | partHolders | partJob | partCounts,
+	wire.KindEnqueue: partState | partNumber, wire.KindWillQueue: partNumber, wire.KindQueued: partState | partNumber | partCounts,
+	wire.KindLeased: partState | partNumber | partHolders, wire.KindWorking: partState | partNumber | partHolders,
+	wire.KindSetAck: partHolders, wire.KindHolders: partHolders, wire.KindDropped: partHolders,
+	wire.KindNeedJobs: partQueue, wire.KindPause: partState | partQueue, wire.KindPurge: partState | partQueue,
+	wire.KindUpdate: partCounts | partHolders, wire.KindGotUpdate: partCounts | partHolders,
+	wire.KindAbsent: partNumber | partHolders, wire.KindSurplus: partHolders,
 }
 
 // kinds returns all kinds of messages about jobs and queues. FIGURES and PUBLISH have other forms, which tests of
 // package node cover.
-func kinds() (list []store.Kind) {
-	for k := store.MsgReplJob; k.Known(); k++ {
-		if k != store.MsgFigures && k != store.MsgPublish {
+func kinds() (list []wire.Kind) {
+	for k := wire.KindReplJob; k.Known(); k++ {
+		if k != wire.KindStats && k != wire.KindPublish {
 			list = append(list, k)
 		}
 	}
@@ -246,7 +248,7 @@ func (m *message) frame() []byte { return linkFrame(byte(m.kind), m.payload()) }
 // binaryID returns the ID of a job in the binary form of messages.
 func binaryID(t *testing.T, text string) store.ID {
 	t.Helper()
-	id, ok, err := store.ParseID([]byte(text))
+	id, ok, err := jobid.Parse([]byte(text))
 	require.NoError(t, err)
 	require.True(t, ok)
 	return id

@@ -1,4 +1,4 @@
-package store
+package jobid
 
 import (
 	"strings"
@@ -28,14 +28,14 @@ func TestIDText(t *testing.T) {
 		{86400, false, "05a1"}, {86400, true, "05a0"}, {1, false, "0001"}, {1, true, "0000"},
 		{3600, false, "003d"}, {65535, false, "0445"}, {2e9, false, "ffff"}, {2e9, true, "fffe"},
 	} {
-		id := NewID(Hash16([]byte("mail")), [2]uint64{0x0123456789abcdef, 42}, node, c.ttl, c.once)
+		id := New(Hash16([]byte("mail")), [2]uint64{0x0123456789abcdef, 42}, node, c.ttl, c.once)
 		text := id.String()
-		require.Len(t, text, IDLen)
+		require.Len(t, text, TextLen)
 		require.Equal(t, "D-deadbeef-", text[:11])
 		require.Equal(t, "-"+c.tag, text[35:])
 		require.Equal(t, c.once, id.AtMostOnce())
 		require.Equal(t, Hash16([]byte("mail")), id.Hash())
-		back, ok, err := ParseID([]byte(text))
+		back, ok, err := Parse([]byte(text))
 		require.NoError(t, err)
 		require.True(t, ok)
 		require.Equal(t, id, back)
@@ -46,7 +46,7 @@ func TestParseIDShapes(t *testing.T) {
 	t.Parallel()
 	good := "D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1"
 	for _, bad := range []string{"", "bad", good[:39], good + "x", "d" + good[1:], strings.Replace(good, "A-05", "A_05", 1), "D_" + good[2:]} {
-		_, ok, err := ParseID([]byte(bad))
+		_, ok, err := Parse([]byte(bad))
 		require.ErrorIs(t, err, ErrBadID, bad)
 		require.False(t, ok)
 	}
@@ -55,7 +55,7 @@ func TestParseIDShapes(t *testing.T) {
 		good[:36] + "zzzz", good[:36] + "05A1", "D-0000000G" + good[10:], "D-ABCDEF00" + good[10:],
 		good[:11] + "\n" + good[12:], good[:11] + "=" + good[12:],
 	} {
-		_, ok, err := ParseID([]byte(odd))
+		_, ok, err := Parse([]byte(odd))
 		require.NoError(t, err, odd)
 		require.False(t, ok, odd)
 	}
@@ -66,7 +66,7 @@ func FuzzID(f *testing.F) {
 	f.Add([]byte("D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-zzzz"))
 	f.Add([]byte("bad"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		id, ok, err := ParseID(text)
+		id, ok, err := Parse(text)
 		if ok {
 			require.NoError(t, err)
 			require.Equal(t, string(text), id.String())

@@ -1,4 +1,4 @@
-package store
+package jobid
 
 import (
 	"encoding/binary"
@@ -24,14 +24,14 @@ func digitValues(digits string) (values [256]int8) {
 	return values
 }
 
-// ParseID reads the text form of an id. It returns ErrBadID if the text does not have the form of an id. ok is false if
+// Parse reads the text form of an id. It returns ErrBadID if the text does not have the form of an id. ok is false if
 // it has the form, but no node can have made such an id: a character is not allowed there. Commands refuse the first,
 // and treat the second like the id of an unknown job.
-func ParseID(text []byte) (id ID, ok bool, err error) {
-	if len(text) != IDLen || text[0] != 'D' || text[1] != '-' || text[10] != '-' || text[35] != '-' {
+func Parse(text []byte) (id ID, ok bool, err error) {
+	if len(text) != TextLen || text[0] != 'D' || text[1] != '-' || text[10] != '-' || text[35] != '-' {
 		return ID{}, false, ErrBadID
 	}
-	t := (*[IDLen]byte)(text)
+	t := (*[TextLen]byte)(text)
 	high, low, ttl := read16(t[2:]), read16(t[6:]), read16(t[36:])
 	all := high | low | ttl
 	for i := range idNode / 3 {
@@ -60,8 +60,8 @@ func write16(d, b []byte) {
 
 // AppendText appends the text form to dst.
 func (id *ID) AppendText(dst []byte) []byte {
-	dst = slices.Grow(dst, IDLen)[:len(dst)+IDLen]
-	t := (*[IDLen]byte)(dst[len(dst)-IDLen:])
+	dst = slices.Grow(dst, TextLen)[:len(dst)+TextLen]
+	t := (*[TextLen]byte)(dst[len(dst)-TextLen:])
 	t[0], t[1], t[10], t[35] = 'D', '-', '-', '-'
 	write16(t[2:], id[idNode:])
 	write16(t[6:], id[idNode+2:])
@@ -74,4 +74,4 @@ func (id *ID) AppendText(dst []byte) []byte {
 }
 
 // String returns the text form.
-func (id ID) String() string { return string(id.AppendText(make([]byte, 0, IDLen))) }
+func (id ID) String() string { return string(id.AppendText(make([]byte, 0, TextLen))) }

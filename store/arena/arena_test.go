@@ -1,4 +1,4 @@
-package store
+package arena
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func TestSizeClasses(t *testing.T) {
 func TestArena(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))
-	var a arena
+	var a Arena
 	type chunk struct {
 		ref  uint32
 		n    int
@@ -37,10 +37,10 @@ func TestArena(t *testing.T) {
 	}
 	var live []chunk
 	free := func(i int) {
-		got := a.get(live[i].ref, live[i].n)
+		got := a.Get(live[i].ref, live[i].n)
 		require.Len(t, got, live[i].n)
 		require.Equal(t, len(got), bytes.Count(got, []byte{live[i].fill}), "overwritten")
-		a.release(live[i].ref)
+		a.Release(live[i].ref)
 		live = slices.Delete(live, i, i+1)
 	}
 	for step := range 30_000 {
@@ -52,7 +52,7 @@ func TestArena(t *testing.T) {
 		if rnd.IntN(10) == 0 {
 			n = rnd.IntN(2 * maxShared)
 		}
-		ref, mem := a.alloc(n)
+		ref, mem := a.Alloc(n)
 		require.Len(t, mem, n)
 		require.Equal(t, n == 0, ref == 0)
 		for i := range mem {
@@ -70,4 +70,28 @@ func TestArena(t *testing.T) {
 		}
 	}
 	require.LessOrEqual(t, kept, numClasses, "at most one empty page a class")
+}
+
+// Whatever is in the header of a page, Verify ends without a panic.
+func TestVerifyFindsDamage(t *testing.T) {
+	t.Parallel()
+	rnd := rand.New(rand.NewPCG(5, 6))
+	for round := range 300 {
+		var a Arena
+		ref, _ := a.Alloc(4)
+		a.Alloc(4)
+		a.Release(ref)
+		_, err := a.Verify()
+		require.NoError(t, err)
+		switch p := a.pages[0]; round % 3 {
+		case 0:
+			p.free = 3 + uint16(rnd.IntN(60_000))
+		case 1:
+			p.class, p.at = 1+uint8(rnd.IntN(255)), rnd.IntN(3)-1
+		case 2:
+			p.bump = 3 + uint16(rnd.IntN(60_000))
+		}
+		_, err = a.Verify()
+		require.ErrorContains(t, err, "page 0")
+	}
 }

@@ -1,16 +1,19 @@
-package store
+// Package jobid has the id of a job: its layout, its text form, and the hash that finds the shard of a queue.
+package jobid
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 )
 
-// IDLen is the length of a job id as text, in bytes.
-const IDLen = 40
+// TextLen is the length of a job id as text, in bytes.
+const TextLen = 40
 
 // ErrBadID says that a text does not have the form of a job id.
-var ErrBadID = errors.New("store: invalid job id format")
+var ErrBadID = errors.New("jobid: invalid job id format")
 
 // ID is a job id in its packed form. As text it has 40 characters:
 //
@@ -45,9 +48,9 @@ func Hash16(queue []byte) uint16 {
 	return uint16(c>>16) ^ uint16(c)
 }
 
-// NewID makes the id of a job from the hash of its queue, 128 random bits and the first four bytes of this node's id.
+// New makes the id of a job from the hash of its queue, 128 random bits and the first four bytes of this node's id.
 // ttl is in seconds.
-func NewID(hash uint16, rnd [2]uint64, node [4]byte, ttl uint32, atMostOnce bool) ID {
+func New(hash uint16, rnd [2]uint64, node [4]byte, ttl uint32, atMostOnce bool) ID {
 	var id ID
 	binary.BigEndian.PutUint16(id[idHash:], hash)
 	binary.BigEndian.PutUint64(id[idRand:], rnd[0])
@@ -67,8 +70,30 @@ func (id *ID) Hash() uint16 { return binary.BigEndian.Uint16(id[idHash:]) }
 // AtMostOnce reports whether the job has RETRY 0.
 func (id *ID) AtMostOnce() bool { return id[idTTL+1]&1 == 0 }
 
-// ttlMinutes returns the TTL that the id names.
-func (id *ID) ttlMinutes() uint16 { return binary.BigEndian.Uint16(id[idTTL:]) }
+// TTLMinutes returns the TTL that the id names.
+func (id *ID) TTLMinutes() uint16 { return binary.BigEndian.Uint16(id[idTTL:]) }
 
-// sum returns the hash for the index. The id has enough random bits for that.
-func (id *ID) sum() uint32 { return binary.LittleEndian.Uint32(id[idRand+4:]) }
+// Sum returns a hash for tables. The id has enough random bits for that.
+func (id *ID) Sum() uint32 { return binary.LittleEndian.Uint32(id[idRand+4:]) }
+
+// Random returns the random bytes of the id. All nodes can make the same random choice with them.
+func (id *ID) Random() *[idRandLen]byte { return (*[idRandLen]byte)(id[idRand:]) }
+
+// Node returns the first bytes of the id of the node that made the job.
+func (id *ID) Node() *[idTTL - idNode]byte { return (*[idTTL - idNode]byte)(id[idNode:]) }
+
+// Compare orders ids.
+func Compare(a, b ID) int { return bytes.Compare(a[:], b[:]) }
+
+// Check returns an error if no node gives this id to such a job.
+func (id *ID) Check(queue []byte, atMostOnce bool) error {
+	switch {
+	case *id == ID{}:
+		return errors.New("an id of zeros")
+	case id.AtMostOnce() != atMostOnce:
+		return fmt.Errorf("retry contradicts the id %s", *id)
+	case id.Hash() != Hash16(queue):
+		return fmt.Errorf("id %s is of another queue", *id)
+	}
+	return nil
+}

@@ -1,4 +1,4 @@
-package store
+package nodeset
 
 import (
 	"math/rand/v2"
@@ -32,7 +32,7 @@ func TestSets(t *testing.T) {
 	for range 500 {
 		a, inA := some()
 		b, inB := some()
-		x, y := SetOf(a...), SetOf(b...)
+		x, y := Of(a...), Of(b...)
 		union := x.Or(y)
 		same(x, inA)
 		same(y, inB)

@@ -1,39 +1,25 @@
-package store
+// Package nodeset has sets of nodes that are small enough for each job to have one.
+package nodeset
 
 import (
-	"encoding/binary"
 	"math/bits"
 	"slices"
 )
 
-// NodeID is the id of a node.
-type NodeID [20]byte
+// ID is the id of a node.
+type ID [20]byte
 
 // Self is the number of this node.
 const Self = 0
 
-// NodeIndex gives each node of the cluster a number, so that a job can name its holders in a few bits. This node has
+// Index gives each node of the cluster a number, so that a job can name its holders in a few bits. This node has
 // the number Self. The numbers are valid in this process only: messages and records have ids. The methods are safe for
 // concurrent use. They are called under the lock of a shard and must not block.
-type NodeIndex interface {
+type Index interface {
 	// Number returns the number of a node, a new one if it has none. It returns false if there are too many nodes.
-	Number(id NodeID) (uint16, bool)
+	Number(id ID) (uint16, bool)
 	// ID returns the node with a number.
-	ID(number uint16) NodeID
-}
-
-// View is what is known of the other nodes at a moment. It does not change after a shard got it.
-type View struct {
-	Reachable Set  // nodes that could hold a copy
-	Linked    Set  // of these, the nodes whose link answers
-	Leavers   Set  // nodes whose link answers, but which leave and take no jobs
-	Known     Set  // all other nodes, reachable or not
-	Full      Set  // of these, nodes that are short of memory and take no copies
-	Lost      Set  // nodes that failed so long ago that their copies are replaced
-	Unheard   Set  // nodes that have restarted and have no link to this one yet: they cannot answer, and what they needed is outdated
-	Complete  bool // this node has all jobs that it ever had
-	Leaving   bool // this node is leaving the cluster
-	Ending    bool // this node is about to stop; see Retire
+	ID(number uint16) ID
 }
 
 // Set is a set of nodes by number. The zero value is empty. Its exported methods do not change it.
@@ -44,8 +30,8 @@ type Set struct {
 
 const setLow = 64
 
-// SetOf returns the set of these nodes.
-func SetOf(numbers ...uint16) (s Set) {
+// Of returns the set of these nodes.
+func Of(numbers ...uint16) (s Set) {
 	for _, n := range numbers {
 		s.add(n)
 	}
@@ -164,8 +150,8 @@ func (s Set) Each(yield func(uint16) bool) {
 	}
 }
 
-// at returns the i-th node. The set must have that many.
-func (s Set) at(i int) (found uint16) {
+// At returns the i-th node. The set must have that many.
+func (s Set) At(i int) (found uint16) {
 	s.Each(func(n uint16) bool {
 		found = n
 		i--
@@ -174,54 +160,8 @@ func (s Set) at(i int) (found uint16) {
 	return found
 }
 
-// maxNodes is how many nodes a message or record names at most. No cluster has more.
-const maxNodes = 1 << 12
+// Parts returns the numbers below 64 as bits, and the others in ascending order. The caller must not change high.
+func (s Set) Parts() (low uint64, high []uint16) { return s.low, s.high }
 
-// appendSet appends the number of nodes, and their ids.
-func appendSet(dst []byte, s Set, index NodeIndex) []byte {
-	left := min(s.Len(), maxNodes)
-	dst = binary.LittleEndian.AppendUint16(dst, uint16(left))
-	s.Each(func(n uint16) bool {
-		if left == 0 {
-			return false
-		}
-		left--
-		id := index.ID(n)
-		dst = append(dst, id[:]...)
-		return true
-	})
-	return dst
-}
-
-// cutSet reads a set from the front of src and returns what follows it. It leaves out nodes for which the index has no
-// number.
-func cutSet(src []byte, index NodeIndex) (s Set, rest []byte, err error) {
-	if len(src) < 2 {
-		return s, nil, corrupt("a set of nodes is cut short")
-	}
-	n := int(binary.LittleEndian.Uint16(src))
-	if src = src[2:]; n > maxNodes || len(src) < n*len(NodeID{}) {
-		return s, nil, corrupt("%d nodes in %d bytes", n, len(src))
-	}
-	for range n {
-		if number, ok := index.Number(NodeID(src)); ok {
-			s.add(number)
-		}
-		src = src[len(NodeID{}):]
-	}
-	s.order()
-	return s, src, nil
-}
-
-// greaterFor decides between two nodes that both have a job. It reports whether a wins. All nodes come to the same
-// result, and it is a different one for each job.
-func greaterFor(a, b NodeID, id *ID) bool {
-	for i := range a {
-		salt := id[idRand+i%idRandLen]
-		x, y := a[i]^salt, b[i]^salt
-		if x != y {
-			return x > y
-		}
-	}
-	return false
-}
+// FromParts is the reverse of Parts.
+func FromParts(low uint64, high []uint16) Set { return Set{low, high} }

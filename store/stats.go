@@ -1,6 +1,6 @@
 package store
 
-// The nodes of a cluster add up their figures. Several nodes hold a job, but only one of them must count it:
+// The nodes of a cluster add up their statistics. Several nodes hold a job, but only one of them must count it:
 //
 //	queued, delayed   the node that has the job in its queue, or will queue it after the delay
 //	leased            the node whose consumer has the job

@@ -1,4 +1,5 @@
-package store
+// Package arena keeps many small byte strings without a pointer for each.
+package arena
 
 import (
 	"math/bits"
@@ -6,13 +7,13 @@ import (
 	"github.com/disqo/disqo/store/memory"
 )
 
-// arena has the bodies of a shard's jobs. It cuts pages into chunks of equal size, one size for each class, after
+// Arena has the bodies of a shard's jobs. It cuts pages into chunks of equal size, one size for each class, after
 // Bonwick's slab allocator (USENIX 1994). So the garbage collector sees one pointer for each page. When the last chunk
 // of a page is freed, the page goes back to the runtime. Bodies that are too large for a page have their own
 // allocation.
 //
 // A ref is a uint32. 0 is none. With largeBit it is an index into large, otherwise a page number and a chunk number.
-type arena struct {
+type Arena struct {
 	pages     []*page
 	freePages []uint32             // numbers of pages that went back to the runtime
 	partial   [numClasses][]uint32 // by class: pages with free chunks
@@ -68,8 +69,8 @@ func classSize(c int) int {
 	return 1<<k + (c%8+1)<<(k-3)
 }
 
-// chunkSize returns how many bytes a body of n bytes takes.
-func chunkSize(n int) int {
+// ChunkSize returns how many bytes a body of n bytes takes.
+func ChunkSize(n int) int {
 	switch {
 	case n == 0:
 		return 0
@@ -79,8 +80,8 @@ func chunkSize(n int) int {
 	return classSize(classOf(n))
 }
 
-// alloc returns a ref and n bytes of memory, which the caller fills.
-func (a *arena) alloc(n int) (uint32, []byte) {
+// Alloc returns a ref and n bytes of memory, which the caller fills.
+func (a *Arena) Alloc(n int) (uint32, []byte) {
 	if n == 0 {
 		return 0, nil
 	}
@@ -107,7 +108,7 @@ func (a *arena) alloc(n int) (uint32, []byte) {
 }
 
 // pageWithSpace returns a page of class c with a free chunk.
-func (a *arena) pageWithSpace(c int) (uint32, *page) {
+func (a *Arena) pageWithSpace(c int) (uint32, *page) {
 	if l := a.partial[c]; len(l) > 0 {
 		num := l[len(l)-1]
 		return num, a.pages[num]
@@ -126,12 +127,12 @@ func (a *arena) pageWithSpace(c int) (uint32, *page) {
 	return num, p
 }
 
-func (a *arena) attach(num uint32, p *page) {
+func (a *Arena) attach(num uint32, p *page) {
 	p.at = len(a.partial[p.class])
 	a.partial[p.class] = append(a.partial[p.class], num)
 }
 
-func (a *arena) detach(p *page) {
+func (a *Arena) detach(p *page) {
 	l := a.partial[p.class]
 	last := l[len(l)-1]
 	l[p.at] = last
@@ -140,7 +141,7 @@ func (a *arena) detach(p *page) {
 	p.at = -1
 }
 
-func (a *arena) allocLarge(n int) (uint32, []byte) {
+func (a *Arena) allocLarge(n int) (uint32, []byte) {
 	mem := memory.Body(n)
 	if k := len(a.freeLarge); k > 0 {
 		i := a.freeLarge[k-1]
@@ -152,11 +153,11 @@ func (a *arena) allocLarge(n int) (uint32, []byte) {
 	return uint32(len(a.large)-1) | largeBit, mem
 }
 
-// full reports whether the arena cannot address another page.
-func (a *arena) full() bool { return len(a.pages) >= maxPages-1 && len(a.freePages) == 0 }
+// Full reports whether the arena cannot address another page.
+func (a *Arena) Full() bool { return len(a.pages) >= maxPages-1 && len(a.freePages) == 0 }
 
-// get returns the n bytes of a ref. They belong to the arena.
-func (a *arena) get(ref uint32, n int) []byte {
+// Get returns the n bytes of a ref. They belong to the arena.
+func (a *Arena) Get(ref uint32, n int) []byte {
 	if ref == 0 {
 		return nil
 	}
@@ -169,9 +170,9 @@ func (a *arena) get(ref uint32, n int) []byte {
 	return p.mem[at : at+n]
 }
 
-// release frees a ref. A page that becomes empty goes back to the runtime, unless it is the only one of its class with
+// Release frees a ref. A page that becomes empty goes back to the runtime, unless it is the only one of its class with
 // free chunks: another body of that size is likely.
-func (a *arena) release(ref uint32) {
+func (a *Arena) Release(ref uint32) {
 	if ref == 0 {
 		return
 	}

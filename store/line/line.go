@@ -1,13 +1,14 @@
-package store
+// Package line keeps the handles of jobs in order, and is fastest when they come and go as in a queue.
+package line
 
 import (
 	"slices"
 	"sort"
 )
 
-// line has jobs in an order. Most come at its end and leave at its front, which takes constant time. It is cut into
+// Line has jobs in an order. Most come at its end and leave at its front, which takes constant time. It is cut into
 // blocks, so a change in the middle moves few jobs.
-type line struct {
+type Line struct {
 	before func(a, b uint32) bool
 	blocks []block // none is empty, unless it is the only one
 	len    int
@@ -31,13 +32,14 @@ const (
 	blockKeep = 32  // a block keeps space for so many, however few it has
 )
 
-func newLine(before func(a, b uint32) bool) *line { return &line{before: before} }
+// New returns an empty line with an order.
+func New(before func(a, b uint32) bool) *Line { return &Line{before: before} }
 
 // Len returns the number of jobs.
-func (l *line) Len() int { return l.len }
+func (l *Line) Len() int { return l.len }
 
 // Load adds a job, unless it is there.
-func (l *line) Load(h uint32) {
+func (l *Line) Load(h uint32) {
 	if l.blocks == nil {
 		l.blocks = make([]block, 1)
 	}
@@ -65,7 +67,7 @@ func (l *line) Load(h uint32) {
 
 // search returns the block and the position of the first job that is not before h, or of the last job. The line must
 // not be empty.
-func (l *line) search(h uint32) (k, i int) {
+func (l *Line) search(h uint32) (k, i int) {
 	k = sort.Search(len(l.blocks)-1, func(k int) bool { return !l.before(l.blocks[k].last(), h) })
 	jobs := l.blocks[k].jobs()
 	return k, sort.Search(len(jobs)-1, func(i int) bool { return !l.before(jobs[i], h) })
@@ -73,7 +75,7 @@ func (l *line) search(h uint32) (k, i int) {
 
 // split makes space at position i of the full block k, and returns where that position is then. If jobs come nearly in
 // order, the blocks stay nearly full.
-func (l *line) split(k, i int) (int, int) {
+func (l *Line) split(k, i int) (int, int) {
 	b, cut := &l.blocks[k], blockJobs/2
 	if k == len(l.blocks)-1 {
 		cut = max(cut, i)
@@ -91,14 +93,14 @@ func (l *line) split(k, i int) (int, int) {
 }
 
 // count notes that block k has n more jobs.
-func (l *line) count(k, n int) {
+func (l *Line) count(k, n int) {
 	if l.len += n; k < l.seen {
 		l.seenAfter += n
 	}
 }
 
 // take removes and returns the job at position i of block k.
-func (l *line) take(k, i int) uint32 {
+func (l *Line) take(k, i int) uint32 {
 	b := &l.blocks[k]
 	h := b.jobs()[i]
 	if i == 0 {
@@ -117,7 +119,7 @@ func (l *line) take(k, i int) uint32 {
 }
 
 // dropBlock removes an empty block.
-func (l *line) dropBlock(k int) {
+func (l *Line) dropBlock(k int) {
 	if k == 0 {
 		l.blocks[0], l.blocks = block{}, l.blocks[1:]
 	} else {
@@ -132,7 +134,7 @@ func (l *line) dropBlock(k int) {
 }
 
 // Delete removes a job, if it is there.
-func (l *line) Delete(h uint32) {
+func (l *Line) Delete(h uint32) {
 	if l.len == 0 {
 		return
 	}
@@ -142,7 +144,7 @@ func (l *line) Delete(h uint32) {
 }
 
 // Min returns the first job.
-func (l *line) Min() (uint32, bool) {
+func (l *Line) Min() (uint32, bool) {
 	if l.len == 0 {
 		return 0, false
 	}
@@ -150,7 +152,7 @@ func (l *line) Min() (uint32, bool) {
 }
 
 // PopMin removes and returns the first job.
-func (l *line) PopMin() (uint32, bool) {
+func (l *Line) PopMin() (uint32, bool) {
 	if l.len == 0 {
 		return 0, false
 	}
@@ -158,7 +160,7 @@ func (l *line) PopMin() (uint32, bool) {
 }
 
 // PopMax removes and returns the last job.
-func (l *line) PopMax() (uint32, bool) {
+func (l *Line) PopMax() (uint32, bool) {
 	if l.len == 0 {
 		return 0, false
 	}
@@ -167,7 +169,7 @@ func (l *line) PopMax() (uint32, bool) {
 }
 
 // GetAt returns the i-th job. It walks through the blocks from the nearest place that it knows.
-func (l *line) GetAt(i int) (uint32, bool) {
+func (l *Line) GetAt(i int) (uint32, bool) {
 	switch {
 	case i < 0 || i >= l.len:
 		return 0, false
@@ -188,7 +190,7 @@ func (l *line) GetAt(i int) (uint32, bool) {
 }
 
 // Scan calls yield with the jobs, until yield returns false.
-func (l *line) Scan(yield func(uint32) bool) {
+func (l *Line) Scan(yield func(uint32) bool) {
 	for k := range l.blocks {
 		for _, h := range l.blocks[k].jobs() {
 			if !yield(h) {

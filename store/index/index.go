@@ -1,8 +1,12 @@
-package store
+// Package index finds jobs by their id.
+package index
 
-import "github.com/disqo/disqo/store/memory"
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/memory"
+)
 
-// index finds the slot of a job by its id. It is a hash table with open addressing and linear probing. An entry has the
+// Index finds the handle of a job by its id. It is a hash table with open addressing and linear probing. An entry has the
 // hash of an id and a handle, so a search reads few slots, and moving an entry reads none. The bucket is computed from
 // the hash by multiplication (Lemire, "Fast random integer generation in an interval", 2019). So a table can have any
 // length, and its entries are in order of the hash.
@@ -13,8 +17,8 @@ import "github.com/disqo/disqo/store/memory"
 //
 // A large table is not in the processor's cache. So the newest entry stays outside until the next one comes, and its
 // bucket is loaded meanwhile.
-type index struct {
-	slots  *slots
+type Index struct {
+	idOf   func(h uint32) *jobid.ID
 	count  int       // entries
 	cur    hashTable // new entries go here
 	old    hashTable // empty, unless the size is being changed
@@ -26,7 +30,7 @@ type index struct {
 // entry is hash << 32 | handle; 0 is an empty bucket.
 type entry uint64
 
-func newEntry(id *ID, h uint32) entry { return entry(id.sum())<<32 | entry(h) }
+func newEntry(id *jobid.ID, h uint32) entry { return entry(id.Sum())<<32 | entry(h) }
 
 func (e entry) hash() uint32 { return uint32(e >> 32) }
 
@@ -61,28 +65,32 @@ func (t *hashTable) at(i int) entry {
 	return 0
 }
 
-func newIndex(s *slots) *index { return &index{slots: s, cur: newTable(1)} }
+// New returns an empty index. idOf returns the id of the job with a handle.
+func New(idOf func(h uint32) *jobid.ID) *Index { return &Index{idOf: idOf, cur: newTable(1)} }
 
-// find returns the handle of a job, 0 if it is unknown.
-func (x *index) find(id *ID) uint32 {
+// Len returns the number of entries.
+func (x *Index) Len() int { return x.count }
+
+// Find returns the handle of a job, 0 if it is unknown.
+func (x *Index) Find(id *jobid.ID) uint32 {
 	if x.isNewest(id) {
 		return x.newest.handle()
 	}
-	t := x.of(id.sum())
+	t := x.of(id.Sum())
 	if i := x.probe(t, id); i >= 0 {
 		return t.at(i).handle()
 	}
 	return 0
 }
 
-func (x *index) isNewest(id *ID) bool {
-	return x.newest.hash() == id.sum() && x.newest != 0 && x.slots.get(x.newest.handle()).id == *id
+func (x *Index) isNewest(id *jobid.ID) bool {
+	return x.newest.hash() == id.Sum() && x.newest != 0 && *x.idOf(x.newest.handle()) == *id
 }
 
-// expect says that an id will be needed soon.
-func (x *index) expect(id *ID) {
-	t := x.of(id.sum())
-	i := uint(t.home(id.sum()))
+// Expect says that an id will be needed soon.
+func (x *Index) Expect(id *jobid.ID) {
+	t := x.of(id.Sum())
+	i := uint(t.home(id.Sum()))
 	if seg := t.segs[i/segBuckets]; seg != nil {
 		memory.Prefetch((*uint64)(&seg[i%segBuckets]))
 		memory.Prefetch((*uint64)(&seg[min(i%segBuckets+lineBuckets, segBuckets-1)])) // a run may go on there
@@ -90,7 +98,7 @@ func (x *index) expect(id *ID) {
 }
 
 // of returns the table that has a hash.
-func (x *index) of(hash uint32) *hashTable {
+func (x *Index) of(hash uint32) *hashTable {
 	if x.old.n > 0 && x.old.home(hash) >= x.moved {
 		return &x.old
 	}
@@ -98,8 +106,8 @@ func (x *index) of(hash uint32) *hashTable {
 }
 
 // probe returns the bucket of an id in t, -1 if it is not there.
-func (x *index) probe(t *hashTable, id *ID) int {
-	hash := id.sum()
+func (x *Index) probe(t *hashTable, id *jobid.ID) int {
+	hash := id.Sum()
 	i := t.home(hash)
 	for s, k := i/segBuckets, i%segBuckets; s < len(t.segs) && t.segs[s] != nil; s, k = s+1, 0 {
 		seg := t.segs[s]
@@ -108,7 +116,7 @@ func (x *index) probe(t *hashTable, id *ID) int {
 			if e == 0 {
 				return -1
 			}
-			if e.hash() == hash && x.slots.get(e.handle()).id == *id {
+			if e.hash() == hash && *x.idOf(e.handle()) == *id {
 				return s*segBuckets + k
 			}
 		}
@@ -116,8 +124,8 @@ func (x *index) probe(t *hashTable, id *ID) int {
 	return -1
 }
 
-// insert adds a handle. Its id must not be in the index.
-func (x *index) insert(h uint32) {
+// Insert adds a handle. Its id must not be in the index.
+func (x *Index) Insert(h uint32) {
 	x.move()
 	if x.count++; x.old.n == 0 && x.count > x.cur.n/4*3 {
 		x.resize(x.cur.n/segBuckets*3/2 + 1)
@@ -125,13 +133,13 @@ func (x *index) insert(h uint32) {
 	if e := x.newest; e != 0 {
 		x.place(x.of(e.hash()), e)
 	}
-	id := &x.slots.get(h).id
+	id := x.idOf(h)
 	x.newest = newEntry(id, h)
-	x.expect(id)
+	x.Expect(id)
 }
 
 // place writes an entry to the first empty bucket from its home on.
-func (x *index) place(t *hashTable, e entry) {
+func (x *Index) place(t *hashTable, e entry) {
 	i := t.home(e.hash())
 	for s, k := i/segBuckets, i%segBuckets; ; s, k = s+1, 0 {
 		seg := x.segment(t, s)
@@ -145,7 +153,7 @@ func (x *index) place(t *hashTable, e entry) {
 }
 
 // segment returns a segment for writing. s is at most one past the last.
-func (x *index) segment(t *hashTable, s int) *segment {
+func (x *Index) segment(t *hashTable, s int) *segment {
 	if s == len(t.segs) {
 		t.segs = append(t.segs, nil)
 	}
@@ -160,12 +168,12 @@ func (x *index) segment(t *hashTable, s int) *segment {
 	return t.segs[s]
 }
 
-// remove deletes an id. Its slot must still have it.
-func (x *index) remove(id *ID) {
+// Remove deletes an id. Its slot must still have it.
+func (x *Index) Remove(id *jobid.ID) {
 	if x.isNewest(id) {
 		x.newest = 0
 	} else {
-		t := x.of(id.sum())
+		t := x.of(id.Sum())
 		t.closeGap(x.probe(t, id))
 	}
 	x.count--
@@ -191,12 +199,12 @@ func (t *hashTable) closeGap(i int) {
 	t.segs[i/segBuckets][i%segBuckets] = 0
 }
 
-func (x *index) resize(segments int) {
+func (x *Index) resize(segments int) {
 	x.old, x.moved, x.cur = x.cur, 0, newTable(segments)
 }
 
 // move moves the next entries of old to cur, up to an empty bucket. Moving ends long before cur is full.
-func (x *index) move() {
+func (x *Index) move() {
 	if x.old.n == 0 {
 		return
 	}
@@ -218,7 +226,7 @@ func (x *index) move() {
 }
 
 // giveUp frees a segment of old.
-func (x *index) giveUp(s int) {
+func (x *Index) giveUp(s int) {
 	if seg := x.old.segs[s]; seg != nil && len(x.spare) < maxSpare {
 		x.spare = append(x.spare, seg)
 	}

@@ -1,4 +1,4 @@
-package store
+package line
 
 import (
 	"math/rand/v2"
@@ -12,7 +12,7 @@ import (
 func TestLineIsLikeASlice(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))
-	l, want := newLine(func(a, b uint32) bool { return a < b }), []uint32{}
+	l, want := New(func(a, b uint32) bool { return a < b }), []uint32{}
 	longest, emptied := 0, 0
 	for step := range uint32(200_000) {
 		h := []uint32{1<<20 + step, 1<<20 + step - rnd.Uint32N(50), 1<<20 - step, 1<<20 + rnd.Uint32N(step+1)}[rnd.IntN(4)]
@@ -44,7 +44,7 @@ func TestLineIsLikeASlice(t *testing.T) {
 	require.Positive(t, emptied)
 }
 
-func takeFromLine(t *testing.T, l *line, at int, h uint32) {
+func takeFromLine(t *testing.T, l *Line, at int, h uint32) {
 	got := h
 	switch at {
 	case 0:

@@ -1,4 +1,4 @@
-package store
+package jobid
 
 import (
 	"encoding/base64"
@@ -18,7 +18,7 @@ func TestIDTextIsThatOfTheStandardEncoders(t *testing.T) {
 		_, _ = rnd.Read(id[:])
 		want := fmt.Sprintf("D-%x-%s-%x", id[idNode:idTTL], base64.RawStdEncoding.EncodeToString(id[:idNode]), id[idTTL:])
 		require.Equal(t, "+"+want, string(id.AppendText([]byte("+"))))
-		got, _, _ := ParseID([]byte(want))
+		got, _, _ := Parse([]byte(want))
 		require.Equal(t, id, got)
 	}
 }
@@ -26,11 +26,11 @@ func TestIDTextIsThatOfTheStandardEncoders(t *testing.T) {
 func TestEachCharacterAtEachPlaceOfAnID(t *testing.T) {
 	t.Parallel()
 	valid := regexp.MustCompile(`^D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}$`)
-	for at := range IDLen {
+	for at := range TextLen {
 		text := []byte(ID{}.String())
 		for c := range 256 {
 			text[at] = byte(c)
-			_, ok, _ := ParseID(text)
+			_, ok, _ := Parse(text)
 			require.Equal(t, valid.Match(text), ok, "%q", text)
 		}
 	}

@@ -1,0 +1,92 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// PAUSE stops the input or the output of a queue at one node. With bcast, it also writes the queue's entry in the
+// replicated table, so it reaches nodes that join or return later.
+
+// maxQueueEntries is how many queues of a shard may have an entry before the commands of clients are refused.
+const maxQueueEntries = 1 << 16
+
+// MaySet reports whether a client may say PAUSE bcast or QPURGE bcast for a queue: the error is ErrTooManySettings or
+// ErrNoMemory. What other nodes and the log say has no such limit, because its client has had its answer.
+func (s *Shard) MaySet(name []byte) error {
+	switch {
+	case s.settings.Find(settings.KindQueue, string(name)) != nil:
+	case s.settings.Len(settings.KindQueue) >= maxQueueEntries:
+		return ErrTooManySettings
+	case !s.mayGrow(s.usage.Settings) && !s.hasQueue(name):
+		return ErrNoMemory
+	}
+	return nil
+}
+
+// pauseAll writes a pause for all nodes. It wins against each one that this node knows, whatever the clocks say.
+func (s *protocol) pauseAll(now int64, name []byte, p Pause, fx *Effects) {
+	last := s.settings.QueueOf(string(name))
+	s.writeEntry(&settings.Queue{Name: last.Name, Pause: uint8(p), PausedAt: max(now, last.PausedAt+1)}, fx)
+}
+
+// onPause applies the PAUSE bcast of another node, if it is the latest.
+//
+// Invariant: the table has a pause only after its queue had it. So a pause that is refused is still new when it comes again.
+func (s *Shard) onPause(now int64, m *wire.Pause, fx *Effects) error {
+	e := settings.FromPause(m)
+	merged, changed := s.settings.Merge(e)
+	if !changed {
+		return nil
+	}
+	q, err := s.queueToPause(m.Queue, Pause(e.Pause))
+	if err != nil {
+		return err
+	}
+	s.storeEntry(merged, fx)
+	s.pauseQueue(now, q, Pause(e.Pause), fx)
+	return nil
+}
+
+// queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
+func (s *jobTable) queueToPause(name []byte, p Pause) (*queue, error) {
+	if p == 0 && s.PauseState(name) == 0 {
+		return nil, nil
+	}
+	return s.intern(name)
+}
+
+// pauseQueue sets the pause of a queue that queueToPause has returned.
+func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
+	if q == nil {
+		return
+	}
+	s.makeLive(q, now)
+	if q.pause != p {
+		q.pause = p
+		s.logQueue(q, fx)
+	}
+	s.serveWaiters(now, q, fx)
+}
+
+// SetPause sets the pause of a queue. If that makes jobs deliverable, waiting consumers get them. With bcast, it is
+// valid for all nodes. It refuses with ErrTooManyQueues, ErrTooManySettings or ErrNoMemory, and changes nothing then.
+func (s *Shard) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Effects) error {
+	if p != 0 && !s.mayName(name) {
+		return ErrNoMemory
+	}
+	if bcast {
+		if err := s.MaySet(name); err != nil {
+			return err
+		}
+	}
+	q, err := s.queueToPause(name, p)
+	if err != nil {
+		return err
+	}
+	if bcast {
+		s.pauseAll(now, name, p, fx)
+	}
+	s.pauseQueue(now, q, p, fx)
+	return nil
+}

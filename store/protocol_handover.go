@@ -1,0 +1,201 @@
+package store
+
+import (
+	"errors"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A handover moves a queued job to another node (YOURJOB): for its consumers, or because this node stops.
+
+// handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
+// job again, unless the other node answers that it did not take it.
+func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
+	j := s.slots.get(h)
+	s.takeFromQueue(now, h, j)
+	var c *copies
+	s.reschedule(h, func() {
+		j.qtime = 0
+		c = s.addCopies(h)
+		s.setHolders(h, s.holders(h).With(to))
+		if c.handovers++; c.flags&flagSpreading == 0 {
+			s.confirm(h, to)
+		}
+		if j.retry == 0 {
+			s.markMoved(now, h, j, c)
+		} else {
+			j.qtime = now + int64(j.retry)*1000 + s.jitter()
+			c.setOwn(locationQueued)
+			c.node, c.until, c.asked = to, j.qtime, askedNobody
+		}
+	})
+	s.logStateAndHolders(h, j.retry == 0, fx)
+	s.post(SetOf(to), &wire.YourJob{Copy: s.copyOf(now, h), Handover: c.handovers, Stopping: s.view.Ending}, j.retry == 0, fx)
+	if s.view.Ending && j.retry > 0 {
+		c.flags |= flagHandingOver
+		s.forwardLocation(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
+	}
+}
+
+// markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it
+// within reschedule.
+func (s *jobTable) markMoved(now int64, h uint32, j *slot, c *copies) {
+	j.flags |= flagDelivered | flagEvictable
+	s.evictable.Load(h)
+	c.flags = c.flags&^(flagDraining|flagSpreading) | flagMoved
+	c.actAt = now + movedLasts
+}
+
+// takeBack undoes markMoved.
+func (s *jobTable) takeBack(h uint32, j *slot, c *copies) {
+	s.evictable.Delete(h)
+	j.flags &^= flagEvictable | flagDelivered
+	c.flags &^= flagMoved
+	s.reschedule(h, func() { c.actAt = 0 })
+}
+
+// onRefused takes a job back that another node did not take.
+//
+// Invariant: only the refusal of the latest handover counts, so an at-most-once job is never at two nodes.
+func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	if h == 0 {
+		return
+	}
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if c == nil || c.handovers != m.Handover || j.state != Active {
+		return
+	}
+	moved, stillThere := c.flags&flagMoved != 0, c.location == locationQueued && c.node == from
+	if !moved && !stillThere {
+		return
+	}
+	if s.view.Ending {
+		s.noteRefusal(now, from)
+	}
+	if moved {
+		s.takeBack(h, j, c)
+	}
+	if !m.HoldsCopy {
+		s.hasNone(now, h, from, false, fx)
+	}
+	s.cancelHandover(now, h, fx)
+}
+
+var errNotNeeded = errors.New("store: no consumer needs the job")
+
+// onYourJob queues a job that another node hands over.
+//
+// Invariant: REFUSED is sent only if this node has not queued the job, because the sender queues it again then.
+func (s *protocol) onYourJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
+	s.endRequestTo(m.Job.Queue, from)
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
+		return nil
+	}
+	err := s.takeJob(now, from, m, fx)
+	if err != nil {
+		s.refuseHandover(now, from, m, fx)
+		s.leaveTo(now, from, &m.Copy, fx)
+	}
+	return err
+}
+
+// refuseHandover answers a YOURJOB whose job this node does not take.
+func (s *protocol) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *Effects) {
+	s.endRequestTo(m.Job.Queue, from)
+	s.refuseImport(now, m.Job.Queue)
+	s.send(SetOf(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0}, fx)
+}
+
+// takeJob queues the job of a YOURJOB, or returns why it does not.
+func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
+	q := s.lookup([]byte(m.Job.Queue))
+	switch {
+	case q != nil && q.pause != 0:
+		return ErrPaused
+	case !m.Stopping && !s.needs(now, q):
+		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node
+	}
+	if isDead(generationOf(m.Attributes)) {
+		return nil // no node gives dead jobs away
+	}
+	once := m.Job.Retry == 0
+	h := s.index.Find(&m.ID)
+	if h != 0 && s.slots.get(h).state == WaitRepl && s.isExternal(h) {
+		return errNotNeeded
+	}
+	if h == 0 {
+		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
+			return err
+		}
+		holders := SetOf(Self)
+		if !once {
+			holders = m.Holders.With(from).With(Self)
+		}
+		m.Job.DelayLeft = 0
+		var err error
+		if h, err = s.addCopy(now, &m.Copy, holders, from); err != nil {
+			return err
+		}
+		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now
+			s.repair.checkSoon()
+		}
+		q = s.putInQueue(now, h, s.slots.get(h))
+		s.logJob(h, fx)
+		s.countImport(now, q, from)
+		s.serveWaiters(now, q, fx)
+	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) && (once || s.slots.get(h).state == Acked) {
+		return nil // SETACK is the answer for an acknowledged job
+	}
+	if once || m.Stopping {
+		s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)
+	}
+	return nil
+}
+
+// leaveTo is called when this node has refused a job that another one gave. The job goes back there. If this node holds
+// a copy, it may have asked where the job is, and would get no answer, because the other node gave it away.
+func (s *protocol) leaveTo(now int64, from uint16, m *wire.Copy, fx *Effects) {
+	if m.Job.Retry > 0 {
+		there := &wire.Location{ID: m.ID, Node: from, Number: m.Number, Left: int64(m.Job.Retry) * 1000, Counts: m.Counts}
+		s.receiveLocation(now, &announcement{Location: there, from: from, kind: locationQueued, holders: m.Holders}, fx)
+	}
+}
+
+// takeKnownJob is takeJob for a job that this node knows already. It returns false if the job is not queued here.
+func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, fx *Effects) bool {
+	j := s.slots.get(h)
+	if j.state == Acked {
+		s.answerAcked(h, m.Holders.With(from), from, fx)
+		return false
+	}
+	if j.retry > 0 {
+		s.learnHolders(h, from, m.Holders.With(Self), fx)
+		s.slots.copies(h).observe(m.Number)
+		j.raiseCounts(m.Counts)
+	}
+	c := s.slots.copies(h)
+	switch {
+	case j.state != Active:
+		return false
+	case j.retry == 0:
+		if c == nil || c.flags&flagMoved == 0 {
+			return false
+		}
+		s.takeBack(h, j, c)
+		s.setHolders(h, SetOf(Self))
+	case c.leased(j, now):
+		s.reannounceLease(now, h, m.Number, SetOf(from), fx)
+		return false
+	}
+	s.countImport(now, s.queues[j.queue], from)
+	return s.enqueue(now, h, j, byMove, fx)
+}
+
+// cancelHandover queues a job again that was given to a node that has refused it, or has not answered.
+func (s *protocol) cancelHandover(now int64, h uint32, fx *Effects) {
+	s.slots.copies(h).flags &^= flagHandingOver
+	j := s.slots.get(h)
+	s.queues[j.queue].imported++
+	s.enqueue(now, h, j, byMove, fx)
+}

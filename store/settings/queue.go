@@ -1,0 +1,142 @@
+package settings
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// NumClasses is the number of classes of jobs that a purge can name. It is part of the format of the log.
+const NumClasses = 6
+
+// Queue has the latest PAUSE bcast and QPURGE bcast of a queue. The pause and each class merge on their own.
+type Queue struct {
+	Name     string
+	Pause    uint8             // a store.Pause
+	PausedAt int64             // milliseconds; 0: never
+	Purged   [NumClasses]int64 // for each class: jobs that were created until then are deleted, in milliseconds; 0: none
+}
+
+// maxPause is a pause of both input and output.
+const maxPause = 3
+
+// QueueOf returns the entry of a queue. It is blank if the table has none.
+func (t *Table) QueueOf(name string) *Queue {
+	if row := t.Find(KindQueue, name); row != nil {
+		return row.Entry.(*Queue)
+	}
+	return &Queue{Name: name}
+}
+
+// FromPause returns the entry that a message stands for.
+func FromPause(m *wire.Pause) *Queue {
+	return &Queue{Name: string(m.Queue), Pause: m.State & maxPause, PausedAt: m.At}
+}
+
+// Purge returns the entry that stands for a purge. classes has a bit for each.
+func Purge(name string, classes uint8, until int64) *Queue {
+	q := &Queue{Name: name}
+	for class := range q.Purged {
+		if classes>>class&1 != 0 {
+			q.Purged[class] = until
+		}
+	}
+	return q
+}
+
+// PurgedBefore returns a bit for each class whose latest purge is earlier than until.
+func (q *Queue) PurgedBefore(until int64) (classes uint8) {
+	for class, at := range q.Purged {
+		if at < until {
+			classes |= 1 << class
+		}
+	}
+	return classes
+}
+
+// Key implements Entry.
+func (q *Queue) Key() (Kind, string) { return KindQueue, q.Name }
+
+// Merge implements Entry. Of two pauses in the same millisecond, that with the higher number wins.
+func (q *Queue) Merge(other Entry) (Entry, bool) {
+	merged, o := *q, other.(*Queue)
+	if cmp.Or(cmp.Compare(o.PausedAt, q.PausedAt), cmp.Compare(o.Pause, q.Pause)) > 0 {
+		merged.Pause, merged.PausedAt = o.Pause, o.PausedAt
+	}
+	for class, until := range o.Purged {
+		merged.Purged[class] = max(merged.Purged[class], until)
+	}
+	return &merged, merged != *q
+}
+
+// WrittenAt implements Entry.
+func (q *Queue) WrittenAt() int64 { return max(q.PausedAt, slices.Max(q.Purged[:])) }
+
+// Ended implements Entry.
+func (q *Queue) Ended() bool { return q.Pause == 0 }
+
+// Blank implements Entry.
+func (q *Queue) Blank() Entry { return &Queue{Name: q.Name} }
+
+// MapTimes implements Entry.
+func (q *Queue) MapTimes(f func(int64) int64) Entry {
+	mapped := *q
+	for class, until := range q.Purged {
+		if until != 0 {
+			mapped.Purged[class] = f(until)
+		}
+	}
+	return &mapped
+}
+
+// Messages implements Entry. Classes that were purged together share a message.
+func (q *Queue) Messages() (list []wire.Message) {
+	name := []byte(q.Name)
+	if q.PausedAt != 0 {
+		list = append(list, &wire.Pause{Queue: name, State: q.Pause, At: q.PausedAt})
+	}
+	for class, until := range q.Purged {
+		if until != 0 && slices.Index(q.Purged[:], until) == class {
+			list = append(list, &wire.Purge{Queue: name, Classes: q.PurgedBefore(until+1) &^ q.PurgedBefore(until), Until: until})
+		}
+	}
+	return list
+}
+
+// queueFixed is the size of a queue's record without the name.
+const queueFixed = 1 + 8 + 8*NumClasses
+
+// AppendRecord implements Entry: pause 1 | paused at 8 | purged until 8 for each class | name.
+func (q *Queue) AppendRecord(dst []byte) []byte {
+	dst = binary.LittleEndian.AppendUint64(append(dst, q.Pause), uint64(q.PausedAt))
+	for _, until := range q.Purged {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(until))
+	}
+	return append(dst, q.Name...)
+}
+
+// RecordSize implements Entry.
+func (q *Queue) RecordSize() int { return queueFixed + len(q.Name) }
+
+// Cost implements Entry.
+func (q *Queue) Cost() int64 { return rowCost + 80 + memory.StringCost(len(q.Name)) }
+
+// ParseQueue reads what AppendRecord wrote.
+func ParseQueue(src []byte) (Entry, error) {
+	if len(src) < queueFixed || src[0] > maxPause {
+		return nil, wire.Corrupt("the setting of a queue has %d bytes", len(src))
+	}
+	q := &Queue{Name: string(src[queueFixed:]), Pause: src[0], PausedAt: int64(binary.LittleEndian.Uint64(src[1:]))}
+	if !wire.ValidTime(q.PausedAt) {
+		return nil, wire.Corrupt("a queue was paused at %d", q.PausedAt)
+	}
+	for class := range q.Purged {
+		if q.Purged[class] = int64(binary.LittleEndian.Uint64(src[9+8*class:])); !wire.ValidTime(q.Purged[class]) {
+			return nil, wire.Corrupt("a queue is purged until %d", q.Purged[class])
+		}
+	}
+	return q, nil
+}

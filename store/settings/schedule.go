@@ -1,0 +1,104 @@
+package settings
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Schedule adds jobs at certain times. Package server/schedule knows what its text means, and runs it.
+type Schedule struct {
+	Name string
+	Text string // "": it was deleted
+	At   int64  // when the text was set, in milliseconds; 0: never
+	Ran  int64  // the time of its last run, or of its creation, in milliseconds of the system's clock
+	Runs uint32 // the number of runs; it may wrap around
+}
+
+// ScheduleOf returns the entry of a schedule. It is blank if the table has none.
+func (t *Table) ScheduleOf(name string) *Schedule {
+	if row := t.Find(KindSchedule, name); row != nil {
+		return row.Entry.(*Schedule)
+	}
+	return &Schedule{Name: name}
+}
+
+// FromSchedule returns the entry that a message stands for.
+func FromSchedule(m *wire.Schedule) *Schedule {
+	return &Schedule{Name: string(m.Name), Text: m.Text, At: m.At, Ran: m.LastRun, Runs: m.Runs}
+}
+
+// Key implements Entry.
+func (s *Schedule) Key() (Kind, string) { return KindSchedule, s.Name }
+
+// Merge implements Entry. The later definition wins. With the same one, more runs win, and then the later run: two nodes
+// may run a schedule at the same time.
+func (s *Schedule) Merge(other Entry) (Entry, bool) {
+	o := other.(*Schedule)
+	if cmp.Or(cmp.Compare(o.At, s.At), cmp.Compare(o.Text, s.Text), int(int32(o.Runs-s.Runs)), cmp.Compare(o.Ran, s.Ran)) <= 0 {
+		return s, false
+	}
+	merged := *o
+	if merged.Name = s.Name; o.Text == s.Text {
+		merged.Text = s.Text // others share the memory of these strings
+	}
+	return &merged, true
+}
+
+// WrittenAt implements Entry.
+func (s *Schedule) WrittenAt() int64 { return s.At }
+
+// Ended implements Entry.
+func (s *Schedule) Ended() bool { return s.Text == "" }
+
+// Blank implements Entry.
+func (s *Schedule) Blank() Entry { return &Schedule{Name: s.Name} }
+
+// MapTimes implements Entry.
+func (s *Schedule) MapTimes(func(int64) int64) Entry { return s }
+
+// Messages implements Entry.
+func (s *Schedule) Messages() []wire.Message {
+	if s.At == 0 {
+		return nil
+	}
+	return []wire.Message{&wire.Schedule{Name: []byte(s.Name), Text: s.Text, At: s.At, LastRun: s.Ran, Runs: s.Runs}}
+}
+
+// scheduleFixed is the size of a schedule's record without name and text.
+const scheduleFixed = 8 + 8 + 4 + 2
+
+// AppendRecord implements Entry: at 8 | ran 8 | runs 4 | name length 2 | name | text.
+func (s *Schedule) AppendRecord(dst []byte) []byte {
+	le := binary.LittleEndian
+	dst = le.AppendUint32(le.AppendUint64(le.AppendUint64(dst, uint64(s.At)), uint64(s.Ran)), s.Runs)
+	return append(append(le.AppendUint16(dst, uint16(len(s.Name))), s.Name...), s.Text...)
+}
+
+// RecordSize implements Entry.
+func (s *Schedule) RecordSize() int { return scheduleFixed + len(s.Name) + len(s.Text) }
+
+// Cost implements Entry. It includes what package server/schedule needs to run the schedule.
+func (s *Schedule) Cost() int64 {
+	if s.Ended() {
+		return rowCost + 64 + memory.StringCost(len(s.Name))
+	}
+	return int64(rowCost + 450 + 2*(len(s.Name)+len(s.Text)))
+}
+
+// ParseSchedule reads what AppendRecord wrote.
+func ParseSchedule(src []byte) (Entry, error) {
+	le := binary.LittleEndian
+	if len(src) < scheduleFixed || len(src) < scheduleFixed+int(le.Uint16(src[20:])) {
+		return nil, wire.Corrupt("a schedule in %d bytes", len(src))
+	}
+	s := &Schedule{At: int64(le.Uint64(src)), Ran: int64(le.Uint64(src[8:])), Runs: le.Uint32(src[16:])}
+	if !wire.ValidTime(s.At) || !wire.ValidTime(s.Ran) {
+		return nil, wire.Corrupt("a schedule of %d, which ran at %d", s.At, s.Ran)
+	}
+	name := scheduleFixed + int(le.Uint16(src[20:]))
+	s.Name, s.Text = string(src[scheduleFixed:name]), string(src[name:])
+	return s, nil
+}

@@ -1,0 +1,156 @@
+package wire
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Job has the fields of a job that its producer has set. Nodes never compare their clocks, so deadlines are relative.
+type Job struct {
+	Queue     string
+	Body      []byte
+	Created   int64  // nanoseconds since the epoch; orders the jobs of a queue
+	TTLLeft   int64  // milliseconds
+	DelayLeft int64  // milliseconds; 0: the delay is over
+	Delay     uint32 // seconds
+	Retry     uint32 // seconds; 0: at most once
+	Repl      uint16
+}
+
+// Counts has the counters of a job that GETJOB WITHCOUNTERS shows.
+type Counts struct{ Nacks, Redeliveries uint16 }
+
+// Copy is all that a node needs to hold a job.
+type Copy struct {
+	ID         jobid.ID
+	Job        Job
+	Counts     Counts
+	Attributes *Attributes // nil: the job has none
+	Key        string      // of a unique job
+	KeyLeft    int64       // milliseconds for which the key stays taken at least; 0: as long as the job lives
+	Holders    nodeset.Set
+	Number     uint32 // of the latest announcement that the sender knows; see Location
+}
+
+func (c *Copy) packAs(kind Kind) packet {
+	return packet{
+		kind: kind, id: c.ID, job: &c.Job, counts: c.Counts, attributes: c.Attributes, text: c.Key, textLeft: c.KeyLeft,
+		holders: c.Holders, number: c.Number,
+	}
+}
+
+func (p *packet) copy() Copy {
+	return Copy{
+		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
+		Number: p.number,
+	}
+}
+
+// ReplJob asks the receiver to hold a copy. The answer is GotJob, or Dropped if it has no space.
+type ReplJob struct{ Copy }
+
+func (m *ReplJob) pack() packet { return m.packAs(KindReplJob) }
+
+// YourJob hands a queued job over to the receiver. It answers Refused if it does not queue the job. It answers GotJob
+// only for an at-most-once job, or if the sender is stopping.
+type YourJob struct {
+	Copy
+	Handover uint8 // how often the sender has handed this job over; the answer repeats it
+	Stopping bool
+}
+
+const yourJobStopping = 1 << 4
+
+func (m *YourJob) pack() packet {
+	p := m.packAs(KindYourJob)
+	p.serial, p.flags = m.Handover, bit(m.Stopping, yourJobStopping)
+	return p
+}
+
+// GotJob confirms that the sender has the job in its log.
+type GotJob struct {
+	ID       jobid.ID
+	Handover uint8 // of the YourJob that this answers; 0 for ReplJob
+}
+
+func (m *GotJob) pack() packet { return packet{kind: KindGotJob, id: m.ID, serial: m.Handover} }
+
+// Refused says that the sender has not queued the job of a YourJob.
+type Refused struct {
+	ID        jobid.ID
+	Handover  uint8
+	HoldsCopy bool
+}
+
+const refusedHoldsCopy = 1 << 0
+
+func (m *Refused) pack() packet {
+	return packet{kind: KindRefused, id: m.ID, serial: m.Handover, flags: bit(m.HoldsCopy, refusedHoldsCopy)}
+}
+
+// Holders names nodes that may hold the job.
+type Holders struct {
+	ID      jobid.ID
+	Holders nodeset.Set
+}
+
+func (m *Holders) pack() packet { return packet{kind: KindHolders, id: m.ID, holders: m.Holders} }
+
+// CheckCopy says that the sender holds the job, and asks whether the receiver does. Only "no" is answered, by Dropped.
+type CheckCopy struct{ ID jobid.ID }
+
+// DoubtCopies is a CheckCopy that also asks the receiver to check the copies of some nodes.
+type DoubtCopies struct {
+	ID    jobid.ID
+	Nodes nodeset.Set
+}
+
+const (
+	holdersDoubt = 1 << 0
+	holdersCheck = 1 << 6
+)
+
+func (m *CheckCopy) pack() packet {
+	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersCheck}
+}
+
+func (m *DoubtCopies) pack() packet {
+	return packet{kind: KindHolders, id: m.ID, holders: m.Nodes, flags: holdersCheck | holdersDoubt}
+}
+
+// Dropped says that the sender holds no copy of the job.
+type Dropped struct {
+	ID            jobid.ID
+	Holders       nodeset.Set // the nodes that the sender has left the job to, if it had a copy
+	Asked         bool        // this answers a question, so a copy may still be on its way to the sender
+	LogIncomplete bool        // the sender has lost jobs in a restart, and may have delivered this one before
+}
+
+const (
+	droppedAsked         = 1 << 6
+	droppedLogIncomplete = 1 << 7
+)
+
+func (m *Dropped) pack() packet {
+	flags := bit(m.Asked, droppedAsked) | bit(m.LogIncomplete, droppedLogIncomplete)
+	return packet{kind: KindDropped, id: m.ID, holders: m.Holders, flags: flags}
+}
+
+// Surplus says that enough other nodes hold the job, so the receiver may drop its copy.
+type Surplus struct {
+	ID      jobid.ID
+	Holders nodeset.Set
+}
+
+func (m *Surplus) pack() packet { return packet{kind: KindSurplus, id: m.ID, holders: m.Holders} }
+
+// Moved says that LMOVE has given a job another queue and id. It acknowledges the old id, like SetAck.
+type Moved struct {
+	ID, OldID jobid.ID
+	Job       Job // without the body, which the holders have
+	Holders   nodeset.Set
+}
+
+func (m *Moved) pack() packet {
+	return packet{kind: KindMoved, id: m.ID, otherID: m.OldID, job: &m.Job, holders: m.Holders}
+}

@@ -1,0 +1,136 @@
+package wire
+
+import "github.com/disqo/disqo/store/nodeset"
+
+// MaxNodes is how many nodes a message or record names at most. No cluster has more.
+const MaxNodes = 1 << 12
+
+// AppendSet appends the number of nodes, and their ids.
+func AppendSet(dst []byte, s nodeset.Set, index nodeset.Index) []byte {
+	left := min(s.Len(), MaxNodes)
+	dst = le.AppendUint16(dst, uint16(left))
+	s.Each(func(n uint16) bool {
+		if left == 0 {
+			return false
+		}
+		left--
+		id := index.ID(n)
+		dst = append(dst, id[:]...)
+		return true
+	})
+	return dst
+}
+
+// CutSet reads a set from the front of src and returns what follows it. It leaves out nodes for which the index has no
+// number.
+func CutSet(src []byte, index nodeset.Index) (s nodeset.Set, rest []byte, err error) {
+	if len(src) < 2 {
+		return s, nil, Corrupt("a set of nodes is cut short")
+	}
+	n := int(le.Uint16(src))
+	if src = src[2:]; n > MaxNodes || len(src) < n*len(nodeset.ID{}) {
+		return s, nil, Corrupt("%d nodes in %d bytes", n, len(src))
+	}
+	numbers := make([]uint16, 0, 8)
+	for range n {
+		if number, ok := index.Number(nodeset.ID(src)); ok {
+			numbers = append(numbers, number)
+		}
+		src = src[len(nodeset.ID{}):]
+	}
+	return nodeset.Of(numbers...), src, nil
+}
+
+// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, and a history of death. Records,
+// messages and views have them in this form.
+type Attributes struct {
+	Priority                 uint32 // lower is more urgent
+	BackoffFirst, BackoffMax uint32 // seconds; BackoffFirst 0: there is no back-off
+	Generation               uint32 // how often the job died or was put back; odd: it is dead
+	MaxTries                 uint16 // failed deliveries after which the job dies; 0: no limit
+	Tries                    uint16 // failed deliveries since the job was added or put back, if it had attributes then
+	PriorityChanges          uint16 // how often the priority was changed
+	BackingOff               bool   // the job waits after a failed delivery
+	Reason                   []byte // what the consumer said about the last failure
+	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
+}
+
+// MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
+const MaxReason = 512
+
+// The encoding of attributes, little-endian:
+//
+//	priority 4 | first back-off 4 | longest back-off 4 | generation 4 |
+//	max tries 2 | tries 2 | priority changes 2 | flags 1 | reason length 2 | reason
+//
+// The reason length noReason says that the reason is not included.
+const (
+	// AttributesSize is the size of the encoding without the reason.
+	AttributesSize = 4*4 + 3*2 + 1 + 2
+	noReason       = 1<<16 - 1
+
+	encodedBackingOff = 1
+)
+
+// AppendAttributes appends the encoding of attributes.
+func AppendAttributes(dst []byte, a *Attributes) []byte {
+	for _, n := range [...]uint32{a.Priority, a.BackoffFirst, a.BackoffMax, a.Generation} {
+		dst = le.AppendUint32(dst, n)
+	}
+	for _, n := range [...]uint16{a.MaxTries, a.Tries, a.PriorityChanges} {
+		dst = le.AppendUint16(dst, n)
+	}
+	var flags byte
+	if a.BackingOff {
+		flags = encodedBackingOff
+	}
+	dst = append(dst, flags)
+	if a.WithoutReason {
+		return le.AppendUint16(dst, noReason)
+	}
+	dst = le.AppendUint16(dst, uint16(len(a.Reason)))
+	return append(dst, a.Reason...)
+}
+
+// CutAttributes reads attributes from the front of src and returns what follows them. The reason aliases src.
+func CutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
+	if len(src) < AttributesSize {
+		return nil, nil, Corrupt("attributes of a job in %d bytes", len(src))
+	}
+	a = &Attributes{}
+	for i, n := range [...]*uint32{&a.Priority, &a.BackoffFirst, &a.BackoffMax, &a.Generation} {
+		*n = le.Uint32(src[4*i:])
+	}
+	for i, n := range [...]*uint16{&a.MaxTries, &a.Tries, &a.PriorityChanges} {
+		*n = le.Uint16(src[16+2*i:])
+	}
+	a.BackingOff = src[22]&encodedBackingOff != 0
+	n := int(le.Uint16(src[23:]))
+	src = src[AttributesSize:]
+	switch {
+	case n == noReason:
+		a.WithoutReason = true
+		return a, src, a.validate()
+	case n > MaxReason || n > len(src):
+		return nil, nil, Corrupt("a reason of %d bytes in %d", n, len(src))
+	}
+	a.Reason = src[:n]
+	return a, src[n:], a.validate()
+}
+
+// validate refuses what no node writes.
+func (a *Attributes) validate() error {
+	if (a.BackoffFirst == 0) != (a.BackoffMax == 0) || a.BackoffMax < a.BackoffFirst {
+		return Corrupt("a back-off from %d to %d seconds", a.BackoffFirst, a.BackoffMax)
+	}
+	return nil
+}
+
+// DefaultPriority is the priority of jobs whose producer gives none.
+const DefaultPriority = 1024
+
+// Plain reports whether these are the attributes of a job without any.
+func (a *Attributes) Plain() bool {
+	return a.Priority == DefaultPriority && a.BackoffFirst|a.BackoffMax|a.Generation == 0 &&
+		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason) == 0
+}

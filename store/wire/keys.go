@@ -1,0 +1,51 @@
+package wire
+
+import "github.com/disqo/disqo/store/jobid"
+
+// Claim asks whether a key is free, because the sender wants to add a job with it. The answer is Claimed.
+type Claim struct {
+	ID    jobid.ID // of the new job
+	Round uint8    // the answer repeats it; 0: version 0.2 has added the job already
+	Queue []byte
+	Key   string
+	Owner jobid.ID // the job that had the key in the round before, if any
+}
+
+func (m *Claim) pack() packet {
+	return packet{kind: KindClaim, id: m.ID, serial: m.Round, name: m.Queue, text: m.Key, otherID: m.Owner}
+}
+
+// Claimed has what the sender knows about the key of a Claim. An id of zeros stands for no job.
+type Claimed struct {
+	ID    jobid.ID
+	Round uint8
+	Owner jobid.ID // the job that has the key
+	Kept  bool     // FOR keeps the key taken, even if Owner is done
+	Ended jobid.ID // a job that had the key
+	Freed bool     // Ended was deleted, which frees the key whatever FOR says
+	Busy  bool     // another job is about to get the key: ask again
+	Quiet bool     // the sender knows of no job with this key that ended recently
+}
+
+const (
+	claimedOwner = 1 << 0
+	claimedFreed = 1 << 1
+	claimedBusy  = 1 << 2
+	claimedEnded = 1 << 4
+	claimedQuiet = 1 << 5
+	claimedKept  = 1 << 6
+)
+
+func (m *Claimed) pack() packet {
+	var none jobid.ID
+	flags := bit(m.Owner != none, claimedOwner) | bit(m.Kept, claimedKept) | bit(m.Ended != none, claimedEnded) |
+		bit(m.Freed, claimedFreed) | bit(m.Busy, claimedBusy) | bit(m.Quiet, claimedQuiet)
+	return packet{kind: KindClaimed, id: m.ID, serial: m.Round, otherID: m.Owner, thirdID: m.Ended, flags: flags}
+}
+
+func (p *packet) claimed() *Claimed {
+	return &Claimed{
+		ID: p.id, Round: p.serial, Owner: p.otherID, Kept: p.has(claimedKept), Ended: p.thirdID, Freed: p.has(claimedFreed),
+		Busy: p.has(claimedBusy), Quiet: p.has(claimedQuiet),
+	}
+}

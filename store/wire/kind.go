@@ -1,0 +1,92 @@
+package wire
+
+// Kind is the number of a message in its frame. The numbers are part of the protocol.
+type Kind uint8
+
+// The kinds. Lower numbers belong to the links.
+const (
+	KindReplJob Kind = 10 + iota
+	KindGotJob
+	KindEnqueue
+	KindWillQueue
+	KindQueued
+	KindLeased
+	KindWorking
+	KindSetAck
+	KindGotAck
+	KindDelJob
+	KindDropped
+	KindNeedJobs
+	KindYourJob
+	KindRefused
+	KindPause
+	KindHolders
+	KindUpdate
+	KindGotUpdate
+	KindPurge
+	KindAbsent
+	KindSurplus
+	KindStats // package server/stats encodes it
+	KindMoved
+	KindPublish // package server/node encodes it
+	KindClaim
+	KindClaimed
+	KindWatch
+	KindEnded
+	KindSchedule // the last kind of version 0.2
+	KindLookup
+	KindFound
+	endOfKinds
+)
+
+// LastKind is the highest kind that this version knows. Nodes name theirs when a link begins.
+const LastKind = endOfKinds - 1
+
+// kinds has the name of each kind, and the parts that its packets must have.
+var kinds = [endOfKinds]struct {
+	name  string
+	parts byte
+}{
+	KindReplJob:   {"REPLJOB", partNumber | partCounts | partHolders | partJob},
+	KindGotJob:    {"GOTJOB", 0},
+	KindEnqueue:   {"ENQUEUE", partTime | partNumber},
+	KindWillQueue: {"WILLQUEUE", partNumber},
+	KindQueued:    {"QUEUED", partTime | partNumber | partCounts},
+	KindLeased:    {"LEASED", partTime | partNumber | partHolders},
+	KindWorking:   {"WORKING", partTime | partNumber | partHolders},
+	KindSetAck:    {"SETACK", partHolders},
+	KindGotAck:    {"GOTACK", 0},
+	KindDelJob:    {"DELJOB", 0},
+	KindDropped:   {"DROPPED", partHolders},
+	KindNeedJobs:  {"NEEDJOBS", partName},
+	KindYourJob:   {"YOURJOB", partNumber | partCounts | partHolders | partJob},
+	KindRefused:   {"REFUSED", 0},
+	KindPause:     {"PAUSE", partTime | partName},
+	KindHolders:   {"HOLDERS", partHolders},
+	KindUpdate:    {"UPDATE", partCounts | partHolders},
+	KindGotUpdate: {"GOTUPDATE", partCounts | partHolders},
+	KindPurge:     {"PURGE", partTime | partName},
+	KindAbsent:    {"ABSENT", partNumber | partHolders},
+	KindSurplus:   {"SURPLUS", partHolders},
+	KindStats:     {"STATS", 0},
+	KindMoved:     {"MOVED", partHolders | partJob | partOtherID},
+	KindPublish:   {"PUBLISH", 0},
+	KindClaim:     {"CLAIM", partName | partOtherID},
+	KindClaimed:   {"CLAIMED", partOtherID},
+	KindWatch:     {"WATCH", 0},
+	KindEnded:     {"ENDED", partName},
+	KindSchedule:  {"SCHEDULE", partTime | partNumber | partName},
+	KindLookup:    {"LOOKUP", 0},
+	KindFound:     {"FOUND", partName},
+}
+
+// Known reports whether this version knows the kind.
+func (k Kind) Known() bool { return k >= KindReplJob && k < endOfKinds }
+
+// String returns the name of the kind in the protocol.
+func (k Kind) String() string {
+	if !k.Known() {
+		return "UNKNOWN"
+	}
+	return kinds[k].name
+}

@@ -1,0 +1,154 @@
+package wire
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Location announces which node has a job. The sender may pass on the announcement of another node.
+type Location struct {
+	ID         jobid.ID
+	Node       uint16
+	Number     uint32 // a logical clock for each job: the announcement with the highest number wins
+	Left       int64  // milliseconds for which the announcement is valid
+	Counts     Counts // of a Leased, only with BackingOff
+	Attributes *Attributes
+}
+
+func (l *Location) packAs(kind Kind) packet {
+	return packet{kind: kind, id: l.ID, node: l.Node, number: l.Number, time: l.Left, counts: l.Counts, attributes: l.Attributes}
+}
+
+func (p *packet) location() Location {
+	return Location{ID: p.id, Node: p.node, Number: p.number, Left: p.time, Counts: p.counts, Attributes: p.attributes}
+}
+
+// Queued announces that the job is in the queue of a node.
+type Queued struct {
+	Location
+	ByClient bool // a command put it there, which ends a lease
+}
+
+const queuedByClient = 1 << 1
+
+func (m *Queued) pack() packet {
+	p := m.packAs(KindQueued)
+	p.flags = bit(m.ByClient, queuedByClient)
+	return p
+}
+
+// Leased announces that a consumer of a node has the job.
+type Leased struct {
+	Location
+	Holders    nodeset.Set
+	ByClient   bool // a command has just begun or renewed the lease; the kind is WORKING then
+	BackingOff bool // no consumer has the job: it waits after a failure
+}
+
+const leasedBackingOff = 1 << 3
+
+func (m *Leased) pack() packet {
+	p := m.packAs(KindLeased)
+	if p.holders = m.Holders; m.ByClient {
+		p.kind = KindWorking
+	}
+	if m.BackingOff {
+		p.flags, p.parts = leasedBackingOff, partCounts
+	}
+	return p
+}
+
+// WillQueue asks whether another node has the job, because the sender is about to queue its copy. The answer is Queued,
+// Leased or SetAck, or none.
+type WillQueue struct {
+	ID          jobid.ID
+	Number      uint32 // of the latest announcement that the sender knows
+	Attributes  *Attributes
+	Search      bool // the sender has restarted: also answer Absent
+	LogComplete bool // with Search: the sender has lost no job, so also answer Dropped
+}
+
+const (
+	willQueueSearch      = 1 << 5
+	willQueueLogComplete = 1 << 6
+)
+
+func (m *WillQueue) pack() packet {
+	flags := bit(m.Search, willQueueSearch) | bit(m.LogComplete, willQueueLogComplete)
+	return packet{kind: KindWillQueue, id: m.ID, number: m.Number, attributes: m.Attributes, flags: flags}
+}
+
+// Absent answers a search: the sender holds a copy, but knows of no node that has the job queued or leased.
+type Absent struct {
+	ID      jobid.ID
+	Number  uint32
+	Holders nodeset.Set
+}
+
+func (m *Absent) pack() packet {
+	return packet{kind: KindAbsent, id: m.ID, number: m.Number, holders: m.Holders}
+}
+
+// Enqueue tells the receiver to queue its copy, because the sender keeps none.
+type Enqueue struct {
+	ID         jobid.ID
+	Number     uint32
+	DelayLeft  int64 // milliseconds
+	Attributes *Attributes
+}
+
+func (m *Enqueue) pack() packet {
+	return packet{kind: KindEnqueue, id: m.ID, number: m.Number, time: m.DelayLeft, attributes: m.Attributes}
+}
+
+// Update says that a job has died, was put back, or has another priority. The answer is GotUpdate or SetAck.
+type Update struct {
+	ID         jobid.ID
+	Counts     Counts
+	Attributes *Attributes
+	Holders    nodeset.Set
+}
+
+const updateKnown = 1 << 0
+
+func (m *Update) pack() packet {
+	return packet{kind: KindUpdate, id: m.ID, counts: m.Counts, attributes: m.Attributes, holders: m.Holders, flags: updateKnown}
+}
+
+func (p *packet) update() Update {
+	return Update{ID: p.id, Counts: p.counts, Attributes: p.attributes, Holders: p.holders}
+}
+
+// GotUpdate answers an Update with the sender's own state.
+type GotUpdate struct {
+	Update
+	Known bool // false: the sender does not know the job, and only the id is set
+}
+
+func (m *GotUpdate) pack() packet {
+	p := m.Update.pack()
+	p.kind, p.flags = KindGotUpdate, bit(m.Known, updateKnown)
+	return p
+}
+
+// Lookup asks which queue has a job. Version 0.2 does not know it.
+type Lookup struct {
+	ID    jobid.ID
+	Round uint8
+}
+
+func (m *Lookup) pack() packet { return packet{kind: KindLookup, id: m.ID, serial: m.Round} }
+
+// Found answers a Lookup.
+type Found struct {
+	ID    jobid.ID
+	Round uint8
+	Known bool
+	Queue []byte
+}
+
+const foundKnown = 1 << 0
+
+func (m *Found) pack() packet {
+	return packet{kind: KindFound, id: m.ID, serial: m.Round, name: m.Queue, flags: bit(m.Known, foundKnown)}
+}

@@ -1,0 +1,152 @@
+package wire
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Message is a pointer to one of the message types of this package.
+type Message interface{ pack() packet }
+
+// Envelope has a received message, and what is needed to route it.
+type Envelope struct {
+	Message Message
+	Kind    Kind
+	Hash    uint16   // decides which shard gets the message
+	ID      jobid.ID // of the job that the message is about; zeros if there is none
+	Token   int64    // the latest token of that job that the sender knows; 0: none
+}
+
+// Wrap returns the envelope in which a message without a token arrives.
+func Wrap(m Message) Envelope {
+	p := m.pack()
+	return p.envelope(m)
+}
+
+func (p *packet) envelope(m Message) Envelope {
+	e := Envelope{Message: m, Kind: p.kind, Hash: p.id.Hash(), ID: p.id}
+	if !p.aboutJob() {
+		e.Hash, e.ID = jobid.Hash16(p.name), jobid.ID{}
+	}
+	if p.carriesToken() {
+		e.Token = p.stamp
+	}
+	return e
+}
+
+func (p *packet) aboutJob() bool {
+	return p.kind != KindNeedJobs && p.kind != KindPause && p.kind != KindPurge && p.kind != KindSchedule
+}
+
+// carriesToken reports whether the packet may have the latest token of its job. An acknowledged job has none.
+func (p *packet) carriesToken() bool { return p.aboutJob() && p.kind != KindSetAck }
+
+// Sender has what the encoding needs to know from the node that sends a message.
+type Sender interface {
+	Nodes() nodeset.Index
+	// Token returns the latest token of a job, or 0.
+	Token(id jobid.ID) int64
+}
+
+// Append appends the encoding of a message. A message about a job takes the job's token along.
+func Append(dst []byte, m Message, from Sender) ([]byte, Kind) {
+	p := m.pack()
+	if p.carriesToken() {
+		p.stamp = from.Token(p.id)
+	}
+	return p.append(dst, from.Nodes()), p.kind
+}
+
+// Decode reads a message. Its slices alias src. Errors wrap ErrCorrupt, and say what no node sends.
+func Decode(kind Kind, src []byte, nodes nodeset.Index) (Envelope, error) {
+	if !kind.Known() {
+		return Envelope{}, Corrupt("a message of the unknown kind %d", kind)
+	}
+	var job Job
+	p := packet{kind: kind, job: &job}
+	if err := p.read(src, nodes); err != nil {
+		return Envelope{}, Corrupt("%s: %s", kind, err)
+	}
+	m := p.unpack()
+	if m == nil {
+		return Envelope{}, Corrupt("%s has an encoding of its own", kind)
+	}
+	return p.envelope(m), nil
+}
+
+// unpack returns the message that a packet stands for, or nil if packets of its kind do not exist.
+func (p *packet) unpack() Message {
+	switch p.kind {
+	case KindReplJob:
+		return &ReplJob{p.copy()}
+	case KindYourJob:
+		return &YourJob{Copy: p.copy(), Handover: p.serial, Stopping: p.has(yourJobStopping)}
+	case KindGotJob:
+		return &GotJob{ID: p.id, Handover: p.serial}
+	case KindRefused:
+		return &Refused{ID: p.id, Handover: p.serial, HoldsCopy: p.has(refusedHoldsCopy)}
+	case KindHolders:
+		switch {
+		case p.has(holdersDoubt):
+			return &DoubtCopies{ID: p.id, Nodes: p.holders}
+		case p.has(holdersCheck):
+			return &CheckCopy{ID: p.id}
+		}
+		return &Holders{ID: p.id, Holders: p.holders}
+	case KindDropped:
+		return &Dropped{ID: p.id, Holders: p.holders, Asked: p.has(droppedAsked), LogIncomplete: p.has(droppedLogIncomplete)}
+	case KindSurplus:
+		return &Surplus{ID: p.id, Holders: p.holders}
+	case KindMoved:
+		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.job, Holders: p.holders}
+	case KindQueued:
+		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient)}
+	case KindLeased, KindWorking:
+		return &Leased{Location: p.location(), Holders: p.holders, ByClient: p.kind == KindWorking, BackingOff: p.has(leasedBackingOff)}
+	case KindWillQueue:
+		return &WillQueue{
+			ID: p.id, Number: p.number, Attributes: p.attributes, Search: p.has(willQueueSearch), LogComplete: p.has(willQueueLogComplete),
+		}
+	case KindAbsent:
+		return &Absent{ID: p.id, Number: p.number, Holders: p.holders}
+	case KindEnqueue:
+		return &Enqueue{ID: p.id, Number: p.number, DelayLeft: p.time, Attributes: p.attributes}
+	case KindUpdate:
+		return new(p.update())
+	case KindGotUpdate:
+		return &GotUpdate{Update: p.update(), Known: p.has(updateKnown)}
+	case KindLookup:
+		return &Lookup{ID: p.id, Round: p.serial}
+	case KindFound:
+		return &Found{ID: p.id, Round: p.serial, Known: p.has(foundKnown), Queue: p.name}
+	case KindSetAck:
+		if p.holders.Empty() {
+			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep)}
+		}
+		return &SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)}
+	case KindGotAck:
+		return &GotAck{ID: p.id, Known: p.has(gotAckKnown)}
+	case KindDelJob:
+		return &DelJob{ID: p.id, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)}
+	case KindWatch:
+		return &Watch{ID: p.id}
+	case KindEnded:
+		return p.ended()
+	case KindNeedJobs:
+		return &NeedJobs{Queue: p.name, Count: p.amount, Polls: p.has(needJobsPolls)}
+	case KindPause:
+		return &Pause{Queue: p.name, State: uint8(p.amount), At: p.time}
+	case KindPurge:
+		if p.has(purgeResend) {
+			return &Resend{}
+		}
+		return &Purge{Queue: p.name, Classes: uint8(p.amount), Until: p.time}
+	case KindSchedule:
+		return &Schedule{Name: p.name, Text: p.text, At: p.time, LastRun: p.stamp, Runs: p.number}
+	case KindClaim:
+		return &Claim{ID: p.id, Round: p.serial, Queue: p.name, Key: p.text, Owner: p.otherID}
+	case KindClaimed:
+		return p.claimed()
+	}
+	return nil
+}

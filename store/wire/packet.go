@@ -1,0 +1,183 @@
+package wire
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// packet is the layout that all messages share, little-endian. The first byte says which of the parts follow:
+//
+//	             parts 1 | flags 1 | serial 1 | id 24
+//	time         node id 20 | time 8
+//	number       number 4
+//	counts       nacks 2 | redeliveries 2
+//	holders      see AppendSet
+//	name         amount 4 | length 2 | name
+//	job          created 8 | TTL left 8 | delay left 8 | delay 4 | retry 4 | repl 2 | queue length 2 | body length 4 | queue | body
+//	attributes   see AppendAttributes
+//	other id     id 24, and in CLAIMED a third one
+//	             stamp 8, if it is not 0 or a text follows
+//	             text left 8 | a set of nodes that is ignored | length 2 | text, if there is one
+//
+// Bytes after the text are ignored, so later versions may add some. Each message type says what its fields mean.
+type packet struct {
+	kind             Kind
+	parts            byte // besides those that the kind must have
+	flags, serial    uint8
+	id               jobid.ID
+	node             uint16
+	time             int64
+	number           uint32
+	counts           Counts
+	holders          nodeset.Set
+	amount           uint32
+	name             []byte
+	job              *Job
+	attributes       *Attributes
+	otherID, thirdID jobid.ID
+	stamp, textLeft  int64
+	text             string
+}
+
+const (
+	partTime = 1 << iota
+	partNumber
+	partCounts
+	partHolders
+	partName
+	partJob
+	partAttributes
+	partOtherID
+)
+
+var le = binary.LittleEndian
+
+// bit returns flag if on is true, else 0.
+func bit(on bool, flag uint8) uint8 {
+	if on {
+		return flag
+	}
+	return 0
+}
+
+func (p *packet) has(flag uint8) bool { return p.flags&flag != 0 }
+
+func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
+	parts := p.parts | kinds[p.kind].parts | bit(p.attributes != nil, partAttributes)
+	dst = append(append(dst, parts, p.flags, p.serial), p.id[:]...)
+	if parts&partTime != 0 {
+		node := nodes.ID(p.node)
+		dst = le.AppendUint64(append(dst, node[:]...), uint64(p.time))
+	}
+	if parts&partNumber != 0 {
+		dst = le.AppendUint32(dst, p.number)
+	}
+	if parts&partCounts != 0 {
+		dst = le.AppendUint16(le.AppendUint16(dst, p.counts.Nacks), p.counts.Redeliveries)
+	}
+	if parts&partHolders != 0 {
+		dst = AppendSet(dst, p.holders, nodes)
+	}
+	if parts&partName != 0 {
+		dst = append(le.AppendUint16(le.AppendUint32(dst, p.amount), uint16(len(p.name))), p.name...)
+	}
+	if parts&partJob != 0 {
+		dst = p.job.append(dst)
+	}
+	if parts&partAttributes != 0 {
+		dst = AppendAttributes(dst, p.attributes)
+	}
+	if parts&partOtherID != 0 {
+		dst = append(dst, p.otherID[:]...)
+	}
+	if p.kind == KindClaimed {
+		dst = append(dst, p.thirdID[:]...)
+	}
+	if p.stamp != 0 || p.text != "" {
+		dst = le.AppendUint64(dst, uint64(p.stamp))
+	}
+	if p.text != "" {
+		dst = AppendSet(le.AppendUint64(dst, uint64(p.textLeft)), nodeset.Set{}, nodes)
+		dst = append(le.AppendUint16(dst, uint16(len(p.text))), p.text...)
+	}
+	return dst
+}
+
+func (j *Job) append(dst []byte) []byte {
+	for _, t := range [...]int64{j.Created, j.TTLLeft, j.DelayLeft} {
+		dst = le.AppendUint64(dst, uint64(t))
+	}
+	dst = le.AppendUint16(le.AppendUint32(le.AppendUint32(dst, j.Delay), j.Retry), j.Repl)
+	dst = le.AppendUint32(le.AppendUint16(dst, uint16(len(j.Queue))), uint32(len(j.Body)))
+	return append(append(dst, j.Queue...), j.Body...)
+}
+
+// read fills a packet that has only its kind, and a place for a job.
+func (p *packet) read(src []byte, nodes nodeset.Index) error {
+	r := reader{rest: src}
+	parts := r.uint8()
+	p.flags, p.serial, p.id = r.uint8(), r.uint8(), r.id()
+	if missing := kinds[p.kind].parts &^ parts; missing != 0 {
+		return fmt.Errorf("the parts %#x are missing", missing)
+	}
+	if parts&partTime != 0 {
+		p.node, p.time = r.node(nodes), r.time()
+	}
+	if parts&partNumber != 0 {
+		p.number = r.uint32()
+	}
+	if parts&partCounts != 0 {
+		p.counts = Counts{r.uint16(), r.uint16()}
+	}
+	if parts&partHolders != 0 {
+		p.holders = r.set(nodes)
+	}
+	if parts&partName != 0 {
+		p.amount, p.name = r.uint32(), r.bytes(uint32(r.uint16()))
+	}
+	if parts&partJob != 0 {
+		p.job.read(&r, &p.id)
+	}
+	if parts&partAttributes != 0 {
+		p.attributes = r.attributes()
+	}
+	if parts&partOtherID != 0 {
+		p.otherID = r.id()
+	}
+	if p.kind == KindClaimed {
+		p.thirdID = r.id()
+	}
+	if len(r.rest) >= 8 {
+		p.readTail(&r, nodes)
+	}
+	if p.kind == KindClaim && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name)) {
+		r.fail(errors.New("it has no key, or a job of another queue"))
+	}
+	return r.err
+}
+
+func (p *packet) readTail(r *reader, nodes nodeset.Index) {
+	if p.stamp = r.time(); len(r.rest) == 0 {
+		return
+	}
+	p.textLeft, _ = r.time(), r.set(nodes)
+	if p.text = string(r.bytes(uint32(r.uint16()))); p.text == "" {
+		r.fail(errors.New("its key is empty"))
+	}
+}
+
+func (j *Job) read(r *reader, id *jobid.ID) {
+	j.Created, j.TTLLeft, j.DelayLeft = int64(r.uint64()), r.time(), r.time()
+	j.Delay, j.Retry, j.Repl = r.uint32(), r.uint32(), r.uint16()
+	queueLen, bodyLen := r.uint16(), r.uint32()
+	queue := r.bytes(uint32(queueLen))
+	j.Queue, j.Body = string(queue), r.bytes(bodyLen)
+	if j.Created < 0 || j.Repl == 0 {
+		r.fail(fmt.Errorf("a job of %d with %d copies", j.Created, j.Repl))
+	}
+	r.fail(id.Check(queue, j.Retry == 0))
+}

@@ -1,0 +1,61 @@
+package wire
+
+// NeedJobs asks for jobs of a queue. A receiver that has none remembers the request, and sends YourJob when it has one.
+type NeedJobs struct {
+	Queue []byte
+	Count uint32 // at most so many; 0 withdraws the request
+	Polls bool   // no consumer waits at the sender, but some poll
+}
+
+const (
+	needJobsPolls    = 1 << 0
+	needJobsRemember = 1 << 2 // version 0.2 needs it with every count above 0
+)
+
+func (m *NeedJobs) pack() packet {
+	flags := bit(m.Polls, needJobsPolls) | bit(m.Count > 0, needJobsRemember)
+	return packet{kind: KindNeedJobs, name: m.Queue, amount: m.Count, flags: flags}
+}
+
+// Pause has the latest PAUSE bcast of a queue.
+type Pause struct {
+	Queue []byte
+	State uint8 // a store.Pause
+	At    int64 // milliseconds, by the clock of the node that got the command
+}
+
+func (m *Pause) pack() packet {
+	return packet{kind: KindPause, name: m.Queue, amount: uint32(m.State), time: m.At}
+}
+
+// Purge has the latest QPURGE bcast of some classes of jobs in a queue.
+type Purge struct {
+	Queue   []byte
+	Classes uint8 // a store.Classes
+	Until   int64 // milliseconds: jobs that were created later stay
+}
+
+func (m *Purge) pack() packet {
+	return packet{kind: KindPurge, name: m.Queue, amount: uint32(m.Classes), time: m.Until}
+}
+
+// Schedule has the definition and the last run of a schedule.
+type Schedule struct {
+	Name    []byte
+	Text    string // "": it was deleted
+	At      int64  // when the text was set, in milliseconds
+	LastRun int64  // milliseconds of the system's clock
+	Runs    uint32
+}
+
+func (m *Schedule) pack() packet {
+	return packet{kind: KindSchedule, name: m.Name, text: m.Text, time: m.At, stamp: m.LastRun, number: m.Runs}
+}
+
+// Resend asks the receiver to send again what it sends over a new link, because the sender had no space for some of it.
+// Version 0.2 takes it for a purge of nothing.
+type Resend struct{}
+
+const purgeResend = 1 << 5
+
+func (*Resend) pack() packet { return packet{kind: KindPurge, flags: purgeResend} }

@@ -1,0 +1,134 @@
+package wire
+
+import (
+	"encoding/hex"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+var update = flag.Bool("update", false, "add new messages to testdata/messages.txt")
+
+// node is a sender that numbers nodes by the first byte of their ids.
+type node struct{ token int64 }
+
+func (node) Number(id nodeset.ID) (uint16, bool) { return uint16(id[0]), true }
+func (node) ID(number uint16) nodeset.ID         { return nodeset.ID{byte(number), 19: 0xee} }
+func (n node) Nodes() nodeset.Index              { return n }
+func (n node) Token(jobid.ID) int64              { return n.token }
+
+// examples returns messages of all types. Each field is set in one of them.
+func examples() []Message {
+	queue := []byte("q")
+	id := jobid.New(jobid.Hash16(queue), [2]uint64{1, 2}, [4]byte{3}, 3600, false)
+	other, third := jobid.ID{4, 23: 5}, jobid.ID{6, 23: 7}
+	holders, counts := nodeset.Of(0, 2, 70), Counts{Nacks: 8, Redeliveries: 9}
+	attributes := &Attributes{
+		Priority: 10, BackoffFirst: 11, BackoffMax: 12, Generation: 13, MaxTries: 14, Tries: 15, PriorityChanges: 16, BackingOff: true,
+		Reason: []byte("why"),
+	}
+	job := Job{Queue: "q", Body: []byte("body"), Created: 17, TTLLeft: 18, DelayLeft: 19, Delay: 20, Retry: 21, Repl: 22}
+	plain := Copy{ID: id, Job: job, Holders: holders}
+	full := Copy{ID: id, Job: job, Counts: counts, Attributes: attributes, Key: "key", KeyLeft: 23, Holders: holders, Number: 24}
+	location := Location{ID: id, Node: 2, Number: 25, Left: 26, Counts: counts, Attributes: &Attributes{Priority: 1, WithoutReason: true}}
+	lease := Location{ID: id, Node: 2, Number: 25, Left: 26}
+	news := Update{ID: id, Counts: counts, Attributes: attributes, Holders: holders}
+	return []Message{
+		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: full, Handover: 27, Stopping: true}, &GotJob{ID: id, Handover: 27},
+		&Refused{ID: id, Handover: 27, HoldsCopy: true}, &Holders{ID: id, Holders: holders}, &CheckCopy{ID: id},
+		&DoubtCopies{ID: id, Nodes: holders}, &Dropped{ID: id, Holders: holders, LogIncomplete: true}, &Dropped{ID: id, Asked: true},
+		&Surplus{ID: id, Holders: holders}, &Moved{ID: id, OldID: other, Job: job, Holders: holders},
+		&Queued{Location: location, ByClient: true}, &Leased{Location: lease, Holders: holders},
+		&Leased{Location: location, Holders: holders, ByClient: true, BackingOff: true},
+		&WillQueue{ID: id, Number: 25, Attributes: attributes, Search: true}, &WillQueue{ID: id, LogComplete: true},
+		&Absent{ID: id, Number: 25, Holders: holders}, &Enqueue{ID: id, Number: 25, DelayLeft: 19, Attributes: attributes},
+		&news, &GotUpdate{Update: news, Known: true}, &GotUpdate{Update: Update{ID: id}},
+		&SetAck{ID: id, Holders: holders, Deleted: true}, &SetAck{ID: id, Holders: holders, FreeKey: true},
+		&OrphanAck{ID: id, Token: 28, Keep: true}, &OrphanAck{ID: id, Deleted: true}, &GotAck{ID: id, Known: true},
+		&DelJob{ID: id, Deleted: true}, &DelJob{ID: id, FreeKey: true},
+		&Watch{ID: id}, &Ended{ID: id, Outcome: Died, Queue: queue, Reason: []byte("why")}, &Ended{ID: id, Outcome: Unknown},
+		&NeedJobs{Queue: queue, Count: 29}, &NeedJobs{Queue: queue, Polls: true}, &Pause{Queue: queue, State: 2, At: 30},
+		&Purge{Queue: queue, Classes: 31, Until: 32}, &Schedule{Name: queue, Text: "text", At: 33, LastRun: 34, Runs: 35},
+		&Schedule{Name: queue, At: 33}, &Resend{},
+		&Claim{ID: id, Round: 36, Queue: queue, Key: "key", Owner: other}, &Claimed{ID: id, Round: 36, Owner: other, Kept: true, Quiet: true},
+		&Claimed{ID: id, Ended: third, Freed: true}, &Claimed{ID: id, Busy: true},
+		&Lookup{ID: id, Round: 36}, &Found{ID: id, Round: 36, Known: true, Queue: queue},
+	}
+}
+
+func TestMessagesArriveAsSent(t *testing.T) {
+	t.Parallel()
+	seen := map[Kind]bool{KindStats: true, KindPublish: true}
+	for _, m := range examples() {
+		for _, token := range []int64{0, 37} {
+			data, kind := Append(nil, m, node{token})
+			got, err := Decode(kind, data, node{})
+			require.NoError(t, err)
+			want := Wrap(m)
+			if want.ID != (jobid.ID{}) && kind != KindSetAck {
+				want.Token = token
+			}
+			require.Equal(t, want, got)
+			seen[kind] = true
+		}
+	}
+	require.Len(t, seen, int(endOfKinds-KindReplJob), "each kind has an example")
+}
+
+// Nodes of the previous release read these bytes, so no line of the file may change.
+func TestEncodingIsUnchanged(t *testing.T) {
+	t.Parallel()
+	const path = "testdata/messages.txt"
+	var lines strings.Builder
+	for _, m := range examples() {
+		data, kind := Append(nil, m, node{37})
+		fmt.Fprintln(&lines, kind, uint8(kind), hex.EncodeToString(data))
+	}
+	if *update {
+		require.NoError(t, os.WriteFile(path, []byte(lines.String()), 0o644))
+	}
+	want, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Equal(t, strings.ReplaceAll(string(want), "\r", ""), lines.String())
+}
+
+// A message that is cut short is refused, unless only its optional end is missing.
+func TestShortMessages(t *testing.T) {
+	t.Parallel()
+	for _, m := range examples() {
+		p := m.pack()
+		p.stamp, p.text = 0, ""
+		data := p.append(nil, node{})
+		for n := range data {
+			e, err := Decode(p.kind, data[:n], node{})
+			require.ErrorIs(t, err, ErrCorrupt, "%v of %d bytes", p.kind, n)
+			require.Nil(t, e.Message)
+		}
+	}
+}
+
+// An id of zeros stands for no job.
+func TestImpossibleJobs(t *testing.T) {
+	t.Parallel()
+	for says, spoil := range map[string]func(*ReplJob){
+		"an id of zeros":      func(m *ReplJob) { m.ID, m.Job.Queue, m.Job.Retry = jobid.ID{}, "", 0 },
+		"is of another queue": func(m *ReplJob) { m.Job.Queue = "other" },
+		"contradicts the id":  func(m *ReplJob) { m.Job.Retry = 0 },
+		"with 0 copies":       func(m *ReplJob) { m.Job.Repl = 0 },
+		"a time of -1 ms":     func(m *ReplJob) { m.Job.TTLLeft = -1 },
+	} {
+		m := examples()[0].(*ReplJob)
+		spoil(m)
+		data, kind := Append(nil, m, node{})
+		_, err := Decode(kind, data, node{})
+		require.ErrorIs(t, err, ErrCorrupt)
+		require.ErrorContains(t, err, says)
+	}
+}
