@@ -73,8 +73,8 @@ func (h httpBroker) Login(from, name, password string) httpapi.Login {
 	return l
 }
 
-// MaySeeFigures implements httpapi.Broker.
-func (h httpBroker) MaySeeFigures(who httpapi.Login, queues bool) error {
+// MaySeeStats implements httpapi.Broker.
+func (h httpBroker) MaySeeStats(who httpapi.Login, queues bool) error {
 	l := asLogin(who)
 	switch u := l.Owner(h.s.Config.Get()); {
 	case u == nil:
@@ -129,11 +129,11 @@ func (h httpBroker) Check(who httpapi.Login, from string, command [][]byte) erro
 // MaxJob implements httpapi.Broker.
 func (h httpBroker) MaxJob() int64 { return h.s.Config.Get().MaxJobSize }
 
-// Figures implements httpapi.Broker.
-func (h httpBroker) Figures() httpapi.Figures {
+// Stats implements httpapi.Broker.
+func (h httpBroker) Stats() httpapi.Stats {
 	s := h.s
-	st, subscriptions := &s.Stats, s.PubSub.Figures()
-	fig := httpapi.Figures{
+	st, subscriptions := &s.Stats, s.PubSub.Stats()
+	out := httpapi.Stats{
 		ID: s.Node.ID(), Version: s.Build.Version, Commit: s.Build.Commit, Uptime: time.Since(s.Started),
 		Connections: st.Connections.Total(), Rejected: st.Rejected.Total(), Connected: int64(s.Clients.Len()), Blocked: st.Blocked.Load(),
 		NetInput: st.NetInput.Total(), NetOutput: st.NetOutput.Total(),
@@ -144,26 +144,26 @@ func (h httpBroker) Figures() httpapi.Figures {
 		Known: s.Node.Size(), Reachable: s.Node.Reachable(), LostCopies: s.Node.Copies(), Leaving: s.Node.Leaving(),
 		Copies: histogram(&st.Copies),
 	}
-	fig.ClientMemoryMax, fig.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
+	out.ClientMemoryMax, out.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
 	for part, bytes := range s.ClientMemory.Usage().Parts {
-		fig.ClientMemory = append(fig.ClientMemory, httpapi.MemoryPart{Name: broker.Part(part).String(), Bytes: bytes})
+		out.ClientMemory = append(out.ClientMemory, httpapi.MemoryPart{Name: broker.Part(part).String(), Bytes: bytes})
 	}
 	for _, cmd := range s.commands.All() {
 		if cmd.WasCalled() {
-			fig.Commands = append(fig.Commands, httpapi.Command{Name: cmd.Name, Calls: histogram(&cmd.Took)})
+			out.Commands = append(out.Commands, httpapi.Command{Name: cmd.Name, Calls: histogram(&cmd.Took)})
 		}
 	}
 	for _, m := range s.Cluster.Members() {
 		switch {
 		case m.Self:
-			fig.Address = m.Address()
+			out.Address = m.Address()
 		case !m.Handshake:
-			fig.Peers = append(fig.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), State: s.Node.PeerState(m.ID), Failed: m.Failed, Leaving: m.Leaving})
+			out.Peers = append(out.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), State: s.Node.PeerState(m.ID), Failed: m.Failed, Leaving: m.Leaving})
 		}
 	}
-	_, _, fig.LinksSent, fig.LinksRead = s.Node.LinkStats()
-	fig.BadMessages, _ = s.Node.BadMessages()
-	return fig
+	_, _, out.LinksSent, out.LinksRead = s.Node.LinkStats()
+	out.BadMessages, _ = s.Node.BadMessages()
+	return out
 }
 
 func histogram(h *broker.Histogram) httpapi.Histogram {

@@ -112,7 +112,7 @@ func TestSubscriberGetsManyJobs(t *testing.T) {
 	}
 }
 
-func TestPubSubFigures(t *testing.T) {
+func TestPubSubStats(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t, "--rename-command", "PUBLISH", "SAY", "--slowlog-log-slower-than", "0")
 	c, subscriber, monitor := srv.Dial(t), srv.Dial(t), srv.Dial(t)

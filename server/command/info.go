@@ -105,7 +105,7 @@ func infoClients(s *session.Session, p func(string, any)) {
 	p("client_longest_output_list", longest)
 	p("client_biggest_input_buf", biggest)
 	p("blocked_clients", s.Stats.Blocked.Load())
-	p("pubsub_clients", s.PubSub.Figures().Clients)
+	p("pubsub_clients", s.PubSub.Stats().Clients)
 	p("maxclients", s.Config.Get().MaxClients)
 }
 
@@ -163,7 +163,7 @@ func infoStats(s *session.Session, p func(string, any)) {
 	p("instantaneous_output_kbps", fmt.Sprintf("%.2f", rate[2]/1024))
 	p("rejected_connections", s.Stats.Rejected.Recent())
 	p("evicted_clients", s.Stats.Evicted.Recent())
-	subscriptions := s.PubSub.Figures()
+	subscriptions := s.PubSub.Stats()
 	p("pubsub_channels", subscriptions.Channels)
 	p("pubsub_patterns", subscriptions.Patterns)
 	p("latest_fork_usec", 0)

@@ -50,7 +50,7 @@ func pubSub(s *session.Session, args [][]byte) {
 	case sub == "numsub":
 		countSubscribers(s, rest)
 	case sub == "numpat" && len(rest) == 0:
-		s.Reply.Int(int64(s.PubSub.Figures().Patterns))
+		s.Reply.Int(int64(s.PubSub.Stats().Patterns))
 	case sub == "channels":
 		noSubcommand(s, session.Fault("ERR unknown subcommand or wrong number of arguments for '"+resp.Echo(args[1])+"'. Try PUBSUB HELP."), "PUBSUB", args)
 	case sub == "numpat":

@@ -7,11 +7,11 @@ import (
 )
 
 func (g gateway) nodes(w http.ResponseWriter, r *http.Request) {
-	if err := g.broker.MaySeeFigures(loginOf(r), false); err != nil {
+	if err := g.broker.MaySeeStats(loginOf(r), false); err != nil {
 		writeError(w, err)
 		return
 	}
-	f := g.broker.Figures()
+	f := g.broker.Stats()
 	writeJSON(w, http.StatusOK, map[string]any{
 		"self": map[string]any{
 			"id": f.ID, "address": f.Address, "version": f.Version, "uptimeSeconds": int64(f.Uptime.Seconds()), "memoryUsedBytes": f.MemoryUsed, "memoryMaxBytes": f.MemoryMax,
@@ -67,11 +67,11 @@ func (g gateway) slowlog(w http.ResponseWriter, r *http.Request) {
 
 // aof handles GET /v1/aof.
 func (g gateway) aof(w http.ResponseWriter, r *http.Request) {
-	if err := g.broker.MaySeeFigures(loginOf(r), false); err != nil {
+	if err := g.broker.MaySeeStats(loginOf(r), false); err != nil {
 		writeError(w, err)
 		return
 	}
-	f := g.broker.Figures()
+	f := g.broker.Stats()
 	l := &f.Log
 	out := map[string]any{
 		"state": l.State, "loading": f.Loading, "rewriting": l.Rewriting, "lastRewriteSeconds": l.LastRewrite.Seconds(), "lastRewriteFailed": l.LastFailed,

@@ -156,7 +156,7 @@ func (b *broadcaster) stateEvent() []byte {
 // refresh reads the state of the broker and returns what changed. sampled says whether to add a sample to the history.
 // The caller holds b.mu.
 func (b *broadcaster) refresh(sampled bool) *frame {
-	f, queues, now, since := b.broker.Figures(), b.broker.Queues(), time.Now(), b.refreshedAt
+	f, queues, now, since := b.broker.Stats(), b.broker.Queues(), time.Now(), b.refreshedAt
 	b.refreshedAt = now
 	b.refreshes++
 	b.cachedState = nil
@@ -170,7 +170,7 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		b.node.NotReady = noJobsPrefix + full
 	}
 	cluster, nodes := b.broker.ClusterQueues()
-	sum := sumFigures(cluster)
+	sum := sumStats(cluster)
 	if cluster != nil {
 		b.node.Cluster = newClusterFrame(sum)
 		b.node.Cluster.Nodes, b.node.Cluster.Queues = nodes, len(cluster)
@@ -222,8 +222,8 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 	return out
 }
 
-// sumFigures returns the sum of the totals of all queues, or nil if there is no other node.
-func sumFigures(queues map[string]stats.Queue) *stats.Queue {
+// sumStats returns the sum of the totals of all queues, or nil if there is no other node.
+func sumStats(queues map[string]stats.Queue) *stats.Queue {
 	if queues == nil {
 		return nil
 	}
@@ -276,7 +276,7 @@ func (t *tracker) addSample(f *frame, key string, queued int, total *stats.Queue
 
 // events handles GET /v1/events.
 func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
-	if err := g.broker.MaySeeFigures(loginOf(r), true); err != nil {
+	if err := g.broker.MaySeeStats(loginOf(r), true); err != nil {
 		writeError(rw, err)
 		return
 	}
@@ -292,7 +292,7 @@ func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
 	extendDeadlines(rw, 0)
 	control := http.NewResponseController(rw)
 	text := []byte("retry: 2000\n\n")
-	for g.broker.MaySeeFigures(loginOf(r), true) == nil { // permissions can change while the client is connected
+	for g.broker.MaySeeStats(loginOf(r), true) == nil { // permissions can change while the client is connected
 		_ = control.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := rw.Write(text); err != nil || control.Flush() != nil {
 			return

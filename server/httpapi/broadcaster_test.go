@@ -27,18 +27,18 @@ type fakeBroker struct {
 
 // brokerState is what fakeBroker returns.
 type brokerState struct {
-	Figures
+	Stats
 	Queues  []node.QueueStat
 	cluster map[string]stats.Queue
 }
 
-func (s *fakeBroker) Ready() error                    { return NotReady("it is a test") }
-func (s *fakeBroker) Full() string                    { return "" }
-func (s *fakeBroker) Admits(string) bool              { return true }
-func (s *fakeBroker) Open() bool                      { return true }
-func (s *fakeBroker) MaySeeFigures(Login, bool) error { return nil }
-func (s *fakeBroker) Figures() Figures                { return s.update(func(*brokerState) {}).Figures }
-func (s *fakeBroker) Queues() []node.QueueStat        { return s.update(func(*brokerState) {}).Queues }
+func (s *fakeBroker) Ready() error                  { return NotReady("it is a test") }
+func (s *fakeBroker) Full() string                  { return "" }
+func (s *fakeBroker) Admits(string) bool            { return true }
+func (s *fakeBroker) Open() bool                    { return true }
+func (s *fakeBroker) MaySeeStats(Login, bool) error { return nil }
+func (s *fakeBroker) Stats() Stats                  { return s.update(func(*brokerState) {}).Stats }
+func (s *fakeBroker) Queues() []node.QueueStat      { return s.update(func(*brokerState) {}).Queues }
 func (s *fakeBroker) ClusterQueues() (map[string]stats.Queue, int) {
 	return maps.Clone(s.update(func(*brokerState) {}).cluster), 2
 }

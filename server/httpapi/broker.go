@@ -21,11 +21,11 @@ type Broker interface {
 	Open() bool
 	// Login returns the user with this name and password, or nil.
 	Login(from, name, password string) Login
-	// MaySeeFigures returns an error if the user may not see the figures of the node. With queues, it also checks the
-	// figures of all queues. login is nil if the client did not log in.
-	MaySeeFigures(login Login, queues bool) error
-	// Figures returns the figures of the node for metrics and the dashboard.
-	Figures() Figures
+	// MaySeeStats returns an error if the user may not see the statistics of the node. With queues, it also checks the
+	// statistics of all queues. login is nil if the client did not log in.
+	MaySeeStats(login Login, queues bool) error
+	// Stats returns the statistics of the node for metrics and the dashboard.
+	Stats() Stats
 	// Queues returns at most QueuesMax queues. It prefers those that it returned the last time.
 	Queues() []node.QueueStat
 	// ClusterQueues returns the totals of all queues in the cluster by name, and how many nodes they include. It

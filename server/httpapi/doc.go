@@ -17,7 +17,7 @@
 //
 // # Add a metric
 //
-// Add a row to the table in metrics.go. If the number is not in [Figures] yet, add a field to it in figures.go, and set
+// Add a row to the table in metrics.go. If the number is not in [Stats] yet, add a field to it in stats.go, and set
 // the field where the package server implements [Broker]. Then consider whether docs/grafana.json or docs/alerts.yml
 // should use it.
 //

@@ -110,7 +110,7 @@ type queueFrame struct {
 	Cluster   clusterFrame `json:"cluster,omitzero"`
 }
 
-func newNodeFrame(f *Figures) nodeFrame {
+func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
 		ID: f.ID, Address: f.Address, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),

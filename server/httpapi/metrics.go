@@ -8,7 +8,7 @@ import (
 
 // metrics are the metrics of a broker. metricsHandler adds those of Go and of the process.
 //
-// To add a metric, add a row. If it needs a new number, add a field to [Figures].
+// To add a metric, add a row. If it needs a new number, add a field to [Stats].
 var metrics = []metric{
 	gauges("build_info", "Which program this is; always 1.", []string{"version", "commit"}, func(s *scrape, emit emit) { emit(1, s.Version, s.Commit) }),
 	gauge("uptime_seconds", "Time since the broker was started.", func(s *scrape) float64 { return s.Uptime.Seconds() }),

@@ -23,7 +23,7 @@ func metricsHandler(b Broker) http.Handler {
 	)
 	scrapes := promhttp.HandlerFor(registry, promhttp.HandlerOpts{Timeout: scrapeTimeout, MaxRequestsInFlight: scrapesMax})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := b.MaySeeFigures(loginOf(r), true); err != nil {
+		if err := b.MaySeeStats(loginOf(r), true); err != nil {
 			writeText(w, http.StatusForbidden, err.Error())
 			return
 		}
@@ -39,7 +39,7 @@ const (
 
 // scrape has all numbers that one scrape shows.
 type scrape struct {
-	Figures
+	Stats
 	queues []node.QueueStat // those that have their own samples
 	labels []string         // the label of each queue
 }
@@ -163,7 +163,7 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends all samples.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	s := scrape{Figures: c.broker.Figures(), queues: c.counters.scrapedQueues(c.broker)}
+	s := scrape{Stats: c.broker.Stats(), queues: c.counters.scrapedQueues(c.broker)}
 	for i := range s.queues {
 		s.labels = append(s.labels, label(s.queues[i].Name))
 	}

@@ -17,8 +17,8 @@ func (g gateway) queue(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, list[0])
 }
 
-// describeQueues returns the figures of the queues with these names, as far as they exist. The totals of the cluster
-// are in the field cluster. If only other nodes have a queue, the figures of this node are 0.
+// describeQueues returns the statistics of the queues with these names, as far as they exist. The totals of the cluster
+// are in the field cluster. If only other nodes have a queue, the statistics of this node are 0.
 func (g gateway) describeQueues(r *http.Request, names []any) ([]map[string]any, error) {
 	commands := make([][][]byte, 0, 2*len(names))
 	for _, name := range names {

@@ -259,14 +259,14 @@ func (h *Hub) Subscribers(channel string) int {
 	return len(h.subscribers[Channel][channel])
 }
 
-// Figures are the numbers of channels and patterns that have subscribers, and of clients with subscriptions.
-type Figures struct{ Channels, Patterns, Clients int }
+// Stats are the numbers of channels and patterns that have subscribers, and of clients with subscriptions.
+type Stats struct{ Channels, Patterns, Clients int }
 
-// Figures returns the current numbers.
-func (h *Hub) Figures() Figures {
+// Stats returns the current numbers.
+func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return Figures{Channels: len(h.subscribers[Channel]), Patterns: len(h.subscribers[Pattern]), Clients: h.clients}
+	return Stats{Channels: len(h.subscribers[Channel]), Patterns: len(h.subscribers[Pattern]), Clients: h.clients}
 }
 
 func sortedKeys[V any](m map[string]V, want func(string) bool) (keys [][]byte) {

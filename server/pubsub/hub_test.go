@@ -44,7 +44,7 @@ func TestPublish(t *testing.T) {
 	subscribe(t, &h, old, Channel, "news", "other", "news")
 	subscribe(t, &h, modern, Channel, "news")
 	subscribe(t, &h, modern, Pattern, "n[a-f]*", "x*")
-	require.Equal(t, Figures{Channels: 2, Patterns: 2, Clients: 2}, h.Figures())
+	require.Equal(t, Stats{Channels: 2, Patterns: 2, Clients: 2}, h.Stats())
 
 	require.Equal(t, 3, h.Publish([]byte("news"), []byte("a\r\n")))
 	require.Equal(t, []string{"*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$3\r\na\r\n\r\n"}, old.take())
@@ -64,9 +64,9 @@ func TestPublish(t *testing.T) {
 
 	h.Leave(modern.Subscriber)
 	h.Leave(modern.Subscriber)
-	require.Equal(t, Figures{Channels: 2, Clients: 1}, h.Figures())
+	require.Equal(t, Stats{Channels: 2, Clients: 1}, h.Stats())
 	h.Leave(old.Subscriber)
-	require.Equal(t, Figures{}, h.Figures())
+	require.Equal(t, Stats{}, h.Stats())
 }
 
 func TestNames(t *testing.T) {

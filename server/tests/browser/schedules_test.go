@@ -44,6 +44,8 @@ func TestSchedules(t *testing.T) {
 	setSchedule(t, c, "nightly", "30 3 * * *", "reports", "run", "0")
 	b.cell("nightly", "When", "30 3 * * *")
 	b.cell("nightly", "Queue and job", "reports\nrun")
+	setSchedule(t, c, "nightly", "*/90 * * * *", "reports", "run", "0")
+	b.see("Warning: a step is longer than its field")
 
 	setSchedule(t, c, "nightly", "CRON_TZ=Asia/Kolkata 30 3 * * *", "reports", `{"all":true}`, "0", "RETRY", "3600", "CATCHUP")
 	setSchedule(t, c, "poll", "@every 1s", "polls", "", "0", "UNIQUE", "poll-key")

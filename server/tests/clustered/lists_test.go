@@ -35,7 +35,7 @@ func TestListsInACluster(t *testing.T) {
 	for i := range n {
 		s.c[i%3].Do("LPUSH", "many", fmt.Sprint(i))
 	}
-	s.eventually("the nodes know each other's figures", func() bool { return s.c[2].Do("QLEN", "many", "CLUSTER") == ":100\r\n" })
+	s.eventually("the nodes know each other's statistics", func() bool { return s.c[2].Do("QLEN", "many", "CLUSTER") == ":100\r\n" })
 	got := 0
 	for misses := 0; got < n; {
 		began := time.Now()

@@ -28,7 +28,7 @@ func (s *sim) checkFigures() {
 			continue
 		}
 		if s.violates("figures", nil, wrong != "") {
-			var said []node.QueueFigures
+			var said []stats.Queue
 			for _, p := range s.procs {
 				got, _, _ := p.node.ClusterStats().Queue([]byte(wrong))
 				said = append(said, got)

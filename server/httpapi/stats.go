@@ -6,8 +6,8 @@ import (
 	"github.com/disqo/disqo/server/node"
 )
 
-// Figures are the numbers that metrics and the dashboard show. Queues come from Broker.Queues.
-type Figures struct {
+// Stats are the numbers that metrics and the dashboard show. Queues come from Broker.Queues.
+type Stats struct {
 	ID, Version, Commit string
 	Address             string // host:port for clients
 	Uptime              time.Duration

@@ -12,7 +12,7 @@ import (
 )
 
 // Every node knows how many jobs and consumers a queue has in the cluster, also over HTTP.
-func TestFiguresOfCluster(t *testing.T) {
+func TestStatsOfCluster(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3, "--http-port", "0")
 	for range 5 {
