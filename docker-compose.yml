@@ -62,7 +62,7 @@ volumes:
   data3:
 
 # Docker ignores this option, but Compose sees that a network of docker/docker-compose.yml lacks it. So it stops, instead
-# of starting an empty cluster beside the one that has the jobs.
+# of starting an empty cluster beside the one that has the jobs. Compose 2 stops only while that cluster runs.
 networks:
   default:
     driver_opts:
