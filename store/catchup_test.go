@@ -16,7 +16,7 @@ import (
 // and tokens. Together the steps handle all, also if the link keeps changing.
 func TestLargeTablesGoInSteps(t *testing.T) {
 	t.Parallel()
-	const count = 3 * leaseStep
+	const count = 3 * locationStep
 	l := newLoggedShard(t, 1)
 	for i := range count {
 		l.s.SetSchedule(l.now, fmt.Sprint(i), "text", l.now, &l.fx)
@@ -32,7 +32,7 @@ func TestLargeTablesGoInSteps(t *testing.T) {
 		l.fx.Outbox.Reset()
 		l.s.Relink(l.now, SetOf(1))
 		require.True(t, l.s.CatchUp(l.now, &l.fx))
-		require.LessOrEqual(t, len(l.fx.Outbox.Mail), 2*named.StepSize+leaseStep)
+		require.LessOrEqual(t, len(l.fx.Outbox.Mail), 2*named.StepSize+locationStep)
 		for _, mail := range l.fx.Outbox.Mail {
 			sent[mail.Kind]++
 		}

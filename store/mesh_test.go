@@ -18,6 +18,7 @@ import (
 //	mesh_copies_test.go    ADDJOB: copies on other nodes
 //	mesh_leases_test.go    no other node queues a job while a consumer has it
 //	mesh_location_test.go  holders ask each other which node has a job
+//	mesh_conflicts_test.go a job that is in two places leaves one of them
 //	mesh_numbers_test.go   the newest announcement about that wins
 //	mesh_updates_test.go   dead jobs, back-offs, priorities, QPURGE
 //	mesh_acks_test.go      all holders forget an acknowledged job

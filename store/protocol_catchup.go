@@ -5,16 +5,17 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A node with a new link may have missed messages. So it is sent the replicated table, and the leases of jobs with a
-// token. That can be far more than the outbox of a link holds: the caller sets the pace, one CatchUp at a time.
+// A node with a new link may have missed messages. So it is sent the replicated table, and the locations of jobs that have
+// a token or were queued again. That can be far more than the outbox of a link holds: the caller sets the pace, one CatchUp
+// at a time.
 //
 // A node that had no space for such a message asks for all of it again. So no node keeps messages for later.
 
 // catchUp says how much the nodes with a new link have been sent.
 type catchUp struct {
-	entries round[settings.Cursor]
-	leases  round[int64]
-	missed  Set // nodes that sent something for which this one had no space; see Missed
+	entries   round[settings.Cursor]
+	locations round[int64]
+	missed    Set // nodes that sent something for which this one had no space; see Missed
 }
 
 // round is one walk through a table. A node that comes meanwhile waits for the next round, so that a link that keeps
@@ -34,14 +35,14 @@ func (r *round[Position]) begin() bool {
 }
 
 func (c *catchUp) add(nodes Set) {
-	c.entries.next, c.leases.next = c.entries.next.Or(nodes), c.leases.next.Or(nodes)
+	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
 }
 
 // pending reports whether something is still to be sent.
-func (c *catchUp) pending() bool { return c.entries.begin() || c.leases.begin() }
+func (c *catchUp) pending() bool { return c.entries.begin() || c.locations.begin() }
 
-// leaseStep is how many positions of jobs one CatchUp visits.
-const leaseStep = 2048
+// locationStep is how many positions of jobs one CatchUp visits.
+const locationStep = 2048
 
 // CatchUp goes on with sending to the nodes that Relink has named. It writes nothing to the log. more says that it must be
 // called again.
@@ -49,13 +50,30 @@ func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 	if r := &s.catchUp.entries; r.begin() {
 		r.done = s.resendEntries(now, r.to, &r.at, fx)
 	}
-	if r := &s.catchUp.leases; r.begin() {
-		if len(s.tokens) > 0 {
-			r.at = s.walk(r.at, leaseStep, func(h uint32) { s.resendLease(now, r.to, h, fx) })
-		}
-		r.done = len(s.tokens) == 0 || r.at < 0
+	if r := &s.catchUp.locations; r.begin() {
+		r.at = s.walk(r.at, locationStep, func(h uint32) { s.resendLocation(now, r.to, h, fx) })
+		r.done = r.at < 0
 	}
 	return s.catchUp.pending()
+}
+
+// resendLocation tells holders what they may have missed about a job: its latest token, and that this node has it, if it
+// was queued more than once. They may have it in their queue too, and no node asks about a job in its own queue.
+func (s *protocol) resendLocation(now int64, to Set, h uint32, fx *Effects) {
+	j := s.slots.get(h)
+	if to = to.And(s.others(h)); to.Empty() || j.retry == 0 {
+		return
+	}
+	hasToken, requeued := s.tokens[j.id].value != 0, j.nacks > 0 || j.redeliveries > 0 || s.generation(h) > 0
+	switch {
+	case !hasToken && !requeued:
+	case s.slots.copies(h).leased(j, now):
+		s.sendLeased(now, h, to, false, fx)
+	case j.state == Queued:
+		s.sendQueued(h, to, false, fx)
+	case hasToken: // any message carries it
+		s.send(to, &wire.Holders{ID: j.id, Holders: SetOf(Self)}, fx)
+	}
 }
 
 // noteMissed is called when this node has no space for a message that its sender repeats only over a new link.

@@ -261,11 +261,12 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
+		atThirdNode := c.node != a.from && c.node != a.Node && c.until > now
 		switch {
 		case c.node == Self:
 			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
-		case forced && a.firstHand() && c.node != a.from && c.until > now:
-			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx) // the sender may not know that node
+		case forced && atThirdNode: // the others may not know that node; acceptLocation keeps this from going in circles
+			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
 		}
 		s.acceptLocation(now, h, a, forced, fx)
 	}

@@ -96,7 +96,7 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
 		s.noteDemand(from, m)
-	case *wire.Pause, *wire.Schedule:
+	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased:
 		s.noteMissed(from)
 	case *wire.Watch:
 		s.onWatch(now, from, &m.ID, fx)

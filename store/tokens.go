@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/planted"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // A token says which delivery of a job a consumer has got. It is the time of the delivery in milliseconds, or one more
@@ -123,19 +122,5 @@ func (s *jobTable) settleTokens() {
 		if !s.lives(&id) {
 			s.dropToken(&id)
 		}
-	}
-}
-
-// resendLease tells nodes with a new link about a job with a token, and about its lease. They may know only an older token.
-func (s *protocol) resendLease(now int64, to Set, h uint32, fx *Effects) {
-	j := s.slots.get(h)
-	if to = to.And(s.others(h)); to.Empty() || s.tokens[j.id].value == 0 {
-		return
-	}
-	switch {
-	case s.slots.copies(h).leased(j, now):
-		s.sendLeased(now, h, to, false, fx)
-	case j.retry > 0: // any message carries the token
-		s.send(to, &wire.Holders{ID: j.id, Holders: SetOf(Self)}, fx)
 	}
 }

@@ -1,0 +1,68 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// queuedOnBothSides returns two nodes that have each queued the same job while they were cut off.
+func queuedOnBothSides(t *testing.T) (*mesh, ID) {
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 2, 2, 60))
+	m.pass(10)
+	m.partition([]int{0}, []int{1})
+	m.pass(62_000)
+	require.Equal(t, []string{"queued", "queued"}, m.states(id))
+	return m, id
+}
+
+// A node does not ask about a job in its queue. So without a word over the new link, both would deliver the job.
+func TestJobLeavesSecondQueueAfterPartition(t *testing.T) {
+	t.Parallel()
+	m, id := queuedOnBothSides(t)
+	m.heal()
+	m.connect(1)
+	m.pass(10)
+	require.ElementsMatch(t, []string{"queued", "active"}, m.states(id))
+}
+
+// The same holds if a consumer has got the job from the node that queued it again.
+func TestLeasedJobLeavesQueueAfterPartition(t *testing.T) {
+	t.Parallel()
+	m, id := queuedOnBothSides(t)
+	require.Equal(t, []string{"a"}, m.nodes[1].fetch("q", 1))
+	m.heal()
+	m.connect(1)
+	m.pass(10)
+	require.Equal(t, []string{"active", "active"}, m.states(id))
+}
+
+// A node with a full disk drops what it hears about the location of a job. It asks for that again when it has space.
+func TestDroppedLocationIsAskedForAgain(t *testing.T) {
+	t.Parallel()
+	m, id := queuedOnBothSides(t)
+	n := m.nodes[0]
+	other, _ := meshIndex{m, 0}.Number(m.nodes[1].id)
+	n.apply(func(s *Shard) {
+		s.Refuse(m.now, other, &wire.Queued{Location: wire.Location{ID: id, Node: other}}, &n.fx)
+	})
+	require.Equal(t, SetOf(other), n.s.Missed())
+}
+
+// Each node on the way of a job knows only the next one. ENQUEUE at the first one must reach the last one.
+func TestEnqueueFollowsJobThroughHandovers(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 1, 1, 60))
+	for from := range 3 {
+		m.moveJob("q", from, from+1)
+		m.pass(10)
+	}
+	require.Equal(t, []string{"active", "active", "active", "queued"}, m.states(id))
+	m.nodes[0].apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &m.nodes[0].fx)) })
+	m.pass(20)
+	require.Equal(t, 1, m.countInState(id, "queued"))
+}
