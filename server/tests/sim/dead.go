@@ -105,7 +105,7 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 // failed returns how many deliveries of a job may have failed by now: those whose lease has ended, and those before the
 // last NACK.
 func (c *clients) failed(j *job) (n int) {
-	for _, id := range append(slices.Clone(j.formerIDs), j.id) {
+	for _, id := range j.ids() {
 		for _, at := range c.deliveredAt[id] {
 			if at+j.retry <= c.s.now+second || at <= j.nacked {
 				n++

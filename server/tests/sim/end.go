@@ -37,6 +37,7 @@ func (s *sim) checkQueued() {
 		if s.violates("stuck", j, !c.checkDead(j) && !c.isIn(store.Queued, j), j.mayBeLost().when(!c.lives(j))) {
 			s.fail("stuck", j, "%v is in no queue, %d ms after the last fault: %s", j, noConsumersTime, s.describeCopies(j))
 		}
+		c.checkOneQueue(j)
 	})
 	c.checkMoved()
 	s.checkFigures()

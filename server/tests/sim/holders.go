@@ -224,7 +224,7 @@ func (c *clients) holdersAgree(j *job) bool {
 		id         store.ID
 		generation uint32
 	}
-	var names []string
+	var procs []*proc
 	var known [][]string
 	versions, places := map[version]bool{}, 0
 	if c.s.now < j.lease.until {
@@ -234,26 +234,33 @@ func (c *clients) holdersAgree(j *job) bool {
 		if !h.p.alive {
 			return false
 		}
-		h.p.get(j, func(v *store.Job) {
-			if v.State == store.Acked {
-				return
-			}
-			names, known = append(names, h.p.node.ID()), append(known, h.p.node.Names(v.Holders))
-			seen := version{id: v.ID}
-			if v.Attributes != nil {
-				seen.generation = v.Attributes.Generation
-			}
-			if versions[seen] = true; v.State == store.Queued {
-				places++
-			}
-		})
+		for _, id := range j.ids() {
+			h.p.node.Get(&id, func(v *store.Job) {
+				if v.State == store.Acked {
+					return
+				}
+				procs, known = append(procs, h.p), append(known, h.p.node.Names(v.Holders))
+				seen := version{id: v.ID}
+				if v.Attributes != nil {
+					seen.generation = v.Attributes.Generation
+				}
+				if versions[seen] = true; v.State == store.Queued {
+					places++
+				}
+			})
+		}
 	}
-	for _, list := range known {
-		if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(list, name) }) {
+	return len(versions) <= 1 && places <= 1 && knowEachOther(procs, known)
+}
+
+// knowEachOther reports whether all these nodes are in each list of holders.
+func knowEachOther(procs []*proc, holders [][]string) bool {
+	for _, list := range holders {
+		if slices.ContainsFunc(procs, func(p *proc) bool { return !slices.Contains(list, p.node.ID()) }) {
 			return false
 		}
 	}
-	return len(versions) <= 1 && places <= 1
+	return true
 }
 
 // noteLate is called when a message will come late, because TCP must send it or an earlier one again.

@@ -1,6 +1,10 @@
 package sim
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/store"
+)
 
 // This file checks that no job is delivered while a consumer has it.
 
@@ -28,6 +32,30 @@ func (c *clients) checkLease(j *job, d *delivery) {
 	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
 		s.failAfterEvent("duplicate", j, "node %d delivers %v %d ms after node %d, whose consumer has it for another %d ms",
 			d.by.num, j, d.sentAt-before.sentAt, before.by.num, before.until-d.sentAt)
+	}
+}
+
+// checkOneQueue checks that a job which nodes have queued on both sides of a partition has left all queues but one.
+func (c *clients) checkOneQueue(j *job) {
+	s := c.s
+	var queuedAt []*proc
+	var known [][]string
+	for _, p := range s.procs {
+		p.node.Get(&j.id, func(v *store.Job) {
+			if v.State == store.Queued {
+				queuedAt, known = append(queuedAt, p), append(known, p.node.Names(v.Holders))
+			}
+		})
+	}
+	if len(queuedAt) == 0 {
+		return
+	}
+	two, why := len(queuedAt) > 1, s.faultAtHolder(j, erasing&^fullDisk, j.agreedAt)
+	if why == "" && !knowEachOther(queuedAt, known) {
+		why = disagreement.when(s.faultAtHolder(j, anyFault, j.agreedAt) != "")
+	}
+	if s.violates("one queue", j, two, why) {
+		s.fail("queues", j, "%v is in %d queues, %d ms after the last fault: %s", j, len(queuedAt), noConsumersTime, s.describeCopies(j))
 	}
 }
 

@@ -91,6 +91,14 @@ func (c *clients) noteMissedMove(p *proc, j *job) {
 	}
 }
 
+// ids returns all ids that a job has had.
+func (j *job) ids() []store.ID {
+	if slices.Contains(j.formerIDs, j.id) {
+		return j.formerIDs
+	}
+	return append(slices.Clip(j.formerIDs), j.id)
+}
+
 // isCurrent reports whether a job has an id, and was not given another one.
 func (j *job) isCurrent(id store.ID) bool { return id == j.id && (j.movedAt == 0 || id == j.movedTo) }
 
@@ -119,10 +127,11 @@ func (c *clients) checkMoved() {
 			return
 		}
 		var found []store.ID
-		for _, id := range append(slices.Clone(j.formerIDs), j.id) {
+		for _, id := range j.ids() {
 			for _, p := range s.procs {
-				if p.alive && p.hasLive(id) && !slices.Contains(found, id) {
+				if p.alive && p.hasLive(id) {
 					found = append(found, id)
+					break
 				}
 			}
 		}
