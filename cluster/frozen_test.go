@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	// The tests mostly wait for timeouts, so many can run at the same time.
-	if err := flag.Set("test.parallel", "8"); err != nil {
+	// The tests mostly wait for timeouts, so several can run at the same time.
+	if err := flag.Set("test.parallel", "4"); err != nil {
 		log.Fatal(err)
 	}
 	m.Run()

@@ -26,7 +26,7 @@ import (
 // startWithLog starts a server that writes its log to fs. done gets the result of Run.
 func startWithLog(t *testing.T, dir string, fs aof.FS, directives ...string) (s *Server, stop func(), done chan error) {
 	t.Helper()
-	args := []string{"--bind", "127.0.0.1", "--port", "any", "--dir", dir, "--appendonly", "yes", "--appendfsync", "always"}
+	args := []string{"--bind", "127.0.0.1", "--port", "any", "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb"}
 	set, err := config.Load(append(args, directives...))
 	require.NoError(t, err)
 	s, err = New(Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), LogFS: fs})
@@ -190,7 +190,7 @@ func TestSnapshotOnFullDisk(t *testing.T) {
 	t.Parallel()
 	disk := memfs.New()
 	disk.SetCapacity(1<<20 + 1<<18) // space for one segment, and the reserve that must stay free
-	s, stop, done := startWithLog(t, t.TempDir(), disk, "--appendonly", "no", "--aof-segment-size", "1mb")
+	s, stop, done := startWithLog(t, t.TempDir(), disk, "--appendonly", "no")
 	c := dial(t, s)
 	for i := range 3000 {
 		require.Regexp(t, `^\+D-`, request(t, c, fmt.Sprintf("ADDJOB q%d %s 0", i%100, strings.Repeat("x", 1000))))

@@ -352,7 +352,8 @@ func TestLimitedSubscriberHearsOnlyItsQueues(t *testing.T) {
 func TestLimitedAckWhileHolderIsDown(t *testing.T) {
 	t.Parallel()
 	user := []string{"--user", "mailer", "on", ">pw", "~mail", "+@consume"}
-	dir, durable := t.TempDir(), []string{"--appendonly", "yes", "--appendfsync", "always", "--cluster-name", t.Name()}
+	dir := t.TempDir()
+	durable := []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb", "--cluster-name", t.Name()}
 	holder, other := servertest.ExecIn(t, dir, durable...), servertest.Start(t, append(user, "--cluster-name", t.Name())...)
 	servertest.JoinAt(t, holder.Addr, other.Addr)
 	root, c := holder.Dial(t), other.Dial(t)

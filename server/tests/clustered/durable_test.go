@@ -55,7 +55,7 @@ func dialAll(t *testing.T, list []*servertest.Process) *testCluster {
 // each job is delivered once. Acknowledged jobs do not come back, and at-most-once jobs do not come again.
 func TestAllKilled(t *testing.T) {
 	t.Parallel()
-	directives := []string{"--appendonly", "yes", "--appendfsync", "always"}
+	directives := []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb"}
 	list := startProcesses(t, 3, directives...)
 	s := dialAll(t, list)
 	const n = 100
@@ -148,7 +148,8 @@ func (s *stallingDisk) stall() (end func()) {
 // startOnDisk starts a node whose log is in this file system.
 func startOnDisk(t *testing.T, fs *memfs.FS, policy string) *servertest.Server {
 	t.Helper()
-	return servertest.StartWith(t, func(o *server.Options) { o.LogFS = fs }, "--appendonly", "yes", "--appendfsync", policy)
+	return servertest.StartWith(t, func(o *server.Options) { o.LogFS = fs },
+		"--appendonly", "yes", "--appendfsync", policy, "--aof-segment-size", "4mb")
 }
 
 // waitLogsReady waits until all logs have reserved their disk space, as they do when they start.

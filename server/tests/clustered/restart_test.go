@@ -50,7 +50,7 @@ func TestAllRestart(t *testing.T) {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
 			const n = 100
-			directives := []string{"--appendonly", "yes", "--appendfsync", "always"}
+			directives := []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb"}
 			list := startProcesses(t, 3, directives...)
 			s := dialAll(t, list)
 			s.c[0].Send(addjobs(n, "q", "REPLICATE", "3", "RETRY", "300"))

@@ -14,10 +14,10 @@ import (
 
 const waitTimeout = 30 * time.Second
 
-// startWithLog starts a broker with a log in dir.
+// startWithLog starts a broker with a log in dir. Its segments are small, because preparing them takes most of a start.
 func startWithLog(t *testing.T, dir, policy string, more ...string) *servertest.Process {
 	t.Helper()
-	return servertest.ExecIn(t, dir, append([]string{"--appendonly", "yes", "--appendfsync", policy}, more...)...)
+	return servertest.ExecIn(t, dir, append([]string{"--appendonly", "yes", "--appendfsync", policy, "--aof-segment-size", "2mb"}, more...)...)
 }
 
 // info returns a field of INFO.
