@@ -46,7 +46,7 @@ sim: ## simulate clusters for SIMTIME (60m) on all processors, and add the clust
 	bin/disqo-bench sim -for $(SIMTIME) -record server/tests/sim/hours.tsv
 
 torture: build ## the long tests: every crash state, 200 histories, 100,000 moves, 200 kills, 10 million jobs, a cluster with faults (an hour, 8 GiB, root)
-	go test ./aof -v -crash.full -timeout 60m
+	go test -tags integration ./aof -v -skip 'Long$$' -crash.full -timeout 60m
 	go test -tags torture ./server/tests/torture -v -run Linearizable -linear.runs 200 -timeout 60m
 	go test ./server/node -v -run Holds -holds.jobs 10000000
 	go test ./store -run RandomMoves -moves.seeds 100000 -timeout 60m

@@ -22,43 +22,6 @@ func forEachDisk(t *testing.T, test func(*testing.T, memfs.CopyOnWrite)) {
 	}
 }
 
-// TestFullDisk fills a disk several times and crashes at every operation. New records are refused, records
-// that free space are accepted, and nothing is lost.
-func TestFullDisk(t *testing.T) { testFullDisk(t, quick) }
-
-func testFullDisk(t *testing.T, d depth) {
-	forEachDisk(t, func(t *testing.T, disk memfs.CopyOnWrite) { fillAndFree(t, disk, d) })
-}
-
-func fillAndFree(t *testing.T, disk memfs.CopyOnWrite, d depth) {
-	c := newCrashRun(aof.Always, seeded(t))
-	c.randomStates, c.sizes.hugeOneIn, c.opts.SegmentSize = d.of(1, 1, 20), 0, 16<<10
-	c.fs.SetCopyOnWrite(disk)
-	c.fs.SetCapacity(5 * c.opts.SegmentSize)
-	require.NoError(t, c.open())
-	for range d.of(1, 2, 6) {
-		err := fillDisk(c.owner)
-		var full *aof.FullError
-		require.ErrorAs(t, err, &full)
-		require.NoError(t, c.err)
-		require.NoError(t, c.log.Err())
-		require.NotNil(t, c.log.Full())
-
-		c.class, c.sizes = aof.Urgent, paddingRange{}
-		for key := range c.keys - 3 {
-			require.NoError(t, c.remove(key))
-		}
-		require.NoError(t, c.reclaim(9))
-		c.class, c.sizes = aof.Ordinary, paddingRange{min: 20, max: 250}
-		c.log.Tick()
-		require.Nil(t, c.log.Full())
-		require.NoError(t, c.append(c.put(1)))
-		require.NoError(t, c.commit(c.log.End()))
-		require.NoError(t, c.err)
-	}
-	t.Logf("%d operations, %d crash states, %d more of recoveries", c.ops, c.states, c.recoveryStates)
-}
-
 // fillDisk appends records until that fails.
 func fillDisk(w *owner) error {
 	for {

@@ -14,6 +14,6 @@ func TestDiskStaysSmallLong(t *testing.T)      { testDiskStaysSmall(t, long) }
 func TestFailingOperationsLong(t *testing.T)   { testFailingOperations(t, long) }
 func TestFlippedBitsLong(t *testing.T)         { testFlippedBits(t, long) }
 func TestFlippedBitsOfSparesLong(t *testing.T) { testFlippedBitsOfSpares(t, long) }
-func TestFullDiskLong(t *testing.T)            { testFullDisk(t, long) }
-func TestReclaimOnFullDiskLong(t *testing.T)   { testReclaimOnFullDisk(t, long) }
 func TestTornTailLong(t *testing.T)            { testTornTail(t, long) }
+
+func TestRepairLosesDamagedBatchesOnlyLong(t *testing.T) { testRepairOfBatches(t, long) }

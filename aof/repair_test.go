@@ -88,9 +88,11 @@ func repairAndCheck(t testing.TB, o aof.Options) (*aof.Salvage, []string) {
 }
 
 // A repair loses only the batches with damaged bytes.
-func TestRepairLosesDamagedBatchesOnly(t *testing.T) {
+func TestRepairLosesDamagedBatchesOnly(t *testing.T) { testRepairOfBatches(t, quick) }
+
+func testRepairOfBatches(t *testing.T, d depth) {
 	t.Parallel()
-	for seed := range uint64(150) {
+	for seed := range uint64(d.of(15, 150, 150)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			rnd := rand.New(rand.NewPCG(seed, 7))

@@ -26,7 +26,7 @@ func startNodes(t *testing.T) (nodes []*servertest.Process, clients []*servertes
 // A producer that adds a unique job at another node gets the id of the first one, and hears there how the job ends.
 func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
 	t.Parallel()
-	_, c := startNodes(t)
+	nodes, c := startNodes(t)
 	id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "1000", "REPLICATE", "1", "UNIQUE", "k"))
 	for range 2 {
 		for _, other := range c {
@@ -34,7 +34,10 @@ func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
 		}
 	}
 	c[2].Send("WAITJOB " + id[1:] + " 20000\r\n")
+	observer := nodes[2].Dial(t)
+	servertest.Until(t, "WAITJOB waits", 9*time.Second, func() bool { return observer.Info("clients", "blocked_clients") == "1" })
 	require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "9000", "FROM", "q"), id[1:])
+	c[2].Silent(200 * time.Millisecond) // the job has moved, but not ended
 	c[0].Do("ACKJOB", id[1:])
 	require.Equal(t, "$4\r\ndone\r\n", c[2].Raw())
 	servertest.Until(t, "the key is free", 9*time.Second, func() bool {
@@ -66,7 +69,10 @@ func TestScheduleOfCluster(t *testing.T) {
 func waitForRuns(t *testing.T, c *servertest.Client, since int64) (runs []int64) {
 	t.Helper()
 	const row = 3
+	tick := time.NewTicker(100 * time.Millisecond) // each look reads all jobs
+	defer tick.Stop()
 	servertest.Until(t, "the schedule runs each second", 30*time.Second, func() bool {
+		<-tick.C
 		runs = runsWithJob(t, c)
 		if len(runs) < row {
 			return false

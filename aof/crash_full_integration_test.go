@@ -1,0 +1,45 @@
+//go:build integration
+
+package aof_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/aof/memfs"
+)
+
+// TestFullDisk fills a disk several times and crashes at every operation. New records are refused, records
+// that free space are accepted, and nothing is lost.
+func TestFullDisk(t *testing.T) { forEachDisk(t, testFullDisk) }
+
+func testFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
+	c := newCrashRun(aof.Always, seeded(t))
+	c.randomStates, c.sizes.hugeOneIn, c.opts.SegmentSize = long.of(1, 1, 20), 0, 16<<10
+	c.fs.SetCopyOnWrite(disk)
+	c.fs.SetCapacity(5 * c.opts.SegmentSize)
+	require.NoError(t, c.open())
+	for range long.of(2, 2, 6) {
+		err := fillDisk(c.owner)
+		var full *aof.FullError
+		require.ErrorAs(t, err, &full)
+		require.NoError(t, c.err)
+		require.NoError(t, c.log.Err())
+		require.NotNil(t, c.log.Full())
+
+		c.class, c.sizes = aof.Urgent, paddingRange{}
+		for key := range c.keys - 3 {
+			require.NoError(t, c.remove(key))
+		}
+		require.NoError(t, c.reclaim(9))
+		c.class, c.sizes = aof.Ordinary, paddingRange{min: 20, max: 250}
+		c.log.Tick()
+		require.Nil(t, c.log.Full())
+		require.NoError(t, c.append(c.put(1)))
+		require.NoError(t, c.commit(c.log.End()))
+		require.NoError(t, c.err)
+	}
+	t.Logf("%d operations, %d crash states, %d more of recoveries", c.ops, c.states, c.recoveryStates)
+}
