@@ -48,7 +48,7 @@ func helloOf(id []byte, cluster string) []byte {
 	b := append(slices.Clone(id), 1, 2, 3, 4, 5, 6, 7, 8, linkVersion, linkVersion, 0, 0, 0, 0, 0, byte(len(cluster)))
 	const host, boot = "\x00", "12345678" // an empty host, and the number of the process
 	b = append(append(b, cluster...), host+boot...)
-	return append(append(b, byte(store.LastKind)), make([]byte, 20)...) // the highest kind that it knows, and no addressee
+	return append(append(b, byte(wire.LastKind)), make([]byte, 20)...) // the highest kind that it knows, and no addressee
 }
 
 // peerLink is a link to a broker. The test uses it in place of a node.
