@@ -91,7 +91,9 @@ func TestSkippedRelease(t *testing.T) {
 			checkRefusal(t, nodes)
 			kept = append(kept, keep(t, nodes.dial(t), "meanwhile")...)
 			for i, id := range done {
-				nodes[i].dial(t).Do("ACKJOB", id)
+				if nodes[i].dial(t).Do("ACKJOB", id) == zero { // without a log it has no copy, and it is cut off from the holders
+					require.Equal(t, one, nodes[1].dial(t).Do("ACKJOB", id))
+				}
 			}
 			c.wayOut(t, nodes)
 			fetchKept(t, nodes.dial(t), kept)
