@@ -97,7 +97,8 @@ func (p *project) build(dir string) {
 	p.write("docker/disqo.conf", read(p.t, p.dir, "docker/disqo.conf")+fmt.Sprintf("procs %d\n", threads.Count))
 	dir, err := filepath.Abs(dir)
 	require.NoError(p.t, err)
-	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-C", dir, "-trimpath", "-ldflags=-w", "-o", filepath.Join(p.dir, "bin", "disqo"), "./cmd/disqo")
+	program := filepath.Join(p.dir, "bin", "disqo")
+	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-C", dir, "-trimpath", "-ldflags=-w", "-o", program, "./cmd/disqo")
 	p.run([]string{oldBuilder}, "docker", "build", "-t", p.name, "-f", "Dockerfile.prebuilt", ".")
 	p.images = append(p.images, p.docker("images", "-q", p.name))
 }
