@@ -30,20 +30,20 @@ var runners = map[string]func(t *testing.T, text string){
 		}
 		dir := t.TempDir()
 		require.NoError(t, os.Symlink(nodeModules, filepath.Join(dir, "node_modules"))) // import ignores NODE_PATH
-		runWorker(t, filepath.Join(dir, "worker.mjs"), text, interpreted(t, "node"))
+		runWorker(t, filepath.Join(dir, "worker.mjs"), text, interpreted(servertest.Need(t, "node")))
 	},
 	"php": func(t *testing.T, text string) {
 		dir := t.TempDir()
 		require.NoError(t, os.Mkdir(filepath.Join(dir, "vendor"), 0o700))
 		loader := `<?php spl_autoload_register(fn ($c) => require '` + packages(t) + `/php/src/' . strtr(substr($c, 6), '\\', '/') . '.php');`
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "vendor", "autoload.php"), []byte(loader), 0o600))
-		runWorker(t, filepath.Join(dir, "worker.php"), text, interpreted(t, "php"))
+		runWorker(t, filepath.Join(dir, "worker.php"), text, interpreted(servertest.Interpreter(t, "php")))
 	},
 	"python": func(t *testing.T, text string) {
-		runWorker(t, filepath.Join(t.TempDir(), "worker.py"), text, interpreted(t, "/usr/bin/python3"))
+		runWorker(t, filepath.Join(t.TempDir(), "worker.py"), text, interpreted(servertest.Interpreter(t, "python")))
 	},
 	"ruby": func(t *testing.T, text string) {
-		runWorker(t, filepath.Join(t.TempDir(), "worker.rb"), text, interpreted(t, "ruby"))
+		runWorker(t, filepath.Join(t.TempDir(), "worker.rb"), text, interpreted(servertest.Interpreter(t, "ruby")))
 	},
 }
 
@@ -110,8 +110,8 @@ func runGo(t *testing.T, text string) {
 	})
 }
 
-func interpreted(t *testing.T, interpreter string) func(file string) []string {
-	return func(file string) []string { return []string{servertest.Need(t, interpreter), file} }
+func interpreted(interpreter string) func(file string) []string {
+	return func(file string) []string { return []string{interpreter, file} }
 }
 
 // packages returns the directory of the client packages.
