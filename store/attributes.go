@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -100,7 +101,7 @@ func (s *jobTable) generation(h uint32) uint32 {
 }
 
 func (s *jobTable) priority(h uint32) uint32 {
-	if a := s.slots.attributes(h); a != nil {
+	if a := s.slots.attributes(h); a != nil && !planted.Is(planted.NoPriority) {
 		return a.priority
 	}
 	return DefaultPriority

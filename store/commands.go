@@ -302,8 +302,8 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 	if life := j.etime - begun; life > 0 && now-begun > life/2 && !proven {
 		return 0, ErrTooLate
 	}
-	if j.retry == 0 {
-		return 0, nil
+	if j.retry == 0 || planted.Is(planted.IgnoredWorking) {
+		return j.retry, nil
 	}
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)

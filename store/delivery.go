@@ -95,7 +95,7 @@ func (s *jobTable) leave(q *queue, t *Ticket) {
 // serveWaiters delivers jobs of a queue to its waiting consumers, and then to other nodes that asked for some. After
 // each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served.
 func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
-	if fx.Postpone {
+	if fx.Postpone && !planted.Is(planted.EarlyServe) {
 		if q.waiters.first != nil || len(s.demand) > 0 {
 			q.unserved, fx.Unserved = true, append(fx.Unserved, q.name)
 		}
@@ -164,7 +164,9 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	if q.jobs.Len() == 0 {
 		s.requestJobs(now, q, true, fx)
 	}
-	s.logState(h, j.retry == 0, fx)
+	if j.retry > 0 || !planted.Is(planted.UnloggedOnce) {
+		s.logState(h, j.retry == 0, fx)
+	}
 	token := s.newToken(now, &j.id, how.Token, fx)
 	if j.retry > 0 && s.slots.copies(h) != nil && token != 0 {
 		s.sendLeased(now, h, s.others(h), false, fx)

@@ -72,6 +72,10 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	if s.leased(h, j, s.slots.copies(h)) {
 		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
+		if planted.Is(planted.NoRequeue) {
+			s.reschedule(h, func() { j.qtime = j.etime })
+			return
+		}
 	}
 	a := s.slots.attributes(h)
 	if a == nil || !j.returns() || !a.countFailure() {

@@ -151,6 +151,9 @@ func (s *protocol) claimable() Set { return s.view.Linked.Or(s.view.Leavers) }
 // addClaimed adds a job whose key is free.
 func (s *protocol) addClaimed(now int64, spec *Spec, name keyName, fx *Effects) (waits bool, err error) {
 	until := int64(0)
+	if planted.Is(planted.KeptKey) {
+		spec.For = 120
+	}
 	if spec.For > 0 {
 		until = now + int64(spec.For)*1000
 	}

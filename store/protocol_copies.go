@@ -95,6 +95,12 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 		delayEnd = s.delayedUntil(now, h)
 	}
 	m.Job.DelayLeft = timeLeft(now, delayEnd)
+	if planted.Is(planted.EarlyCopy) {
+		m.Job.DelayLeft = 0
+	}
+	if planted.Is(planted.LongerTTL) {
+		m.Job.TTLLeft += 60_000
+	}
 	s.send(to, m, fx)
 }
 
@@ -162,6 +168,10 @@ func (s *protocol) knows(id *ID) bool { return s.index.Find(id) != 0 || s.orphan
 func (s *protocol) refuseCopy(now int64, from uint16, m *wire.Copy, fx *Effects) {
 	if s.index.Find(&m.ID) != 0 {
 		_ = s.takeCopy(now, from, m, fx) // the copy is here already
+		return
+	}
+	if planted.Is(planted.FalseCopy) {
+		s.send(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
 		return
 	}
 	s.send(SetOf(from), &wire.Dropped{ID: m.ID}, fx)

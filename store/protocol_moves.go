@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -46,6 +47,9 @@ func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) 
 	if a, c := from.adders[h], to.slots.copies(newH); a != nil && c != nil { // its producer waits for the new copies now
 		delete(from.adders, h)
 		to.adders[newH], c.sync = a, from.slots.copies(h).sync
+	}
+	if planted.Is(planted.HalfMove) {
+		from.setHolders(h, SetOf(Self))
 	}
 	from.acknowledgeMoved(now, h, old, to.slots.get(newH).id, fx)
 	tellAllMoved(now, from, to, fx)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -100,7 +101,7 @@ func (s *protocol) outcome(id *ID) Outcome {
 	}
 	switch s.slots.get(h).state {
 	case Acked:
-		if s.wasDeleted(h) {
+		if s.wasDeleted(h) && !planted.Is(planted.DoneForDeleted) {
 			return Gone
 		}
 		return Done
@@ -215,7 +216,9 @@ func (s *protocol) end(now int64, h uint32, outcome Outcome, here bool, fx *Effe
 	}
 	if w != nil {
 		e.Watched = w.own
-		s.sendEnded(&j.id, w.nodes, outcome, fx)
+		if !planted.Is(planted.UnreportedEnd) {
+			s.sendEnded(&j.id, w.nodes, outcome, fx)
+		}
 		s.dropWatch(&j.id)
 	}
 	if e.Watched || here {

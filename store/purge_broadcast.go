@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/disqo/disqo/store/memory"
 	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -37,7 +38,7 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 	key := string(m.Queue) + string([]byte{byte(which)})
 	old := s.purges.Find(key)
 	switch {
-	case which == 0, old != nil && old.ToldAt >= m.Until:
+	case which == 0, old != nil && old.ToldAt >= m.Until, planted.Is(planted.DroppedPurge):
 		return
 	case len(m.Queue) > LongName && s.pressure != MemoryEnough && !s.hasQueue(m.Queue):
 		s.noteMissed(from)
@@ -48,6 +49,9 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Until}
 	if m.Until >= emptyAt {
 		p.CreatedUntil = min(s.Newest(min(now, m.Until), false), m.Until*1e6+999_999) // the end of that millisecond
+	}
+	if planted.Is(planted.GreedyPurge) {
+		p.CreatedUntil += 1e9
 	}
 	s.purges.Set(key, p)
 	s.createAfter(min(now, m.Until))

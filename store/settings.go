@@ -60,7 +60,9 @@ func (s *jobTable) mergeEntry(e settings.Entry, fx *Effects) {
 // answer: they get no new link if they recover in time.
 func (s *protocol) writeEntry(e settings.Entry, fx *Effects) {
 	s.mergeEntry(e, fx)
-	s.sendEntry(s.view.Known, e, fx)
+	if !e.Ended() || !planted.Is(planted.UnsentEntry) {
+		s.sendEntry(s.view.Known, e, fx)
+	}
 }
 
 // sendEntry sends an entry when this node's log has it: others delete jobs or count a run because of it. A pause does not

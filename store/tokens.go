@@ -34,6 +34,9 @@ func (s *jobTable) newToken(now int64, id *ID, wanted bool, fx *Effects) int64 {
 		return 0
 	}
 	value := max(now, latest.value+1)
+	if has && planted.Is(planted.SameToken) {
+		value = latest.value
+	}
 	s.setToken(id, value, fx)
 	return value
 }

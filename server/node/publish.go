@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -98,7 +99,9 @@ func (n *Node) receivePublished(from store.NodeID, number uint16, payload []byte
 	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !n.knows(from, wire.KindLookup): // version 0.2 lets its clients publish there
 		n.confirmDead(number, channel, message)
 	default:
-		n.peers.bus.Published(channel, message)
+		if n.peers.bus.Published(channel, message); planted.Is(planted.RepeatedPublish) {
+			n.peers.bus.Published(channel, message)
+		}
 	}
 	return nil
 }

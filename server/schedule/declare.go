@@ -6,6 +6,7 @@ import (
 
 	"github.com/disqo/disqo/server/cron"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/planted"
 )
 
 // Schedule adds a job at certain times.
@@ -90,7 +91,7 @@ func (s *Scheduler) setText(st Store, name, text string, times *cron.Times, guar
 			at := max(now, stored.At+2) // At+1 is for restoreProgress, which must not win against a client
 			switch done = stored.Text == old; {
 			case !done:
-			case keepProgress:
+			case keepProgress && !planted.Is(planted.ResetSchedule):
 				stored.Text, stored.At = text, at
 				t.AmendSchedule(stored, fx)
 			default:

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -57,6 +58,9 @@ func (s *Scheduler) Run(now int64) {
 			r.start()
 		}
 		s.finishRuns()
+		if i == runBatch-1 && planted.Is(planted.StuckSchedules) {
+			s.notBefore = never
+		}
 	}
 }
 
@@ -84,7 +88,7 @@ func (s *Scheduler) takeDueRun() *run {
 	}
 	r := &run{s: s, entry: e, stored: e.Schedule, at: e.next, upTo: e.next, deadline: now + runTimeout}
 	// A node that is only busy makes each run. After a stall or a failure, one stands for all, so that there is no burst.
-	if overdue := e.next < max(s.awake, wall-missedAfter); overdue || e.failures > 0 {
+	if overdue := e.next < max(s.awake, wall-missedAfter) && !planted.Is(planted.Burst); overdue || e.failures > 0 {
 		r.upTo = e.times.Last(time.UnixMilli(e.next), time.UnixMilli(wall-delay)).UnixMilli()
 	}
 	s.queue.put(e, never)
@@ -100,6 +104,12 @@ func (r *run) start() {
 	if err == nil {
 		if len(spec.Unique) == 0 {
 			spec.Unique, spec.For = runKey(r.stored.Name, r.at), uint32(runKeyTime/time.Second)
+		}
+		if planted.Is(planted.KeylessRun) {
+			spec.Unique = fmt.Appendf(nil, "%d %s", s.node.Rank(r.stored.Name), spec.Unique)
+		}
+		if planted.Is(planted.EarlyRun) {
+			r.announce(true)
 		}
 		r.adder, spec.Adder = spec.Adder, r
 		r.id, waits, err = s.node.AddJob(spec)

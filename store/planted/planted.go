@@ -32,6 +32,28 @@ const (
 	OldToken             // a consumer acknowledges a job that another one has got since
 	OneSidedKey          // a node does not ask the others whether the key of a new job is free
 	SharedRun            // all runs of a schedule have the same key
+	UnloggedOnce         // the delivery of an at-most-once job is not logged
+	IgnoredWorking       // WORKING answers, but does not extend the lease
+	EarlyCopy            // a copy does not wait for the DELAY of its job
+	LongerTTL            // a copy lives a minute longer than its job
+	SameToken            // each delivery of a job has the token of the first
+	KeptKey              // the key of a job stays taken after its end
+	DoneForDeleted       // WAITJOB says done for a job that was deleted
+	UnreportedEnd        // a node does not tell those who wait at other nodes that a job has ended
+	DroppedPurge         // a node drops the purge of another one
+	GreedyPurge          // the purge of another node also deletes jobs that were added after it
+	EarlyRun             // a run is counted before its job has its copies
+	KeylessRun           // each node gives the job of a run another key
+	ResetSchedule        // a schedule that is declared again begins anew
+	StuckSchedules       // no schedule runs any more after 100 were due together
+	Burst                // after a stall, each missed run adds a job
+	UnsentEntry          // other nodes are not told that a schedule is deleted
+	FalseCopy            // a node without space confirms a copy
+	NoPriority           // jobs are delivered by age only
+	EarlyServe           // a waiting consumer gets a job in the middle of a transaction
+	RepeatedPublish      // subscribers of other nodes get each message twice
+	HalfMove             // LMOVE leaves the job in its old queue at the other holders
+	NoRequeue            // a job whose lease has ended is not queued again
 	numBugs
 )
 
@@ -40,6 +62,9 @@ var names = [numBugs]string{
 	"lost wake", "double hand-off", "forget WILLQUEUE", "no retry of SETACK", "one copy less", "clock in store", "dropped NACK", "resurrect",
 	"hasty death", "untold death", "lost for good", "forgotten need", "no search", "silent pause",
 	"old token", "one-sided key", "shared run",
+	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
+	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
+	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue",
 }
 
 // String returns the fault in a few words.

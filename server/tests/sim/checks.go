@@ -36,7 +36,7 @@ func (s *sim) violates(check string, j *job, broken bool, excuses ...excuse) boo
 	}
 	if why == "" {
 		count.Made++
-		return broken
+		return broken && (s.o.Check == "" || s.o.Check == check)
 	}
 	skips := count.Skipped[string(why)]
 	if skips.All++; broken {

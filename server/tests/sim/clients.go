@@ -19,21 +19,23 @@ type clients struct {
 	byID          map[store.ID]*job
 	loadOver      bool // the plan is over: consumers only acknowledge
 
-	waitsSince   map[wait]int64        // since when each wait has lasted
-	lostRequests map[wait]bool         // the network has lost the job that was sent for this wait
-	deliveredAt  map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
-	latest       map[store.ID]delivery // the one with the largest token
-	runs         map[string]*job       // the latest job that was added for each run of the schedule
-	scheduled    []*job                // the jobs of the schedule
-	runTimes     []int64               // when these were added
-	byKey        map[string][]*job     // jobs with a key, in the order of their ADDJOBs
-	purgedUntil  map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
+	waitsSince     map[wait]int64        // since when each wait has lasted
+	lostRequests   map[wait]bool         // the network has lost the job that was sent for this wait
+	deliveredAt    map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
+	latest         map[store.ID]delivery // the one with the largest token
+	byKey          map[string][]*job     // jobs with a key, in the order of their ADDJOBs
+	purgedUntil    map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
+	misdeliveredTo map[*proc]int64       // when the last message without a job was misdelivered to each node
+
+	schedule   scheduleLog
+	jobWaiters []*jobWaiter
+	probeRuns  int // jobs that the schedules of a probe have added
 }
 
 func (c *clients) init(s *sim) {
 	c.s, c.byID, c.purgedUntil, c.deliveredAt = s, map[store.ID]*job{}, map[string]int64{}, map[store.ID][]int64{}
-	c.latest, c.byKey, c.runs = map[store.ID]delivery{}, map[string][]*job{}, map[string]*job{}
-	c.lostRequests = map[wait]bool{}
+	c.latest, c.byKey, c.schedule.counted = map[store.ID]delivery{}, map[string][]*job{}, map[int64]bool{}
+	c.lostRequests, c.misdeliveredTo = map[wait]bool{}, map[*proc]int64{}
 }
 
 // delivery is a job as a client receives it.
@@ -110,6 +112,10 @@ func (s *sim) doStep(step *Step) {
 			c.read(p, step)
 		case opKick:
 			c.kick(p, c.queueName(step.Arg), 1+int(mix(step.Arg, 60)%5))
+		case opWait:
+			if j := c.randomJob(step.Arg); j != nil {
+				c.waitJob(p, j)
+			}
 		case opPurge:
 			c.purge(p, step)
 		default:

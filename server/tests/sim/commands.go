@@ -37,7 +37,7 @@ func (c *clients) command(p *proc, op Op, j *job, d delivery) {
 			j.faults.note(deletion, s.now+newsTime)
 		}
 	case opFastAck:
-		j.deleted = true
+		j.deleted, j.fastAcked = true, true
 		j.faults.note(deletion, s.now+newsTime)
 		ok, err = p.node.FastAck(&d.id, &pos)
 	case opWorking:

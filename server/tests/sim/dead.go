@@ -73,18 +73,6 @@ func (c *clients) noteKick(p *proc, queue string) {
 	}
 }
 
-// purge runs QPURGE for a queue, on one node or on all.
-func (c *clients) purge(p *proc, step *Step) {
-	s, queue := c.s, c.queueName(step.Arg)
-	for _, j := range c.openJobs {
-		j.deleted = j.deleted || j.queue == queue
-	}
-	c.purgedUntil[queue] = s.now + 2*second + 2*s.profile.clockJump + s.profile.drift*20*minute/1_000_000
-	var pos node.LogPos
-	_, _ = p.node.Purge([]byte(queue), store.Purgeable, chance(50, step.Arg, 62), &pos)
-	p.whenSynced(pos, func() {})
-}
-
 // checkMayBeDead checks that a job is dead at a node only if it was buried or has used its tries.
 func (c *clients) checkMayBeDead(p *proc, j *job) {
 	isDead, tries := false, 0

@@ -38,6 +38,10 @@
 //	unique.go     jobs with a key
 //	moves.go      LMOVE
 //	dead.go       jobs that fail: NACK, BURY, KICK
+//	purges.go     QPURGE
+//	outcomes.go   WAITJOB
+//	schedules.go  a schedule and its runs
+//	channels.go   PUBLISH
 //	schedules.go  a schedule and its runs
 //	proc.go       a process with its clock, its disk and its node
 //	network.go    partitions, gossip, and the links of a node
@@ -45,6 +49,7 @@
 //	faults.go     causes faults and ends them
 //	crashes.go    kills, stops and freezes processes
 //	end.go        the checks after the last fault
+//	probes.go     checks that need an empty cluster
 //	replaced.go   loses all nodes for good, one after the other
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job

@@ -9,24 +9,13 @@ import (
 
 // faultInjector causes faults and ends them.
 type faultInjector struct {
-	s         *sim
-	healed    int    // how often heal was called; it has ended all earlier faults
-	calmSince int64  // since when the whole cluster has had no fault; only for the schedule
-	onAnswer  func() // a fault that waits for the next reply to an ADDJOB, or nil
+	s        *sim
+	healed   int    // how often heal was called; it has ended all earlier faults
+	onAnswer func() // a fault that waits for the next reply to an ADDJOB, or nil
 }
 
 func (n *faultInjector) init(s *sim) {
 	n.s = s
-	n.noteCalm(0)
-}
-
-// noteCalm notes that no fault is active, and that the cluster has recovered after some time. In simulations whose
-// network misdelivers messages, a fault is always active.
-func (n *faultInjector) noteCalm(after int64) {
-	n.calmSince = n.s.now + after
-	if n.s.profile.misdelivered > 0 {
-		n.calmSince = never
-	}
 }
 
 // settleTime is how long a fault may still affect new jobs after its end. Then all links are up, and no node suspects
@@ -74,7 +63,6 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		}
 		return
 	}
-	n.calmSince = never
 	s.clients.writeEvent("fault: %s, node %d, %d ms", opNames[step.Op], p.num, step.For)
 	switch step.Op {
 	case opKill:
@@ -132,7 +120,6 @@ func (n *faultInjector) heal() {
 	s := n.s
 	n.healed++
 	n.onAnswer = nil
-	n.noteCalm(settleTime)
 	clear(s.net.extraLatency)
 	for _, a := range s.procs {
 		for _, b := range s.procs {

@@ -44,6 +44,10 @@ func (c *clients) jobIn(frame []byte) *job {
 // notePost is called when a node sends a frame to another one.
 func (c *clients) notePost(from, to *proc, frame []byte) {
 	kind := frameKind(frame)
+	if kind == wire.KindSchedule {
+		m, _ := decodeFrame(frame)
+		c.checkCounted(from, m.Message.(*wire.Schedule))
+	}
 	if kind == wire.KindDropped {
 		c.noteHandOver(from, frame)
 	}
@@ -280,6 +284,7 @@ func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
 func (c *clients) noteMisdelivery(l *link, frame []byte) {
 	j := c.jobIn(frame)
 	if j == nil {
+		c.misdeliveredTo[l.to] = c.s.now + longestMisdelivery
 		return
 	}
 	c.writeHistory(j, "fault: %v from node %d to node %d is misdelivered", frameKind(frame), l.from.num, l.to.num)

@@ -35,6 +35,7 @@ type job struct {
 	kicks        int    // KICKs at nodes where it was dead
 	buried       int64  // when a BURY got a reply; 0: never, or a KICK came later
 	ackSent      bool   // an ACKJOB was sent that a node has accepted or may accept
+	fastAcked    bool   // a FASTACK was sent
 	orphanAck    bool   // a node without a copy has kept its acknowledgement, which is not logged there
 	acked        int64  // when an ACKJOB first got a reply; 0: not yet
 	unknownSince int64  // since when no node was seen to know it after its acknowledgement; 0: a node knows it

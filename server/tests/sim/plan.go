@@ -25,6 +25,7 @@ const (
 	opPromote
 	opPurge
 	opMove
+	opWait
 	opRestart
 	opFlush
 	opRewrite
@@ -57,7 +58,7 @@ const (
 )
 
 var opNames = [numOps]string{
-	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE",
+	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
@@ -204,6 +205,7 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 	every(3, opBury, 1)
 	every(4, opKick, 1)
 	every(2, opPromote, 1)
+	every(10, opWait, 1)
 	if w.moves > 0 {
 		every(w.moves, opMove, 1)
 	}

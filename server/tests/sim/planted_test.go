@@ -3,7 +3,10 @@
 package sim
 
 import (
+	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,38 +17,32 @@ import (
 )
 
 // plantedSeeds is how many seeds may pass before the fault is found.
-const plantedSeeds = 500
+const plantedSeeds = 40
 
 // plantedTime is the simulated time of each seed.
 const plantedTime = 3 * time.Minute
 
-// The simulator finds each planted fault. Without the faults, the same seeds pass.
+// Each check finds the faults that are planted for it. Without the faults, the same seeds pass.
 func TestPlanted(t *testing.T) {
 	highest := 0
-	for _, b := range []planted.Bug{
-		planted.AckBeforeSync, planted.GotJobBeforeLog, planted.SkipDirSync, planted.LostWake, planted.DoubleHandOff, planted.ForgetWillQueue,
-		planted.NoRetryOfSetAck, planted.OneCopyLess, planted.StaleReplayStart, planted.ClockInStore, planted.DroppedNack, planted.Resurrect,
-		planted.HastyDeath, planted.UntoldDeath, planted.LostForGood, planted.ForgottenNeed, planted.NoSearch, planted.SilentPause,
-		planted.OldToken, planted.OneSidedKey, planted.SharedRun,
-	} {
-		t.Run(b.String(), func(t *testing.T) {
-			planted.Choose(b)
-			defer planted.Choose(planted.None)
-			if r := plantedRun(t, plantedSeeds).Failed; r != nil {
-				t.Logf("seed %d: %.150v", r.Seed, r.Failure)
-				highest = max(highest, int(r.Seed))
-				return
-			}
-			t.Fatalf("%v is not found in %d seeds", b, plantedSeeds)
-		})
+	for _, promise := range slices.Sorted(maps.Keys(proofs)) {
+		for _, p := range proofs[promise] {
+			t.Run(fmt.Sprintf("%s/%s/%v", promise, p.check, p.fault), func(t *testing.T) {
+				planted.Choose(p.fault)
+				defer planted.Choose(planted.None)
+				for seed := 1; seed <= plantedSeeds; seed++ {
+					if f := Run(Options{Seed: uint64(seed), Time: plantedTime, Check: p.check}).Failure; f != nil && f.Kind == p.check {
+						t.Logf("seed %d: %.150v", seed, f)
+						highest = max(highest, seed)
+						return
+					}
+				}
+				t.Fatalf("it is not found in %d seeds", plantedSeeds)
+			})
+		}
 	}
-	require.Nil(t, plantedRun(t, highest).Failed, "without a fault")
+	require.Nil(t, Many(t.Context(), Options{Seed: 1, Time: plantedTime}, highest, runtime.GOMAXPROCS(0), func(*Total) {}).Failed, "without a fault")
 	t.Logf("%d seeds pass without a fault", highest)
-}
-
-// plantedRun simulates so many seeds, or until one fails.
-func plantedRun(t *testing.T, seeds int) *Total {
-	return Many(t.Context(), Options{Seed: 1, Time: plantedTime}, seeds, runtime.GOMAXPROCS(0), func(*Total) {})
 }
 
 // The report of a failure has the steps that cause it, the history of the job, and the command that repeats it.

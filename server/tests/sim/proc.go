@@ -38,6 +38,7 @@ type proc struct {
 	atRisk          []*job        // jobs that it had before the fault that may have lost them
 	promised        map[*job]bool // copies that it has confirmed since it has its log
 	kept            []*job        // those that it had before the crash
+	published       map[int]int64 // the latest message that its subscribers have got from each node
 
 	logged      bool // it has a log
 	policy      aof.Policy
@@ -58,7 +59,7 @@ const never = 1 << 62
 // configure draws the properties that a process keeps for the whole simulation.
 func (p *proc) configure() {
 	s := p.s
-	p.disk = memfs.New()
+	p.disk, p.published = memfs.New(), map[int]int64{}
 	p.logged, p.policy = s.profile.drawLog(s.rng)
 	p.segment = s.profile.segment
 	p.diskLag = s.rng.Int64N(s.profile.diskLag + 1)
@@ -99,11 +100,12 @@ func (p *proc) start() {
 				p.logFailed = true
 			}
 		},
-		ScheduledJob: p.scheduledJob,
+		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor,
 		Bus: &node.Bus{
-			Name:    "sim",
-			Address: func() (string, int, int) { return "", 0, 0 },
-			Timeout: func() time.Duration { return nodeTimeout * time.Millisecond },
+			Name:      "sim",
+			Published: p.receivePublished,
+			Address:   func() (string, int, int) { return "", 0, 0 },
+			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },
 			Links: func(o replication.Options) node.Links {
 				p.links = newLinks(p, o)
 				return p.links

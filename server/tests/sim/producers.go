@@ -90,8 +90,6 @@ type pendingAdd struct {
 	life     int
 	pos      node.LogPos
 	answered bool
-
-	scheduled bool // the schedule adds the job, not a producer
 }
 
 // Added implements store.Adder.
@@ -100,12 +98,6 @@ func (a *pendingAdd) Added(err error) {
 		return
 	}
 	a.answered = true
-	if a.scheduled {
-		if err == nil {
-			a.c.noteRun(a)
-		}
-		return
-	}
 	if err != nil {
 		a.j.deleted = true
 		a.c.s.result.Unknown++

@@ -1,40 +1,74 @@
 package sim
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
-// This file has a schedule, which every cluster has. Without a fault it adds one job for each time. Faults may add a job
-// twice or delay it, but there is never a burst, and it goes on afterwards.
+// Every cluster has a schedule, which an application declares again from time to time. Each of its times adds one job,
+// and no node counts a run before that job has its copies. From then on, the job has all promises of other jobs.
 
 const (
-	scheduleEvery = 7            // seconds
-	scheduleCheck = 100 * second // the runs of this time are counted in the end
+	scheduleEvery = 7 * second
 	scheduleName  = "each 7 seconds"
+	scheduleTTL   = 1800 // seconds
+	declareEvery  = 45 * second
+	// scheduleFaults can keep a node from running the schedule. All nodes hold it.
+	scheduleFaults = anyFault | restarting | leaving | lowMemory
 )
 
-// addSchedule is called when the nodes know each other.
-func (c *clients) addSchedule() {
-	p := c.s.procs[0]
-	p.on(p.boot, func() {
-		s := &schedule.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery), Add: [][]byte{[]byte(c.queueName(0))}}
-		_ = p.node.SetSchedule(s, nil, &node.LogPos{}) // a full log returns an error
-	})
+// scheduleLog is what has become of the schedule.
+type scheduleLog struct {
+	attempts  []*attempt
+	latest    *attempt       // the successful one with the latest time
+	counted   map[int64]bool // the times of the runs that a node has announced
+	refusedAt int64          // when a node last refused the job because its queue is paused
+	ended     bool
 }
 
-// scheduledJob is called when a node runs the schedule.
+// attempt is the ADDJOB of a run at one node. It implements store.Adder.
+type attempt struct {
+	add     pendingAdd
+	began   int64 // by the clock of its node
+	run     int64 // the time of the run, by that clock; 0 until the ADDJOB has ended
+	hasJob  bool  // it has added the job, or found that of another node
+	addedAt int64 // 0: it has added none
+}
+
+// declareSchedule declares the schedule at a random node, and again later.
+func (c *clients) declareSchedule() {
+	if c.schedule.ended {
+		return
+	}
+	p := c.s.procs[mix(c.s.o.Seed, uint64(c.s.now))%uint64(len(c.s.procs))]
+	p.on(p.boot, func() {
+		s := &schedule.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery/second), Add: [][]byte{[]byte(c.queueName(0))}}
+		_ = p.node.SetSchedule(s, nil, &node.LogPos{}) // a full log returns an error
+	})
+	c.s.in(declareEvery, c.declareSchedule)
+}
+
+// scheduledJob is called when a node runs a schedule.
 func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
-	c, ttl := &p.s.clients, uint32(1800)
-	j := c.add(&job{queue: string(add[0]), retry: 5 * second})
-	j.body, j.notBefore, j.expires = fmt.Sprint(j.number, " scheduled"), p.s.now, p.s.now+int64(ttl)*second
-	j.deleted = true // until it is added
-	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: ttl, Retry: uint32(j.retry / second)}
-	j.spec.Adder = &pendingAdd{c: c, p: p, j: j, life: p.boot, scheduled: true}
-	c.scheduled = append(c.scheduled, j)
+	c := &p.s.clients
+	if string(add[0]) == probeQueue {
+		return c.probeRun(), nil
+	}
+	j := c.add(&job{queue: string(add[0]), retry: 5 * second, notBefore: p.s.now, expires: p.s.now + scheduleTTL*second})
+	j.body, j.deleted = fmt.Sprint(j.number, " scheduled"), j.added <= c.purgedUntil[j.queue]
+	j.holder(p)
+	a := &attempt{add: pendingAdd{c: c, p: p, j: j, life: p.boot}, began: p.clock()}
+	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: scheduleTTL, Retry: uint32(j.retry / second), Adder: a}
+	c.schedule.attempts = append(c.schedule.attempts, a)
 	return j.spec, nil
 }
 
@@ -43,8 +77,8 @@ func (c *clients) find(id store.ID) *job {
 	if j := c.byID[id]; j != nil {
 		return j
 	}
-	for _, j := range c.scheduled {
-		if j.spec.ID == id {
+	for _, a := range slices.Backward(c.schedule.attempts) {
+		if j := a.add.j; j.spec.ID == id {
 			c.byID[id], j.id = j, id
 			return j
 		}
@@ -52,35 +86,87 @@ func (c *clients) find(id store.ID) *job {
 	return nil
 }
 
-// noteRun is called when a job of the schedule was added.
-func (c *clients) noteRun(a *pendingAdd) {
-	j, spec := c.find(a.j.spec.ID), a.j.spec
-	spec.Adder = nil // see addJob
-	j.repl, j.sync, j.deleted = int(spec.Repl), int(spec.Sync), j.added <= c.purgedUntil[j.queue]
-	c.writeHistory(j, "node %d adds it for %q", a.p.num, spec.Unique)
-	run := string(spec.Unique)
-	if first := c.runs[run]; first != nil && first.added >= c.s.faults.calmSince {
-		c.s.fail("schedule", j, "%q adds %v and %v", run, first, j)
+// Added implements store.Adder.
+func (a *attempt) Added(err error) {
+	c, j := a.add.c, a.add.j
+	if a.run != 0 {
+		return
 	}
-	c.runs[run] = j
-	c.runTimes = append(c.runTimes, c.s.now)
+	key := string(j.spec.Unique)
+	at, _ := time.Parse(time.RFC3339, key[strings.LastIndexByte(key, ' ')+1:])
+	a.run, j.spec.Adder = max(1, at.UnixMilli()), nil // see addJob
+	if err != nil {
+		a.hasJob, j.deleted = errors.As(err, new(*store.Taken)), true
+		if errors.Is(err, store.ErrPaused) || errors.Is(err, store.ErrRefused) {
+			c.schedule.refusedAt = c.s.now
+		}
+		return
+	}
+	c.find(j.spec.ID)
+	a.hasJob, a.addedAt = true, c.s.now
+	j.repl, j.sync, j.keyWait = int(j.spec.Repl), int(j.spec.Sync), c.s.now-j.added
+	c.writeHistory(j, "node %d adds it for %q", a.add.p.num, key)
+	c.checkRun(a)
+	a.add.pos.Add(a.add.p.node.Logged())
+	a.add.Added(nil)
+}
+
+// checkRun checks that a run which has added its job follows the one before: none is repeated, and none is left out.
+func (c *clients) checkRun(a *attempt) {
+	s, last, j := c.s, c.schedule.latest, a.add.j
+	if last == nil || a.run > last.run {
+		c.schedule.latest = a
+	}
+	if last == nil {
+		return
+	}
+	gap, since := a.run-last.run, last.add.j.added-scheduleEvery
+	fault := cmp.Or(s.faultAmong(s.procs, scheduleFaults, since), s.faultAtHolder(last.add.j, anyFault, since), s.faultAtHolder(j, anyFault, since))
+	if s.violates("run once", j, gap < scheduleEvery, fault) {
+		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
+	}
+	if s.violates("each run", j, gap > scheduleEvery, fault, excuse("queue paused").when(c.schedule.refusedAt >= last.addedAt)) {
+		s.failAfterEvent("each run", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
+	}
+}
+
+// checkCounted is called when a node sends a schedule. A run that it counts must have its job.
+func (c *clients) checkCounted(p *proc, m *wire.Schedule) {
+	if string(m.Name) != scheduleName || m.Runs == 0 || c.schedule.counted[m.LastRun] {
+		return
+	}
+	c.schedule.counted[m.LastRun] = true
+	// After a stall, one job stands for all runs until its attempt began.
+	stands := func(a *attempt) bool { return a.hasJob && a.run <= m.LastRun && m.LastRun <= a.began }
+	if c.s.violates("run has job", nil, !slices.ContainsFunc(c.schedule.attempts, stands)) {
+		c.s.failAfterEvent("run has job", nil, "node %d counts run %d of the schedule, but no job was added for it", p.num, m.Runs)
+	}
 }
 
 // endSchedule checks that the schedule has gone on after the faults, and deletes it.
 func (c *clients) endSchedule() {
-	n, p := 0, c.s.procs[0]
-	for _, at := range c.runTimes {
-		if at > c.s.now-scheduleCheck {
-			n++
+	s, lastRun := c.s, int64(0)
+	if c.schedule.ended = true; c.schedule.latest != nil {
+		lastRun = c.schedule.latest.addedAt
+	}
+	if s.violates("each run", nil, s.now-lastRun > 2*scheduleEvery) {
+		s.fail("each run", nil, "the schedule has not run for %d ms", s.now-lastRun)
+	}
+	c.unschedule(scheduleName)
+}
+
+// unschedule deletes schedules at one node, and checks that all nodes follow.
+func (c *clients) unschedule(names ...string) {
+	s, first := c.s, c.s.procs[0]
+	first.on(first.boot, func() {
+		for _, name := range names {
+			_, _ = first.node.DropSchedule(name, nil, &node.LogPos{})
+		}
+	})
+	s.advance(s.now + second)
+	for _, p := range s.procs {
+		if s.violates("unscheduled", nil, slices.ContainsFunc(names, p.node.Scheduler().Has)) {
+			s.fail("unscheduled", nil, "node %d still has a schedule that node %d has deleted", p.num, first.num)
 		}
 	}
-	const want = scheduleCheck / second / scheduleEvery
-	known := p.node.Scheduler().Has(scheduleName) // all nodes may have lost it
-	if known && c.s.profile.misdelivered == 0 && (n < want-1 || n > want+2) {
-		c.s.fail("schedule", nil, "the schedule has run %d times in %d s, not %d times", n, scheduleCheck/second, want)
-	}
-	for _, p := range c.s.procs {
-		p.on(p.boot, func() { _, _ = p.node.DropSchedule(scheduleName, nil, &node.LogPos{}) })
-	}
-	c.s.advance(c.s.now + second) // until that is in the logs
 }

@@ -16,6 +16,7 @@ type Options struct {
 	Time    time.Duration // of load and faults, default 10 minutes
 	Only    []int         // run only these steps of the plan, in ascending order; nil: all
 	Job     int           // the job whose history is written, counted from 1; 0: none
+	Check   string        // only this check can fail; "": all
 	History io.Writer     // where the history is written
 }
 
@@ -112,7 +113,7 @@ func newSim(o Options) *sim {
 		}
 	}
 	o.Time = o.span()
-	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: true}
+	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == ""}
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
 	s.plan = makePlan(rand.New(rand.NewPCG(o.Seed, 3)), &s.profile, o.Nodes, o.Time.Milliseconds())
 	s.net.init(s)
@@ -166,7 +167,9 @@ func (s *sim) run() {
 	s.watchAcked()
 	s.watchWaits()
 	s.watchRepairs()
-	s.in(settleTime, s.clients.addSchedule)
+	s.watchJobWaiters()
+	s.in(settleTime, s.publish)
+	s.in(settleTime, s.clients.declareSchedule)
 	next := 0
 	only := s.o.Only
 	for i, step := range s.plan {
@@ -190,8 +193,10 @@ func (s *sim) run() {
 	s.drain()
 	s.result.Simulated = s.elapsed()
 	s.checkLost()
+	s.runProbes()
 	s.checkPause()
 	s.checkMemory()
+	s.checkNobodyWaits()
 }
 
 // advance moves the time forward to at, and handles all events until then.

@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"cmp"
+	"strconv"
+)
+
+// One node after the other publishes a message with the time. The subscribers of all other nodes get it once, in order.
+
+const publishEvery = 5 * second
+
+// publish publishes a message, and the next one later.
+func (s *sim) publish() {
+	from, sent := s.procs[int(s.now/publishEvery)%len(s.procs)], s.now
+	if s.clients.loadOver {
+		return
+	}
+	s.in(publishEvery, s.publish)
+	if !from.alive || from.frozen {
+		return
+	}
+	from.node.Publish(strconv.AppendInt(nil, int64(from.num), 10), strconv.AppendInt(nil, sent, 10))
+	s.in(second, func() {
+		for _, to := range s.procs {
+			if to == from {
+				continue
+			}
+			why := cmp.Or(s.faultAmong([]*proc{from, to}, delaying|forgotten|restarting, sent), s.clients.lostEntry(to, sent))
+			if s.violates("published", nil, to.published[from.num] != sent, why) {
+				s.fail("published", nil, "node %d has not got the message that node %d has published", to.num, from.num)
+			}
+		}
+	})
+}
+
+// receivePublished is called when the node has a message for its subscribers.
+func (p *proc) receivePublished(channel, message []byte) {
+	from, _ := strconv.Atoi(string(channel))
+	sent, _ := strconv.ParseInt(string(message), 10, 64)
+	if p.s.violates("published", nil, sent <= p.published[from], p.s.clients.lostEntry(p, sent)) {
+		p.s.failAfterEvent("published", nil, "node %d gets a message of node %d again, or out of order", p.num, from)
+	}
+	p.published[from] = max(p.published[from], sent)
+}

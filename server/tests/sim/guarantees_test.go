@@ -1,0 +1,62 @@
+package sim
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/planted"
+)
+
+// proof is a check, and a planted fault that it finds by itself.
+type proof struct {
+	check string
+	fault planted.Bug
+}
+
+// proofs has the promises of docs/guarantees.md by their titles. TestPlanted runs the proofs.
+var proofs = map[string][]proof{
+	"At least once":  {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}},
+	"At most once":   {{"twice", planted.UnloggedOnce}},
+	"Replication":    {{"copies", planted.OneCopyLess}},
+	"Durability":     {{"promise", planted.GotJobBeforeLog}, {"lost", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
+	"Repair":         {{"repair", planted.LostForGood}},
+	"Restarts":       {{"hidden", planted.NoSearch}},
+	"Full nodes":     {{"copies", planted.FalseCopy}},
+	"Leases":         {{"duplicate", planted.ForgetWillQueue}, {"duplicate", planted.IgnoredWorking}},
+	"Finished jobs":  {{"undone", planted.NoRetryOfSetAck}, {"revived", planted.Resurrect}},
+	"Tokens":         {{"stale token", planted.OldToken}, {"token grows", planted.SameToken}},
+	"Returned jobs":  {{"nack", planted.DroppedNack}, {"held", planted.DroppedNack}},
+	"Dead jobs":      {{"died", planted.HastyDeath}, {"dead", planted.UntoldDeath}},
+	"Idle consumers": {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}},
+	"Order":          {{"order", planted.NoPriority}},
+	"Delay and TTL":  {{"early", planted.EarlyCopy}, {"late", planted.LongerTTL}},
+	"Clocks":         {{"stuck", planted.ClockInStore}},
+	"Unique jobs":    {{"unique", planted.OneSidedKey}, {"key is freed", planted.KeptKey}},
+	"Outcomes":       {{"outcome", planted.DoneForDeleted}, {"end reported", planted.UnreportedEnd}},
+	"Purges":         {{"purged", planted.DroppedPurge}, {"lost", planted.GreedyPurge}},
+	"Pauses":         {{"pause", planted.SilentPause}, {"unscheduled", planted.UnsentEntry}},
+	"Schedules": {
+		{"each run", planted.SharedRun}, {"each run", planted.ResetSchedule}, {"run once", planted.KeylessRun},
+		{"many schedules", planted.StuckSchedules},
+	},
+	"Missed runs":  {{"run has job", planted.EarlyRun}, {"burst", planted.Burst}},
+	"Transactions": {{"transaction", planted.EarlyServe}},
+	"Moves":        {{"old queue", planted.HalfMove}},
+	"Channels":     {{"published", planted.RepeatedPublish}},
+}
+
+// Each promise of the manual is a list item that begins with its title in bold.
+func TestEachPromiseHasAProof(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/guarantees.md")
+	require.NoError(t, err)
+	var titles []string
+	for _, m := range regexp.MustCompile(`(?m)^\* \*\*(.+?)\.\*\*`).FindAllSubmatch(page, -1) {
+		titles = append(titles, string(m[1]))
+	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(proofs)), titles)
+}

@@ -1,0 +1,87 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+)
+
+// QPURGE deletes the jobs of a queue that the node has. With bcast each node deletes its own, also one that is away at that
+// moment. Jobs that are added afterwards stay, as far as the clocks agree.
+
+// purgeTime is how long a node may take for the purge of another one.
+const purgeTime = newsTime + 500
+
+// purgedCopy is a copy of a job that a purge must delete.
+type purgedCopy struct {
+	j      *job
+	id     store.ID
+	at     *proc
+	copyAt int64 // see holder
+}
+
+// clockSkew returns how far the clocks of two nodes can differ.
+func (s *sim) clockSkew() int64 { return 2*s.profile.clockJump + 2*s.profile.drift*20*minute/1_000_000 }
+
+// purge runs QPURGE for a queue, on one node or on all.
+func (c *clients) purge(p *proc, step *Step) {
+	s, queue, bcast := c.s, c.queueName(step.Arg), chance(50, step.Arg, 62)
+	var doomed []purgedCopy
+	for _, j := range c.openJobs {
+		if j.queue != queue && !slices.Contains(j.formerly, queue) || !bcast && !p.holds(j) {
+			continue
+		}
+		j.deleted = true
+		c.writeHistory(j, "node %d runs QPURGE, bcast %t", p.num, bcast)
+		if j.queue == queue && j.answered {
+			doomed = append(doomed, c.copiesToPurge(j, p, bcast)...)
+		}
+	}
+	if bcast {
+		c.purgedUntil[queue] = s.now + s.clockSkew()
+	}
+	var pos node.LogPos
+	if _, err := p.node.Purge([]byte(queue), store.Purgeable, bcast, &pos); err != nil {
+		return // the log is full
+	}
+	began := s.now
+	p.whenSynced(pos, func() { s.in(purgeTime, func() { c.checkPurged(p, began, doomed) }) })
+}
+
+// copiesToPurge returns the copies of a job that a purge at a node must delete.
+func (c *clients) copiesToPurge(j *job, by *proc, bcast bool) (list []purgedCopy) {
+	surelyOlder := max(j.added+j.keyWait, j.movedAt) < c.s.now-c.s.clockSkew()
+	for _, h := range j.holders {
+		if concerned := h.p == by || bcast && surelyOlder; concerned && (!h.p.alive || h.p.hasLive(j.id)) {
+			list = append(list, purgedCopy{j, j.id, h.p, h.copyAt})
+		}
+	}
+	return list
+}
+
+// checkPurged checks that copies are gone. It looks again later at those whose node cannot know of the purge yet.
+func (c *clients) checkPurged(by *proc, began int64, doomed []purgedCopy) {
+	s := c.s
+	doomed = slices.DeleteFunc(doomed, func(d purgedCopy) bool {
+		both := []*proc{by, d.at}
+		if !d.at.alive || s.faultAmong(both, delaying|restarting|fullDisk, s.now) != "" {
+			return false
+		}
+		stays := d.at.hasLive(d.id) && d.j.holder(d.at).copyAt == d.copyAt
+		lost := cmp.Or(s.faultAmong(both, dataLoss|unsyncedLoss|forgotten, began), c.lostEntry(d.at, began))
+		if s.violates("purged", d.j, stays, lost) {
+			s.fail("purged", d.j, "node %d still has %v, %d ms after QPURGE at node %d", d.at.num, d.j, s.now-began, by.num)
+		}
+		return true
+	})
+	if len(doomed) > 0 {
+		s.in(second, func() { c.checkPurged(by, began, doomed) })
+	}
+}
+
+// lostEntry returns an excuse if the network has lost or reordered a message without a job on its way to a node, since a time.
+func (c *clients) lostEntry(to *proc, since int64) excuse {
+	return faultNames[misdelivery.index()].when(c.misdeliveredTo[to] >= since)
+}
