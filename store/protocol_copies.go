@@ -186,7 +186,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 			return err
 		}
 		var err error
-		if h, err = s.addCopy(now, m, holders, from); err != nil {
+		if h, err = s.addCopy(now, m, holders, from, fx); err != nil {
 			return err
 		}
 		if j := s.slots.get(h); m.Job.Retry == 0 && j.state == Active { // the sender may let this node queue it (ENQUEUE)
@@ -210,7 +210,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 
 // addCopy adds the job of a message. It is active and not queued. If this node wants to queue it later, it asks the
 // sender first.
-func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16) (uint32, error) {
+func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx *Effects) (uint32, error) {
 	job := &m.Job
 	if s.full() {
 		return 0, ErrFull
@@ -245,6 +245,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16) (u
 		}
 	}
 	s.insert(h, j, q)
+	s.noteArrival(&m.ID, fx)
 	if isDead(generationOf(m.Attributes)) && j.retry > 0 {
 		s.markDead(now, h)
 	}

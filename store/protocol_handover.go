@@ -134,7 +134,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		}
 		m.Job.DelayLeft = 0
 		var err error
-		if h, err = s.addCopy(now, &m.Copy, holders, from); err != nil {
+		if h, err = s.addCopy(now, &m.Copy, holders, from, fx); err != nil {
 			return err
 		}
 		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now

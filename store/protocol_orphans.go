@@ -211,7 +211,7 @@ func (s *protocol) ackedBefore(now int64, from uint16, m *wire.Copy, fx *Effects
 		s.dropOrphanAck(&m.ID)
 		return false, nil
 	}
-	h, err := s.addCopy(now, m, m.Holders.With(from).With(Self), from)
+	h, err := s.addCopy(now, m, m.Holders.With(from).With(Self), from, fx)
 	if err != nil {
 		return true, err
 	}

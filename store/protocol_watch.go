@@ -8,6 +8,9 @@ import (
 
 // Clients can wait for the end of a job (WAITJOB, or its channel). Their node asks all others to say when the job ends
 // there, and repeats that as long as a client waits. Any node may have the job, or get it later.
+//
+// A job is gone if no node knows it. But it may move from a node that has not answered yet to one that has. So all nodes
+// are asked twice, and a node that gets a watched job in between says so before its second answer.
 
 // Ended says how a job ended.
 type Ended struct {
@@ -23,6 +26,7 @@ type Ended struct {
 type watch struct {
 	own    bool  // a client of this node does
 	silent Set   // nodes that have not said yet whether they know the job
+	again  bool  // they are asked for the second time
 	nodes  Set   // nodes whose clients do
 	until  int64 // when these are forgotten, unless they ask again
 }
@@ -62,13 +66,32 @@ func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool)
 	if w == nil {
 		return Lives, false
 	}
-	w.own, w.silent = true, s.claimable()
-	if s.gone(id, w) {
+	if w.own = true; !s.askOutcome(id, w, false, fx) {
 		s.dropWatch(id)
 		return Gone, true
 	}
-	s.send(w.silent, &wire.Watch{ID: *id}, fx)
 	return Lives, true
+}
+
+// askOutcome asks the other nodes to say how a job ends. It returns false if the job is gone, because there is none to ask.
+func (s *protocol) askOutcome(id *ID, w *watch, again bool, fx *Effects) bool {
+	w.silent, w.again = s.claimable(), again
+	if s.gone(id, w) {
+		return false
+	}
+	s.send(w.silent, &wire.Watch{ID: *id}, fx)
+	if s.outcome(id) != wire.Unknown {
+		w.silent = Set{}
+	}
+	return true
+}
+
+// noteArrival is called when this node gets a copy of a job. Those who wait for it must not take it for gone.
+func (s *protocol) noteArrival(id *ID, fx *Effects) {
+	if w := s.watches.of(id); w != nil {
+		w.silent = Set{}
+		s.send(w.nodes, &wire.Ended{ID: *id, Outcome: Lives}, fx)
+	}
 }
 
 // gone reports whether no node knows a job. One that is down may come back with it, until it counts as lost.
@@ -123,12 +146,9 @@ func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 		if w.until <= now {
 			w.nodes = Set{}
 		}
-		if w.own = w.own && waits(&id); w.own {
-			if w.silent = s.claimable(); s.gone(&id, w) {
-				w.own = false
-				fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: Gone, Watched: true})
-			}
-			s.send(w.silent, &wire.Watch{ID: id}, fx)
+		if w.own = w.own && waits(&id); w.own && !s.askOutcome(&id, w, false, fx) {
+			w.own = false
+			fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: Gone, Watched: true})
 		}
 		if !w.own && w.nodes.Empty() {
 			s.dropWatch(&id)
@@ -178,7 +198,7 @@ func (s *protocol) sendEnded(id *ID, to Set, outcome Outcome, fx *Effects) {
 
 // onEnded is called when another node says how a job has ended there.
 //
-// Invariant: "I do not know the job" ends a wait only when every member has said so since the last question.
+// Invariant: "I do not know the job" ends a wait only when every member has said so twice.
 func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 	w := s.watches.of(&m.ID)
 	if w == nil || !w.own {
@@ -192,6 +212,9 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 	case wire.Unknown:
 		knew := w.silent.Has(from)
 		if w.silent = w.silent.Without(from); !knew || !s.gone(&m.ID, w) {
+			return
+		}
+		if !w.again && s.askOutcome(&m.ID, w, true, fx) {
 			return
 		}
 		outcome = Gone

@@ -251,3 +251,24 @@ func TestWatchAtAFullNode(t *testing.T) {
 	require.Len(t, b.ended, 1)
 	require.Equal(t, Done, b.ended[0].Outcome)
 }
+
+// A job moves from node to node while they are asked whether they know it. It is not gone.
+func TestWatchOfAMovingJob(t *testing.T) {
+	t.Parallel()
+	for seed := range 300 {
+		m := newMesh(t, 3)
+		m.rnd, m.extraDelay = rand.New(rand.NewPCG(uint64(seed), 3)), map[[2]int]int64{}
+		id, _ := m.nodes[1].add(m.spec("q", "b", 1, 1, 0))
+		for from := range 3 {
+			for to := range 3 {
+				m.extraDelay[[2]int{from, to}] = m.rnd.Int64N(30)
+			}
+		}
+		require.Empty(t, m.nodes[2].fetch("q", 1)) // now it asks for the job
+		m.pass(m.rnd.Int64N(60))
+		n := m.nodes[seed%3]
+		n.apply(func(s *Shard) { s.Watch(m.now, &id, &n.fx) })
+		m.pass(300)
+		require.Empty(t, n.ended, "seed %d", seed)
+	}
+}

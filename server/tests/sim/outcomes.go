@@ -84,6 +84,9 @@ func (w *jobWaiter) fault(kinds fault) excuse {
 	for _, h := range w.j.holders {
 		procs = append(procs, h.p)
 	}
+	if w.j.acked > 0 && w.j.acked < w.since+newsTime { // the holders may have forgotten it, and then any node may be one
+		procs = w.p.s.procs
+	}
 	return cmp.Or(w.p.s.faultAmong(procs, kinds, w.since), w.j.faults.since(kinds, w.since))
 }
 

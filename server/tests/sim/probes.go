@@ -51,9 +51,10 @@ func (s *sim) probeOrder(p *proc) {
 type probeWaiter struct {
 	claimed bool
 	got     string
+	id      store.ID
 }
 
-func (w *probeWaiter) Deliver(j *store.Job) { w.got = string(j.Body) }
+func (w *probeWaiter) Deliver(j *store.Job) { w.got, w.id = string(j.Body), j.ID }
 func (*probeWaiter) Await(node.LogPos)      {}
 func (*probeWaiter) Wake()                  {}
 
@@ -79,6 +80,7 @@ func (s *sim) probeTransaction(p *proc) {
 	_, _ = n.RemoveEqual(queue, []byte("removed"), store.Left, 1)
 	hold.End(&node.LogPos{})
 	p.node.Unblock(ticket)
+	_, _ = p.node.Ack(&w.id, 0, &node.LogPos{})
 	if s.violates("transaction", nil, w.got != "stays") {
 		s.fail("transaction", nil, "a consumer that waits at node %d gets %q", p.num, w.got)
 	}

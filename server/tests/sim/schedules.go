@@ -95,6 +95,7 @@ func (a *attempt) Added(err error) {
 	key := string(j.spec.Unique)
 	at, _ := time.Parse(time.RFC3339, key[strings.LastIndexByte(key, ' ')+1:])
 	a.run, j.spec.Adder = max(1, at.UnixMilli()), nil // see addJob
+	c.writeEvent("node %d runs %q: %v", a.add.p.num, key, err)
 	if err != nil {
 		a.hasJob, j.deleted = errors.As(err, new(*store.Taken)), true
 		if errors.Is(err, store.ErrPaused) || errors.Is(err, store.ErrRefused) {
@@ -120,7 +121,7 @@ func (c *clients) checkRun(a *attempt) {
 	if last == nil {
 		return
 	}
-	gap, since := a.run-last.run, last.add.j.added-scheduleEvery
+	gap, since := a.run-last.run, min(a.run, last.run)-startTime-s.clockSkew()-scheduleEvery
 	fault := cmp.Or(s.faultAmong(s.procs, scheduleFaults, since), s.faultAtHolder(last.add.j, anyFault, since), s.faultAtHolder(j, anyFault, since))
 	if s.violates("run once", j, gap < scheduleEvery, fault) {
 		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
