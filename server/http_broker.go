@@ -30,6 +30,8 @@ func (h httpBroker) Ready() error {
 		return httpapi.NotReady("the append-only file is being loaded")
 	case s.Node.Leaving():
 		return httpapi.NotReady("it is leaving the cluster")
+	case s.Cluster.CheckVersions() != nil:
+		return httpapi.NotReady("most other nodes run version 0.1: upgrade them to 0.2 first")
 	case len(s.Config.Get().Join) > 0 && s.Node.Size() == 1 && time.Since(s.Started) < joinTimeout:
 		return httpapi.NotReady("it has not found the nodes that it shall join")
 	}

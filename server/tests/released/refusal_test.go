@@ -3,6 +3,7 @@
 package released
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,19 @@ func awaitRefusal(t *testing.T, at, about *node) {
 		return slices.ContainsFunc(strings.Split(at.Log(), "\n"), func(line string) bool {
 			return strings.Contains(line, upgradePath) && strings.Contains(line, id)
 		})
+	})
+}
+
+// awaitReadiness waits until /readyz of a node answers with a status.
+func awaitReadiness(t *testing.T, n *node, status int) {
+	t.Helper()
+	url := "http://127.0.0.1:" + n.dial(t).Info("server", "http_port") + "/readyz"
+	client := http.Client{Timeout: upgradeWithin}
+	servertest.Until(t, "/readyz says "+http.StatusText(status), upgradeWithin, func() bool {
+		response, err := client.Get(url)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		return response.StatusCode == status
 	})
 }
 
@@ -96,6 +110,7 @@ func TestSkippedRelease(t *testing.T) {
 				}
 			}
 			c.wayOut(t, nodes)
+			awaitReadiness(t, nodes[0], http.StatusOK)
 			fetchKept(t, nodes.dial(t), kept)
 			awaitEmpty(t, nodes.dial(t), "kept", "dead", "done")
 		})
@@ -111,6 +126,7 @@ func checkRefusal(t *testing.T, nodes cluster) {
 		awaitRefusal(t, old, nodes[0])
 	}
 	servertest.Until(t, "the old nodes count as failed", upgradeWithin, func() bool { return reachable(t, c) == 0 })
+	awaitReadiness(t, nodes[0], http.StatusServiceUnavailable)
 	rows := c.Rows()
 	require.Len(t, rows, len(nodes), "they stay members")
 	for _, r := range rows {
@@ -163,6 +179,7 @@ func TestGossipAboutOutdatedNode(t *testing.T) {
 	c.Meet(between.dial(t))
 	cluster{between, today}.awaitLinks(t)
 	awaitRefusal(t, today, old)
+	awaitReadiness(t, today, http.StatusOK)
 	servertest.Until(t, "the node has one peer", upgradeWithin, func() bool { return c.Linked(1) })
 	require.Len(t, servertest.Decode(t, c.Do("HELLO")), 2+2)
 	require.Equal(t, int64(2), jobFields(t, c, c.Job("other", "two copies"))["repl"])
