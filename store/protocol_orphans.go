@@ -91,11 +91,13 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 			o.wide = true
 		}
 	}
+	// The job may have moved to a node that had answered from one that had not, if only one node has it or if an answer was
+	// late. Two tries are normal: one to the creator, and one to all.
+	mayHaveMoved := id.AtMostOnce() || o.tries > 2
 	switch {
 	case !s.view.Known.In(o.confirmed):
 		s.sendAfterLog(to.Minus(o.confirmed), &wire.OrphanAck{ID: *id, Token: o.token, Deleted: o.deleted}, fx)
-	case id.AtMostOnce() && !o.again:
-		// Only one node has such a job. It may have moved to a node that had answered from one that had not.
+	case mayHaveMoved && !o.again:
 		o.confirmed, o.again, o.tries = Set{}, true, 0
 	default:
 		s.dropOrphanAck(id)

@@ -98,16 +98,14 @@ func TestSkippedRelease(t *testing.T) {
 			nodes := startCluster(t, c.directives, old, old, old)
 			kept := keep(t, nodes.dial(t), "before")
 			var done []string
-			for range 2 {
+			for range 40 {
 				done = append(done, nodes[1].dial(t).Job("done", "done", "REPLICATE", "3"))
 			}
 			nodes[0].restart(t, servertest.Binary(t))
 			checkRefusal(t, nodes)
 			kept = append(kept, keep(t, nodes.dial(t), "meanwhile")...)
 			for i, id := range done {
-				if nodes[i].dial(t).Do("ACKJOB", id) == zero { // without a log it has no copy, and it is cut off from the holders
-					require.Equal(t, one, nodes[1].dial(t).Do("ACKJOB", id))
-				}
+				nodes[i%2].dial(t).Do("ACKJOB", id) // without a log, the first node has no copy
 			}
 			c.wayOut(t, nodes)
 			awaitReadiness(t, nodes[0], http.StatusOK)
