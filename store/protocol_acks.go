@@ -77,7 +77,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)
 	}
-	if s.others(h).Empty() {
+	if s.others(h).Empty() || planted.Is(planted.UnsentAck) {
 		s.drop(now, h, fx)
 		return false
 	}

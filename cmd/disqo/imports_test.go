@@ -70,7 +70,7 @@ var rules = map[string]rule{
 	"server/rendezvous":    {},
 	// Only node changes jobs. stats and schedule import store for its types, and never get a *store.Shard.
 	"server/stats":           {ours: []string{"server/rendezvous", "replication", "store"}},
-	"server/schedule":        {ours: []string{"server/cron", "store", "store/planted", "cluster/admission"}, others: []string{btree}},
+	"server/schedule":        {ours: []string{"server/cron", "store", "store/planted", "cluster/admission"}, others: []string{btree}, tests: []string{"store/jobid"}},
 	"server/node":            {ours: []string{"server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
@@ -83,7 +83,7 @@ var rules = map[string]rule{
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
 	"server/tests/disque":    {tests: []string{testServer}},
 	"server/tests/clustered": {tests: []string{"store/wire", testServer, "aof", "aof/memfs", "bench", "store", "server/config", "server", goRedis, sys}},
-	"server/tests/compose":   {tests: []string{"bench", goRedis}},
+	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
 	"store":             {ours: []string{"store/planted", "store/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/arena", "store/index", "store/line", "store/named"}, others: []string{btree}, never: ioPackages},

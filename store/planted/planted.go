@@ -54,6 +54,7 @@ const (
 	RepeatedPublish      // subscribers of other nodes get each message twice
 	HalfMove             // LMOVE leaves the job in its old queue at the other holders
 	NoRequeue            // a job whose lease has ended is not queued again
+	UnsentAck            // the other holders are not told of an acknowledgement
 	numBugs
 )
 
@@ -64,7 +65,7 @@ var names = [numBugs]string{
 	"old token", "one-sided key", "shared run",
 	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
-	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue",
+	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue", "unsent ack",
 }
 
 // String returns the fault in a few words.

@@ -84,16 +84,13 @@ func (w *jobWaiter) fault(kinds fault) excuse {
 	for _, h := range w.j.holders {
 		procs = append(procs, h.p)
 	}
-	if w.j.acked > 0 && w.j.acked < w.since+newsTime { // the holders may have forgotten it, and then any node may be one
-		procs = w.p.s.procs
-	}
 	return cmp.Or(w.p.s.faultAmong(procs, kinds, w.since), w.j.faults.since(kinds, w.since))
 }
 
 // lostHolder returns a fault that may have lasted so long that the node of a waiting client counts a holder as lost.
 func (w *jobWaiter) lostHolder() excuse { return w.fault(nodeDown | frozen | cutLink) }
 
-// watchJobWaiters checks each second that no client still waits for a job that was acknowledged. A fault may cost it the
+// watchJobWaiters checks each second that no client still waits for a job that was acknowledged since. A fault may cost it the
 // news, but then its node asks again.
 func (s *sim) watchJobWaiters() {
 	c := &s.clients
@@ -102,7 +99,7 @@ func (s *sim) watchJobWaiters() {
 		if w.life != w.p.boot || !w.p.alive {
 			return true
 		}
-		if due := j.acked > 0 && s.now > max(j.acked, w.since)+second; w.ended || due {
+		if due := j.acked > w.since+newsTime && s.now > j.acked+second; w.ended || due {
 			why := cmp.Or(w.fault(anyFault|restarting|leaving|lowMemory), j.mayBeSplit(), s.mayMissAck(j).when(due)).when(!w.ended)
 			if s.violates("end reported", j, !w.ended, why) {
 				s.fail("end reported", j, "WAITJOB at node %d still waits for %v, %d ms after ACKJOB", w.p.num, j, s.now-j.acked)

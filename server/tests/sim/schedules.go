@@ -126,7 +126,7 @@ func (c *clients) checkRun(a *attempt) {
 	if s.violates("run once", j, gap < scheduleEvery, fault) {
 		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
 	}
-	if s.violates("each run", j, gap > scheduleEvery, fault, excuse("queue paused").when(c.schedule.refusedAt >= last.addedAt)) {
+	if s.violates("each run", j, gap > scheduleEvery, fault, excuse("queue paused").when(c.schedule.refusedAt >= since)) {
 		s.failAfterEvent("each run", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
 	}
 }
