@@ -66,3 +66,38 @@ func TestEnqueueFollowsJobThroughHandovers(t *testing.T) {
 	m.pass(20)
 	require.Equal(t, 1, m.countInState(id, "queued"))
 }
+
+// The node that gets ENQUEUE may hand the job on before it hears that a third node has it. So the third one gives way.
+func TestEnqueueTakesJobFromUnknownNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 1, 1, 60))
+	for from := range 2 {
+		m.moveJob("q", from, from+1)
+		m.pass(10)
+	}
+	m.nodes[0].apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &m.nodes[0].fx)) })
+	m.moveJob("q", 0, 3)
+	m.pass(20)
+	require.Equal(t, []string{"active", "active", "active", "queued"}, m.states(id))
+}
+
+// A holder that hears another one's question just before it asks itself must not queue the job at the same time.
+func TestHoldersAskRightAfterEachOther(t *testing.T) {
+	t.Parallel()
+	for _, order := range [][]int{{1, 2}, {2, 1}} {
+		m := newMesh(t, 3)
+		id, _ := m.nodes[0].add(m.spec("q", "a", 3, 3, 60))
+		m.pass(10)
+		m.fail(0)
+		for i, n := range order {
+			s := m.nodes[n].s
+			h := s.index.Find(&id)
+			s.reschedule(h, func() { s.slots.get(h).qtime, s.slots.copies(h).node = m.now+1000+5*int64(i), Self })
+		}
+		m.pass(900)
+		m.extraDelay = map[[2]int]int64{{1, 2}: 20, {2, 1}: 20}
+		m.pass(110)
+		require.Equal(t, 1, m.countInState(id, "queued"), "node %d asks first", order[0])
+	}
+}

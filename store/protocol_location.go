@@ -93,7 +93,8 @@ const deferMax = 8 * askAllBefore
 // must not all queue the job at once, so they take turns.
 func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	asking := c.asked == askedOne || c.asked == askedAll
+	aboutToAsk := c.asked == askedNobody && c.askTime(j.qtime) <= now+askAllBefore // the other one's QUEUED may come too late
+	asking := aboutToAsk || c.asked == askedOne || c.asked == askedAll
 	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
 		return
 	}
@@ -272,20 +273,18 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	}
 }
 
-// resolveConflict is called when another node is said to have a job that is queued here. If that node says so itself, and
-// its announcement is newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
+// resolveConflict is called when another node is said to have a job that is queued here. If the announcement is fresh and
+// newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
 func (s *protocol) resolveConflict(now int64, h uint32, a *announcement, fx *Effects) {
+	passedOnAtOnce := a.kind == locationQueued && a.byClient
 	switch {
-	case !a.firstHand():
-		if a.kind == locationQueued && a.byClient {
-			s.sendQueued(h, SetOf(a.Node), false, fx)
-		}
+	case !a.firstHand() && !passedOnAtOnce: // the job may have left that node long ago
 	case s.isNewer(h, a):
 		s.takeFromQueue(now, h, s.slots.get(h))
 		s.acceptLocation(now, h, a, true, fx)
 		s.logState(h, true, fx)
 	default:
-		s.sendQueued(h, SetOf(a.from), false, fx)
+		s.sendQueued(h, SetOf(a.Node), false, fx)
 	}
 }
 
