@@ -155,8 +155,8 @@ func (n *network) faultOfLink(a, b *proc, kinds fault, since int64) excuse {
 
 const (
 	newsOnItsWay excuse = "news on its way"
-	// A fault can leave a job in two queues, or with holders that do not know each other. It is not repaired for that job
-	// before they agree again.
+	// A fault or a requeuing command can leave a job in two queues, or with holders that do not know each other. It is not
+	// repaired for that job before they agree again.
 	disagreement excuse = "holders disagree after a fault"
 )
 
@@ -168,6 +168,8 @@ func (s *sim) mayNotKnow(j *job, at int64) excuse {
 		s.faultAtHolder(j, erasing, at),
 		faultNames[restarting.index()].when(slices.ContainsFunc(j.holders, func(h holder) bool { return s.now < h.p.since+catchUpTime })),
 		disagreement.when(s.faultAtHolder(j, erasing, j.agreedAt) != ""),
+		// A node that hands its copy over while it is cut off cannot pass on what it hears later.
+		disagreement.when(j.droppedAt >= j.agreedAt && s.faultAtHolder(j, delaying, j.agreedAt) != ""),
 	)
 }
 

@@ -167,7 +167,10 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 		return
 	}
 	j := c.byID[m.ID]
-	if j == nil || j.settled() || m.Message.(*wire.Dropped).Holders.Empty() { // without holders, it never had a copy
+	if j == nil {
+		return
+	}
+	if j.droppedAt = c.s.now; j.settled() || m.Message.(*wire.Dropped).Holders.Empty() { // without holders, it never had a copy
 		return
 	}
 	if j.handedOverBy == p && j.handedOverAt == c.s.now {
@@ -197,9 +200,9 @@ func (s *sim) watchRepairs() {
 		}
 		switch {
 		case j.ackSent: // a holder that has forgotten the job seems to agree with everybody
-		case s.faultAtHolder(j, anyFault, j.agreedAt) == "":
+		case s.faultAtHolder(j, anyFault|requeuing, j.agreedAt) == "":
 			j.agreedAt = s.now
-		case s.faultAtHolder(j, anyFault, s.now) == "" && c.holdersAgree(j):
+		case s.faultAtHolder(j, anyFault|requeuing, s.now) == "" && c.holdersAgree(j):
 			j.agreedAt = s.now
 			c.writeHistory(j, "its faults are repaired, and its holders agree")
 		}

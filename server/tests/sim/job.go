@@ -51,6 +51,7 @@ type job struct {
 	lostAt       int64    // when a node last did; 0: never
 	flushed      bool     // a FLUSHALL deleted a copy, which is not replaced
 	handedOverBy *proc    // the last node that handed its copy over before it left
+	droppedAt    int64    // when a node last said that it has no copy
 	handedOverAt int64
 	checks       []jobCheck
 

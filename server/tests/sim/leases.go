@@ -27,7 +27,8 @@ func (c *clients) checkLease(j *job, d *delivery) {
 	}
 	var why excuse
 	if before.by != nil {
-		why = cmp.Or(s.faultAtHolder(j, anyFault|requeuing, before.sentAt), disagreement.when(s.faultAtHolder(j, anyFault, j.agreedAt) != ""))
+		const causes = anyFault | requeuing
+		why = cmp.Or(s.faultAtHolder(j, causes, before.sentAt), disagreement.when(s.faultAtHolder(j, causes, j.agreedAt) != ""))
 	}
 	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
 		s.failAfterEvent("duplicate", j, "node %d delivers %v %d ms after node %d, whose consumer has it for another %d ms",
@@ -52,7 +53,7 @@ func (c *clients) checkOneQueue(j *job) {
 	}
 	two, why := len(queuedAt) > 1, s.faultAtHolder(j, erasing&^fullDisk, j.agreedAt)
 	if why == "" && !knowEachOther(queuedAt, known) {
-		why = disagreement.when(s.faultAtHolder(j, anyFault, j.agreedAt) != "")
+		why = disagreement.when(s.faultAtHolder(j, anyFault|requeuing, j.agreedAt) != "")
 	}
 	if s.violates("one queue", j, two, why) {
 		s.fail("queues", j, "%v is in %d queues, %d ms after the last fault: %s", j, len(queuedAt), noConsumersTime, s.describeCopies(j))
