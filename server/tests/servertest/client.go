@@ -128,11 +128,8 @@ func (c *Client) Info(section, key string) string {
 	return ""
 }
 
-// Until checks often at first, and less often in a long wait, where checks would only take the processor from others.
-const (
-	pollEvery     = 3 * time.Millisecond
-	pollEveryMost = 50 * time.Millisecond
-)
+// pollEvery is the time between two checks of Until.
+const pollEvery = 3 * time.Millisecond
 
 // Until waits until holds returns true. It fails the test after the given time. Unlike require.Eventually, it calls
 // holds in the test's goroutine, so holds can use a Client.
@@ -140,10 +137,8 @@ func Until(t testing.TB, what string, within time.Duration, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	for began := time.Now(); !holds(); <-tick.C {
-		waited := time.Since(began)
-		require.Less(t, waited, within, "still not so after %s: %s", within, what)
-		tick.Reset(min(max(pollEvery, waited/20), pollEveryMost))
+	for end := time.Now().Add(within); !holds(); <-tick.C {
+		require.True(t, time.Now().Before(end), "still not so after %s: %s", within, what)
 	}
 }
 
