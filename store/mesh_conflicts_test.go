@@ -101,3 +101,22 @@ func TestHoldersAskRightAfterEachOther(t *testing.T) {
 		require.Equal(t, 1, m.countInState(id, "queued"), "node %d asks first", order[0])
 	}
 }
+
+// The job is in the queue of a node that the other side of the partition gets to know only afterwards.
+func TestJobLeavesQueueOfNewHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.fail(2)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 2, 2, 60))
+	m.pass(10)
+	m.connect(2)
+	m.partition([]int{0, 2}, []int{1})
+	m.moveJob("q", 0, 2)
+	m.fail(0)
+	m.pass(62_000)
+	require.Equal(t, []string{"down", "queued", "queued"}, m.states(id))
+	m.heal()
+	m.connect(1)
+	m.run(500)
+	require.Equal(t, 1, m.countInState(id, "queued"))
+}

@@ -287,3 +287,27 @@ func TestRefusedCopy(t *testing.T) {
 	m.pass(10_000)
 	require.Equal(t, []string{"", "", "", ""}, m.states(id))
 }
+
+// A node that keeps no copy forgets the job. So the holders must know each other, also if one has replaced a node that
+// refused. Otherwise one of them would miss the acknowledgement.
+func TestReplacementOfRefusedCopyIsKnown(t *testing.T) {
+	t.Parallel()
+	for refuser := 1; refuser <= 3; refuser++ {
+		m := newMesh(t, 4)
+		n := m.nodes[refuser]
+		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), PauseIn, false, &n.fx)) })
+		m.extraDelay = map[[2]int]int64{{1, 0}: 5, {2, 0}: 5, {3, 0}: 5}
+		delete(m.extraDelay, [2]int{refuser, 0}) // the refusal comes first
+		sp := m.spec("q", "b", 2, 2, 30)
+		sp.External = true
+		id, _ := m.nodes[0].add(sp)
+		m.pass(40)
+		for _, holder := range m.nodes[1:] {
+			if j, ok := holder.s.Get(&id); holder != n {
+				require.True(t, ok)
+				other, _ := meshIndex{m, holder.num}.Number(m.nodes[6-refuser-holder.num].id)
+				require.True(t, j.Holders.Has(other), "node %d, after node %d has refused", holder.num, refuser)
+			}
+		}
+	}
+}

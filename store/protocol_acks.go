@@ -284,6 +284,7 @@ func (s *protocol) onHolders(now int64, from uint16, id *ID, named Set, fx *Effe
 		fresh := named.Minus(s.holders(h))
 		s.learnHolders(h, from, named, fx)
 		s.informAgain(now, h, fresh)
+		s.resendLocation(now, fresh, h, fx)
 	case s.addHolders(h, named, fx):
 		s.collect(now, h, fx)
 	}

@@ -432,7 +432,8 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	}
 	if fresh := s.pickNodes(now, 1, s.holders(h)); !fresh.Empty() {
 		s.addHolders(h, fresh, fx)
-		s.send(s.confirmed(h), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
+		// Also those whose answer is on its way: if this node keeps no copy, nobody else connects them.
+		s.send(s.others(h).Minus(fresh), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 		s.sendCopy(now, h, fresh, fx)
 		return
 	}
