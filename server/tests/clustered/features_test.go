@@ -26,16 +26,15 @@ func startNodes(t *testing.T) (nodes []*servertest.Process, clients []*servertes
 // A producer that adds a unique job at another node gets the id of the first one, and hears there how the job ends.
 func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
 	t.Parallel()
-	nodes, c := startNodes(t)
+	_, c := startNodes(t)
 	id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "1000", "REPLICATE", "1", "UNIQUE", "k"))
 	for range 2 {
 		for _, other := range c {
 			require.Equal(t, id, strings.TrimSpace(other.Do("ADDJOB", "q", "b", "1000", "UNIQUE", "k")))
 		}
 	}
-	c[2].Send("WAITJOB " + id[1:] + " 20000\r\n")
-	observer := nodes[2].Dial(t)
-	servertest.Until(t, "WAITJOB waits", 9*time.Second, func() bool { return observer.Info("clients", "blocked_clients") == "1" })
+	c[2].Send("PING\r\nWAITJOB " + id[1:] + " 20000\r\n")
+	require.Equal(t, "+PONG\r\n", c[2].Raw(), "replies are sent when all commands that have arrived are begun")
 	require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "9000", "FROM", "q"), id[1:])
 	c[2].Silent(200 * time.Millisecond) // the job has moved, but not ended
 	c[0].Do("ACKJOB", id[1:])
