@@ -13,12 +13,20 @@
 // To understand the package, read in this order:
 //
 //	DESIGN.md                 the states of a job, memory, the log
-//	job.go, id.go             a job, as all others see it
+//	job.go                    a job, as all others see it
 //	shard.go, commands.go     the life of a job: Add, Fetch, Ack, Nack, ...
 //	delivery.go, failures.go  into the queue, out to a consumer, back again
 //	timers.go                 the end of a DELAY, a lease, a TTL
-//	protocol.go               what happens on other nodes; it lists the files that follow
-//	statistics.go                which node counts a job that several nodes hold
-//	table.go                  how jobs are kept; slots.go, index.go, arena.go and wheel.go are its parts
+//	PROTOCOL.md, protocol.go  what happens on other nodes; the second lists the files that follow
+//	stats.go                  which node counts a job that several nodes hold
+//	table.go                  how jobs are kept; slots.go, wheel.go and order.go are its parts
 //	log.go, replay.go         how jobs get into the log and back
+//
+// The packages below this one stand alone:
+//
+//	jobid, nodeset                     the id of a job, and sets of nodes
+//	wire                               the messages between nodes
+//	settings                           the replicated table of pauses, purges and schedules
+//	arena, index, line, named, memory  data structures
+//	planted                            faults that tests can switch on
 package store

@@ -9,7 +9,7 @@ import (
 )
 
 // Before its process ends, a node hands its jobs over, so that the other nodes continue with them at once: see
-// replication/DESIGN.md.
+// store/PROTOCOL.md.
 
 const (
 	handOverPause   = 10 * time.Millisecond // pause between two calls of HandOverSome
