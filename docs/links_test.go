@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -18,14 +17,14 @@ import (
 
 const root = ".."
 
-var archive = flag.String("archive", "", "TestLinks: check this release archive instead of the repository, as .ci/release does")
+var archive = flag.String("archive", "", "TestLinks: check this unpacked release archive instead of the repository, as .ci/release does")
 
 // Every relative link of every page leads to a file, and what follows a # in it to a heading.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	files, pages := os.DirFS(root), markdown(t)
 	if *archive != "" {
-		files = unpack(t, *archive)
+		files = os.DirFS(*archive)
 		pages = pagesIn(t, files)
 	}
 	require.Greater(t, len(pages), 15)
@@ -51,15 +50,6 @@ func brokenLinks(files fs.FS, pages map[string]string) (broken []string) {
 		}
 	}
 	return broken
-}
-
-// unpack returns the files of a release archive, without the directory that they are in.
-func unpack(t *testing.T, name string) fs.FS {
-	t.Helper()
-	dir := t.TempDir()
-	out, err := exec.CommandContext(t.Context(), "tar", "-xzf", name, "--strip-components=1", "-C", dir).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return os.DirFS(dir)
 }
 
 // markdown returns the pages of the repository by their path from its root.

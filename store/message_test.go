@@ -122,8 +122,11 @@ func messagesAbout(id ID, attributes *Attributes, on bool) []wire.Message {
 	)
 }
 
-// TestMessages sends each type of message about jobs in all states: without attributes, and with those of four generations.
-func TestMessages(t *testing.T) {
+func TestMessages(t *testing.T) { sendAllMessages(t, 11) }
+
+// sendAllMessages sends each type of message about jobs in all states: without attributes, and with those of four
+// generations. It tries one in so many of these cases.
+func sendAllMessages(t *testing.T, oneIn int) {
 	t.Parallel()
 	r, ids := shardWithAllStates(t)
 	for which, id := range ids {
@@ -133,6 +136,9 @@ func TestMessages(t *testing.T) {
 			list = append(list, messagesAbout(id, a, true)...)
 		}
 		for i, m := range list {
+			if (i+which)%oneIn != 0 {
+				continue
+			}
 			data, kind := wire.Append(nil, m, sender{&r.s.jobTable})
 			t.Run(fmt.Sprintf("%v %d, job %d", kind, i, which), func(t *testing.T) { checkReceive(t, uint8(kind), uint8(i), uint8(which), 0, data) })
 		}

@@ -107,7 +107,7 @@ var rules = map[string]rule{
 	"bench":             {ours: []string{"server/tests/sim", "server/resp", "bench/bounds"}, others: []string{sys}, tests: []string{testServer}},
 	"bench/compare":     {ours: []string{"bench", "bench/load", "bench/bounds"}, tests: []string{testServer}},
 	"bench/load":        {ours: []string{"bench/bounds", "server/resp"}, others: []string{redcon, sys, "github.com/HdrHistogram/hdrhistogram-go"}, tests: []string{testServer}},
-	"bench/page":        {ours: []string{"bench/compare", "bench/load"}, others: []string{"gonum.org/v1/plot"}},
+	"bench/page":        {ours: []string{"bench/compare", "bench/load"}},
 	"bench/bounds":      {},
 
 	"docs": {tests: []string{"server/config", "server/tests/servertest", "go.yaml.in/yaml/v3"}},

@@ -1,3 +1,5 @@
+//go:build integration
+
 package released
 
 import (
@@ -16,8 +18,7 @@ import (
 )
 
 const (
-	checkout = "../../.." // the root of this repository
-	module   = "github.com/disqo/disqo/"
+	module = "github.com/disqo/disqo/"
 )
 
 // The Go packages still export all that they did in each release, with the same signatures.

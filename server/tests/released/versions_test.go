@@ -27,3 +27,5 @@ func TestVersions(t *testing.T) {
 	require.Equal(t, broker, find("client/ruby/lib/disqo/version.rb", `VERSION = "(.+)"$`), "Ruby")
 	require.Contains(t, []string{"", broker}, find("client/php/composer.json", `"version": "(.+)"`), "PHP")
 }
+
+const checkout = "../../.." // the root of this repository

@@ -62,9 +62,12 @@ func (c *clients) checkTaken(j *job, err error) {
 	var why excuse
 	if ended < j.added {
 		why = cmp.Or(s.faultAmong(nodesOf(j, other), anyFault, j.added), s.faultAtHolder(other, anyFault, other.agreedAt), s.faultAtHolder(j, anyFault, j.added))
+		if j.added < other.reserved+longestFault { // as with a TTL, see checkTime
+			why = cmp.Or(why, s.faultAtHolder(other, anyFault, other.added))
+		}
 	}
 	if s.violates("key is freed", other, ended < j.added, why) {
-		s.fail("unique", other, "%v is not added because of %v, which had ended before", j, other)
+		s.fail("key is freed", other, "%v is not added because of %v, which had ended before", j, other)
 	}
 }
 
