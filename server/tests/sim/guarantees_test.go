@@ -23,7 +23,7 @@ var proofs = map[string][]proof{
 	"At least once":  {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}},
 	"At most once":   {{"twice", planted.UnloggedOnce}},
 	"Replication":    {{"copies", planted.OneCopyLess}},
-	"Durability":     {{"promise", planted.GotJobBeforeLog}, {"promise", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
+	"Durability":     {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
 	"Repair":         {{"repair", planted.LostForGood}},
 	"Restarts":       {{"hidden", planted.NoSearch}},
 	"Full nodes":     {{"copies", planted.FalseCopy}},

@@ -56,7 +56,7 @@ func (c *clients) checkOneQueue(j *job) {
 		why = disagreement.when(s.faultAtHolder(j, anyFault|requeuing, j.agreedAt) != "")
 	}
 	if s.violates("one queue", j, two, why) {
-		s.fail("queues", j, "%v is in %d queues, %d ms after the last fault: %s", j, len(queuedAt), noConsumersTime, s.describeCopies(j))
+		s.fail("one queue", j, "%v is in %d queues, %d ms after the last fault: %s", j, len(queuedAt), noConsumersTime, s.describeCopies(j))
 	}
 }
 

@@ -52,7 +52,7 @@ func (c *clients) hadFault(j *job) bool { return c.s.faultAtHolder(j, anyFault, 
 // checkQueue checks that a job that was moved is not delivered from an earlier queue.
 func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
 	if s := c.s; j.movedAt > 0 && s.violates("old queue", j, j.queue != d.queue, s.faultAtHolder(j, anyFault|requeuing, j.added)) {
-		s.failAfterEvent("moved", j, "node %d delivers %v from %s, where it was before", p.num, j, d.queue)
+		s.failAfterEvent("old queue", j, "node %d delivers %v from %s, where it was before", p.num, j, d.queue)
 	}
 }
 

@@ -105,7 +105,7 @@ func (r runCounter) Added(err error) {
 // probeSchedules checks that many schedules that are due together all run. Then all nodes stand still for some of their
 // times, and one job stands for all of these.
 func (s *sim) probeSchedules(p *proc) {
-	const count, every = 120, 20 * second
+	const count, every = 120, 5 * second
 	c := &s.clients
 	var names []string
 	p.on(p.boot, func() {
@@ -121,14 +121,14 @@ func (s *sim) probeSchedules(p *proc) {
 	if s.violates("many schedules", nil, c.probeRuns < count) {
 		s.fail("many schedules", nil, "%d of %d schedules have run", c.probeRuns, count)
 	}
-	const missed = 8
+	const missed = 10
 	for _, p := range s.procs {
 		s.faults.freeze(p, missed*every)
 	}
 	c.probeRuns = 0
-	s.advance(s.now + missed*every + every/2)
+	s.advance(s.now + missed*every + every)
 	// Nodes that wake without links may each add the job, and the next time may have come since.
-	if most := count * min(missed-1, len(s.procs)+1); s.violates("burst", nil, c.probeRuns > most) {
+	if most := count * min(missed-2, len(s.procs)+2); s.violates("burst", nil, c.probeRuns > most) {
 		s.fail("burst", nil, "%d schedules add %d jobs after a stall", count, c.probeRuns)
 	}
 	s.advance(s.now + settleTime)

@@ -28,7 +28,7 @@ func (c *clients) checkToken(j *job, d *delivery) {
 		_, why = c.laterDelivery(d.by, j, d.id, min(d.token, before.token))
 	}
 	if c.s.violates("token grows", j, d.token <= before.token, why) {
-		c.s.failAfterEvent("token", j, "node %d delivers %v with token %d, after one with %d", d.by.num, j, d.token, before.token)
+		c.s.failAfterEvent("token grows", j, "node %d delivers %v with token %d, after one with %d", d.by.num, j, d.token, before.token)
 	}
 	if d.token > before.token {
 		c.latest[d.id] = *d
