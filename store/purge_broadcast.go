@@ -35,6 +35,9 @@ func purgeCost(key string) int64 { return named.EntryCost + 112 + 2*memory.Strin
 // differ. A purge from before emptyAt, when this node started without jobs, deletes nothing.
 func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64) {
 	which := Classes(m.Classes & s.settings.QueueOf(string(m.Queue)).PurgedBefore(m.Until))
+	if which == 0 && planted.Is(planted.GreedyPurge) {
+		which, m.Until = Classes(m.Classes), now
+	}
 	key := string(m.Queue) + string([]byte{byte(which)})
 	old := s.purges.Find(key)
 	switch {
@@ -49,9 +52,6 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Until}
 	if m.Until >= emptyAt {
 		p.CreatedUntil = min(s.Newest(min(now, m.Until), false), m.Until*1e6+999_999) // the end of that millisecond
-	}
-	if planted.Is(planted.GreedyPurge) {
-		p.CreatedUntil += 1e9
 	}
 	s.purges.Set(key, p)
 	s.createAfter(min(now, m.Until))

@@ -41,7 +41,7 @@ const (
 	DoneForDeleted       // WAITJOB says done for a job that was deleted
 	UnreportedEnd        // a node does not tell those who wait at other nodes that a job has ended
 	DroppedPurge         // a node drops the purge of another one
-	GreedyPurge          // the purge of another node also deletes jobs that were added after it
+	GreedyPurge          // a purge that comes again over a new link also deletes later jobs
 	EarlyRun             // a run is counted before its job has its copies
 	KeylessRun           // each node gives the job of a run another key
 	ResetSchedule        // a schedule that is declared again begins anew

@@ -51,7 +51,7 @@ func (c *clients) expectRefusal(p *proc, j *job, d *delivery) func(command strin
 	}
 	return func(command string, accepted bool) {
 		if c.s.violates(check, j, accepted, why) {
-			c.s.fail("token", j, "node %d accepts %s for %v from a consumer that has lost it %d ms before, to one at node %d",
+			c.s.fail(check, j, "node %d accepts %s for %v from a consumer that has lost it %d ms before, to one at node %d",
 				p.num, command, j, c.s.now-later.sentAt, later.by.num)
 		}
 	}
