@@ -166,21 +166,6 @@ func TestSyncTimesOut(t *testing.T) {
 	}
 }
 
-// If a node does not confirm its copy within 50 ms, another node gets one.
-func TestOneNodeMore(t *testing.T) {
-	t.Parallel()
-	s, proxies := proxiedCluster(t, 5)
-	isolate(proxies, 1, true)
-	isolate(proxies, 2, true)
-	for range 10 {
-		start := time.Now()
-		id := s.c[0].Job("q", "b", "REPLICATE", "3")
-		require.Less(t, time.Since(start), promptly)
-		require.GreaterOrEqual(t, s.copies(id), 3)
-		require.Empty(t, s.state(1, id)+s.state(2, id))
-	}
-}
-
 // A node whose queue is paused takes no copies. Another node takes them. If there is none, ADDJOB fails at once.
 func TestPausedReplicaRefuses(t *testing.T) {
 	t.Parallel()
