@@ -3,6 +3,7 @@
 package aof_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -42,4 +43,19 @@ func testFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
 		require.NoError(t, c.err)
 	}
 	t.Logf("%d operations, %d crash states, %d more of recoveries", c.ops, c.states, c.recoveryStates)
+}
+
+// remove deletes a key on a full disk. If there is no space even for that, it reclaims the oldest segment and
+// tries again.
+func (w *owner) remove(key uint16) error {
+	for range 5 {
+		err := w.append(w.newRecord(key, 0))
+		if full := (*aof.FullError)(nil); !errors.As(err, &full) && !errors.Is(err, aof.ErrBusy) {
+			return err
+		}
+		if err := w.reclaim(1); err != nil {
+			return err
+		}
+	}
+	return errors.New("reclaiming five segments freed no space")
 }

@@ -1,7 +1,6 @@
 package aof_test
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,21 +28,6 @@ func fillDisk(w *owner) error {
 			return err
 		}
 	}
-}
-
-// remove deletes a key on a full disk. If there is no space even for that, it reclaims the oldest segment and
-// tries again.
-func (w *owner) remove(key uint16) error {
-	for range 5 {
-		err := w.append(w.newRecord(key, 0))
-		if full := (*aof.FullError)(nil); !errors.As(err, &full) && !errors.Is(err, aof.ErrBusy) {
-			return err
-		}
-		if err := w.reclaim(1); err != nil {
-			return err
-		}
-	}
-	return errors.New("reclaiming five segments freed no space")
 }
 
 // TestOpenOnFullDisk opens a log on a full disk. The log continues in its spare or in its head.

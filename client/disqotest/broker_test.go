@@ -1,8 +1,11 @@
 package disqotest_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os"
+	"runtime"
 	"runtime/debug"
 	"testing"
 	"time"
@@ -44,6 +47,23 @@ func TestAdvance(t *testing.T) {
 	stop()
 	require.NoError(t, <-done)
 	t.Log(time.Since(before))
+}
+
+// Start returns when the start is over. Its last step, the start of gossip, reads os.Stderr, which go test -json sets
+// after TestMain has begun. The test is not parallel, because it looks at all goroutines of the process.
+func TestStartIsOver(t *testing.T) {
+	gossips := func() int {
+		stacks := make([]byte, 1<<20)
+		return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("created by github.com/hashicorp/memberlist.newMemberlist"))
+	}
+	for range 5 {
+		before := gossips()
+		disqotest.Start(t)
+		require.Greater(t, gossips(), before, "the new broker's gossip runs")
+	}
+	stderr := os.Stderr
+	os.Stderr = os.Stdout // the race detector reports it if a broker still reads the variable
+	os.Stderr = stderr
 }
 
 // The limit of the garbage collector is for the whole process, so the broker does not change it.

@@ -174,13 +174,6 @@ const (
 	maxPackets  = 1000
 )
 
-// gossip returns the recorded packets.
-func (p *proxy) gossip() [][]byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Clone(p.recordedPackets)
-}
-
 func (p *proxy) record(nc net.Conn, from netip.Addr) net.Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -5,6 +5,7 @@ package clustered
 import (
 	"math/rand/v2"
 	"net"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,4 +54,11 @@ func leavingSeen(s *testCluster, node int) bool {
 		}
 	}
 	return false
+}
+
+// gossip returns the recorded packets.
+func (p *proxy) gossip() [][]byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.recordedPackets)
 }
