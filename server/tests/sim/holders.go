@@ -95,7 +95,11 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	if orphan {
 		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: ack.Token})
 	}
+	_, keptAck := p.node.OrphanAck(&m.ID)
 	receive()
+	if _, keeps := p.node.OrphanAck(&m.ID); bringsCopy(m.Kind) && keptAck && !keeps && !p.hasLive(m.ID) {
+		j.ackSent = true // the copy has met an acknowledgement, and its sender knew no later token
+	}
 	ended := m.Kind == wire.KindSetAck && had && !p.hasLive(m.ID)
 	if checkStale("ACKJOB at another node", ended); !ended {
 		return
