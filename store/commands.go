@@ -331,7 +331,7 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 func (s *Shard) Nack(now int64, id *ID, how *Refusal, fx *Effects) bool {
 	h := s.index.Find(id)
 	if h == 0 || planted.Is(planted.DroppedNack) {
-		return h != 0
+		return false
 	}
 	return s.nack(now, h, how, fx)
 }

@@ -61,8 +61,8 @@ const publishOverhead = 32
 // messages of one caller in order. Channel and message have at most PublishTotalMax bytes.
 func (n *Node) Publish(channel, message []byte) {
 	p := &n.peers
-	senders := *p.senders.Load()
-	if p.links == nil || len(senders) == 0 {
+	known := p.view.Load().Known
+	if p.links == nil || known.Empty() {
 		return
 	}
 	frame := replication.AppendFrame(make([]byte, 0, len(channel)+len(message)+publishOverhead), byte(wire.KindPublish), func(dst []byte) []byte {
@@ -70,7 +70,8 @@ func (n *Node) Publish(channel, message []byte) {
 	})
 	p.publishing.Lock()
 	defer p.publishing.Unlock()
-	for id := range senders {
+	for number := range known.Each {
+		id := p.index.ID(number)
 		switch st := p.links.State(id); {
 		case !st.Up:
 		case st.Outbox+len(frame) > publishBacklog || !p.links.Post(id, frame, nil):

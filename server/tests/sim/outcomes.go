@@ -90,6 +90,13 @@ func (w *jobWaiter) fault(kinds fault) excuse {
 // lostHolder returns a fault that may have lasted so long that the node of a waiting client counts a holder as lost.
 func (w *jobWaiter) lostHolder() excuse { return w.fault(nodeDown | frozen | cutLink) }
 
+// lacksAnswer returns a fault of any node if a fault has destroyed the job before its ACKJOB. Then the answer is that no node
+// knows it, which needs all of them.
+func (w *jobWaiter) lacksAnswer() excuse {
+	s := w.p.s
+	return s.faultAmong(s.procs, anyFault|restarting|leaving, w.since).when(w.j.orphanAck && s.faultAtHolder(w.j, erasing, w.j.added) != "")
+}
+
 // watchJobWaiters checks each second that no client still waits for a job that was acknowledged since. A fault may cost it the
 // news, but then its node asks again.
 func (s *sim) watchJobWaiters() {
@@ -100,7 +107,7 @@ func (s *sim) watchJobWaiters() {
 			return true
 		}
 		if due := j.acked > w.since+newsTime && s.now > j.acked+second; w.ended || due {
-			why := cmp.Or(w.fault(anyFault|restarting|leaving|lowMemory), j.mayBeSplit(), s.mayMissAck(j).when(due)).when(!w.ended)
+			why := cmp.Or(w.fault(anyFault|restarting|leaving|lowMemory), j.mayBeSplit(), s.mayMissAck(j).when(due), w.lacksAnswer()).when(!w.ended)
 			if s.violates("end reported", j, !w.ended, why) {
 				s.fail("end reported", j, "WAITJOB at node %d still waits for %v, %d ms after ACKJOB", w.p.num, j, s.now-j.acked)
 			}
