@@ -120,3 +120,28 @@ func TestJobLeavesQueueOfNewHolder(t *testing.T) {
 	m.run(500)
 	require.Equal(t, 1, m.countInState(id, "queued"))
 }
+
+// After a restart the numbers of a job begin anew, so a holder may take every answer about a third node for outdated. It
+// must ask that node itself before it queues the job.
+func TestHolderAsksNodesThatAnswersName(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	m.fail(2, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 2, 2, 60))
+	m.pass(10)
+	m.connect(2, 3)
+	m.pass(30_000)
+	m.moveJob("q", 0, 2)
+	m.pass(10)
+	m.moveJob("q", 2, 3)
+	m.pass(10)
+	require.Equal(t, []string{"a"}, m.nodes[3].fetch("q", 1))
+	s := m.nodes[1].s
+	s.slots.copies(s.index.Find(&id)).number = 100
+	for range 350 {
+		m.pass(100)
+		require.Zero(t, m.countInState(id, "queued"))
+	}
+	j, _ := s.Get(&id)
+	require.Zero(t, j.Redeliveries)
+}

@@ -13,7 +13,7 @@ import (
 const askAllEvery = 8
 
 // askHolders asks the other holders whether one of them has the job, before it is queued here.
-func (s *protocol) askHolders(now int64, h uint32, j *slot, c *copies, fx *Effects) {
+func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
 	to := s.others(h)
 	next := askedAll
 	if c.asked == askedNobody && c.node != Self && to.Has(c.node) {
@@ -22,10 +22,14 @@ func (s *protocol) askHolders(now int64, h uint32, j *slot, c *copies, fx *Effec
 			to = SetOf(c.node)
 		}
 	}
-	s.reschedule(h, func() {
-		c.asked = next
-		j.qtime = max(j.qtime, now+askAllBefore) // they need time to answer
-	})
+	s.reschedule(h, func() { c.asked = next })
+	s.ask(now, h, to, fx)
+}
+
+// ask sends WILLQUEUE, and gives the nodes time to answer.
+func (s *protocol) ask(now int64, h uint32, to Set, fx *Effects) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	s.reschedule(h, func() { j.qtime = max(j.qtime, now+askAllBefore) })
 	s.send(to, &wire.WillQueue{ID: j.id, Number: c.number, Attributes: s.attributesWithoutReason(h)}, fx)
 }
 
@@ -218,6 +222,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		s.answerAcked(h, SetOf(a.from), a.from, fx)
 		return
 	}
+	stranger := !a.firstHand() && !s.holders(h).Has(a.Node)
 	s.learnHolders(h, a.from, a.holders.With(a.Node), fx)
 	if j.state == Dead {
 		return
@@ -232,6 +237,9 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	}
 	if s.slots.copies(h).node != Self && j.state == Active {
 		s.leaseReplaced(now, h, nacked, a.Node, fx)
+	}
+	if stranger && j.state == Active && s.slots.copies(h).waitsForAnswer() {
+		s.ask(now, h, SetOf(a.Node), fx) // the answer seemed outdated, but that node was not asked
 	}
 }
 

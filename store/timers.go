@@ -63,7 +63,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		return
 	}
 	if c != nil && c.asked < askedAll && c.askTime(j.qtime) <= now && !planted.Is(planted.ForgetWillQueue) {
-		s.askHolders(now, h, j, c, fx)
+		s.askHolders(now, h, c, fx)
 		return
 	}
 	if j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0 {
