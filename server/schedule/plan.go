@@ -6,6 +6,7 @@ import (
 
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/planted"
 )
 
 // missedAfter is in milliseconds. A run is missed if the node was not up until so long after it.
@@ -84,7 +85,7 @@ func (s *Scheduler) follow(stored store.Schedule) (e *entry, restore, isNew bool
 		s.plan(e, wall, wall)
 		return e, false, true
 	}
-	if restore = stored.At != e.At && furtherThan(e.Schedule, stored); restore {
+	if restore = stored.At != e.At && furtherThan(e.Schedule, stored) && !planted.Is(planted.ResetSchedule); restore {
 		stored.Ran, stored.Runs = e.Ran, e.Runs
 	}
 	changed := stored.Ran != e.Ran || stored.Text != e.Text

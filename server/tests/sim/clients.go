@@ -29,7 +29,7 @@ type clients struct {
 
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
-	probeRuns  int // jobs that the schedules of a probe have added
+	probeRuns  map[string]int // how many jobs each schedule of a probe has added
 }
 
 func (c *clients) init(s *sim) {

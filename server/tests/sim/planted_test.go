@@ -17,7 +17,7 @@ import (
 )
 
 // plantedSeeds is how many seeds may pass before the fault is found.
-const plantedSeeds = 200
+const plantedSeeds = 100
 
 // plantedTime is the simulated time of each seed.
 const plantedTime = 3 * time.Minute

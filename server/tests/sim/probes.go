@@ -86,19 +86,22 @@ func (s *sim) probeTransaction(p *proc) {
 	}
 }
 
-// probeRun returns the job of a schedule of probeSchedules, and counts it when it is added.
-func (c *clients) probeRun() *store.Spec {
+// probeRun returns the job of a schedule of probeSchedules, and notes the schedule when the job is added.
+func (c *clients) probeRun(name []byte) *store.Spec {
 	spec := probeSpec("scheduled")
-	spec.Adder = runCounter{&c.probeRuns}
+	spec.Adder = runCounter{c, string(name)}
 	return spec
 }
 
-type runCounter struct{ runs *int }
+type runCounter struct {
+	c    *clients
+	name string
+}
 
 // Added implements store.Adder.
 func (r runCounter) Added(err error) {
 	if err == nil {
-		*r.runs++
+		r.c.probeRuns[r.name]++
 	}
 }
 
@@ -108,28 +111,31 @@ func (s *sim) probeSchedules(p *proc) {
 	const count, every = 120, 5 * second
 	c := &s.clients
 	var names []string
+	c.probeRuns = map[string]int{}
 	p.on(p.boot, func() {
 		for i := range count {
 			names = append(names, fmt.Sprint("probe ", i))
-			sc := &schedule.Schedule{Name: names[i], When: fmt.Sprintf("@every %ds", every/second), Add: [][]byte{[]byte(probeQueue)}}
+			sc := &schedule.Schedule{Name: names[i], When: fmt.Sprintf("@every %ds", every/second), Add: [][]byte{[]byte(probeQueue), []byte(names[i])}}
 			_ = p.node.SetSchedule(sc, nil, &node.LogPos{})
 		}
 	})
-	for until := s.now + every + s.clockSkew() + 2*second*int64(len(s.procs)); c.probeRuns < count && s.now < until; {
+	for until := s.now + every + s.clockSkew() + 2*second*int64(len(s.procs)); len(c.probeRuns) < count && s.now < until; {
 		s.advance(s.now + 100)
 	}
-	if s.violates("many schedules", nil, c.probeRuns < count) {
-		s.fail("many schedules", nil, "%d of %d schedules have run", c.probeRuns, count)
+	if s.violates("many schedules", nil, len(c.probeRuns) < count) {
+		s.fail("many schedules", nil, "%d of %d schedules have run", len(c.probeRuns), count)
 	}
 	const missed = 10
 	for _, p := range s.procs {
 		s.faults.freeze(p, missed*every)
 	}
-	c.probeRuns = 0
+	clear(c.probeRuns)
 	s.advance(s.now + missed*every + every)
 	// Nodes that wake without links may each add the job, and the next time may have come since.
-	if most := count * min(missed-2, len(s.procs)+2); s.violates("burst", nil, c.probeRuns > most) {
-		s.fail("burst", nil, "%d schedules add %d jobs after a stall", count, c.probeRuns)
+	for _, name := range names {
+		if runs := c.probeRuns[name]; s.violates("burst", nil, runs > min(missed-2, len(s.procs)+2)) {
+			s.fail("burst", nil, "%q adds %d jobs after a stall", name, runs)
+		}
 	}
 	s.advance(s.now + settleTime)
 	c.unschedule(names...)

@@ -61,7 +61,7 @@ func (c *clients) declareSchedule() {
 func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
 	c := &p.s.clients
 	if string(add[0]) == probeQueue {
-		return c.probeRun(), nil
+		return c.probeRun(add[1]), nil
 	}
 	j := c.add(&job{queue: string(add[0]), retry: 5 * second, notBefore: p.s.now, expires: p.s.now + scheduleTTL*second})
 	j.body, j.deleted = fmt.Sprint(j.number, " scheduled"), j.added <= c.purgedUntil[j.queue]
