@@ -24,6 +24,7 @@ func (n *faultInjector) restarter(p *proc) func() {
 func (n *faultInjector) restart(p *proc) {
 	s := n.s
 	s.net.dropLinksTo(p)
+	p.faults.begin(nodeDown) // also if it was stopped in good order: the clock of its machine changes
 	p.clockOffset += s.profile.drawClockJump(s.rng)
 	p.clockOffset = max(-s.profile.clockJump, min(p.clockOffset, s.profile.clockJump))
 	p.start()
