@@ -145,3 +145,30 @@ func TestHolderAsksNodesThatAnswersName(t *testing.T) {
 	j, _ := s.Get(&id)
 	require.Zero(t, j.Redeliveries)
 }
+
+// Two holders ask at the same time, and the loser of the tie waits. Then the winner passes on what it knew, which is about
+// to expire. That does not end the wait.
+func TestOldAnswerDoesNotEndDeferral(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 10))
+	m.pass(10)
+	m.fail(0)
+	m.partition([]int{1}, []int{2})
+	loser := m.nodes[1]
+	if loser.s.winsTie(Self, 2, &id) {
+		loser = m.nodes[2]
+	}
+	const gone, winner = 1, 2 // their numbers at either node
+	for !loser.s.slots.copies(loser.s.index.Find(&id)).waitsForAnswer() {
+		m.pass(10)
+	}
+	loser.apply(func(s *Shard) {
+		_ = s.Receive(m.now, winner, wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.fx)
+		_ = s.Receive(m.now, winner, wire.Wrap(&wire.Queued{Location: wire.Location{ID: id, Node: gone, Number: 9, Left: 1}}), &loser.fx)
+	})
+	m.pass(2*askAllBefore + 100)
+	require.Equal(t, "active", m.states(id)[loser.num])
+	m.pass(deferMax)
+	require.Equal(t, "queued", m.states(id)[loser.num])
+}

@@ -337,13 +337,17 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	// After a restart, this node must not claim a lease again, or take the job for one that is still delayed.
 	wasLeasedHere := c.location == locationLeased && c.node == Self
 	mustLog := wasLeasedHere || j.flags&flagQueuedOnce == 0
+	notBefore := int64(0)
+	if deferring := c.asked == deferred || c.asked == deferredEarly; deferring && !a.firstHand() {
+		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before
+	}
 	s.reschedule(h, func() {
 		j.flags |= flagQueuedOnce
 		c.location, c.node, c.until, c.asked = a.kind, a.Node, until, askedNobody
 		if own := s.slots.attributes(h); own != nil {
 			own.flags &^= attrBackingOff
 		}
-		j.qtime = until + s.jitter()
+		j.qtime = max(notBefore, until+s.jitter())
 		if a.kind == locationLeased {
 			j.qtime += 2 * askOneBefore // that node queues the job when the lease ends
 		}
