@@ -172,3 +172,38 @@ func TestOldAnswerDoesNotEndDeferral(t *testing.T) {
 	m.pass(deferMax)
 	require.Equal(t, "queued", m.states(id)[loser.num])
 }
+
+// NACK FREE counts nothing, but ends a lease at another node as every NACK does.
+func TestFreeNackEndsLeaseElsewhere(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 2, 2, 60))
+	m.pass(10)
+	require.Equal(t, []string{"a"}, m.nodes[0].fetch("q", 1))
+	n := m.nodes[1]
+	n.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, &Refusal{Delay: -1, Free: true}, &n.fx)) })
+	m.pass(10)
+	require.Equal(t, []string{"active", "queued"}, m.states(id))
+	s := m.nodes[0].s
+	require.NotEqual(t, uint16(Self), s.slots.copies(s.index.Find(&id)).node, "the lease goes on")
+}
+
+// A node that has restarted announces a job with low numbers. The other holders still wait for the end of its lease.
+func TestLeaseWithLowerNumberIsRespected(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 2, 2, 60))
+	m.pass(61_000)
+	own, other := m.nodes[0].s, m.nodes[1].s
+	own.slots.copies(own.index.Find(&id)).number = 0
+	other.slots.copies(other.index.Find(&id)).number = 100
+	m.pass(30_000)
+	m.nodes[0].apply(func(s *Shard) {
+		_, err := s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &m.nodes[0].fx, func(*Job) bool { return true })
+		require.NoError(t, err)
+	})
+	m.pass(10)
+	m.fail(0)
+	m.pass(59_000)
+	require.Equal(t, []string{"down", "active"}, m.states(id))
+}

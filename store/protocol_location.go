@@ -258,8 +258,8 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	// A client may end the lease from another node, unless this node has counted its command before: then the lease is
-	// newer.
-	newCommand := a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries
+	// newer. NACK FREE counts nothing, so only its number shows that it is new.
+	newCommand := a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries || later(a.Number, c.number)
 	forced := a.byClient && (newCommand || !c.leased(j, now))
 	j.raiseCounts(a.Counts)
 	switch {
@@ -329,6 +329,10 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	}
 	until := min(now+left, maxTime-4*askOneBefore)
 	stale := !force && !s.isNewer(h, a)
+	if senderHasLease := a.firstHand() && a.kind == locationLeased; stale && senderHasLease && j.retry > 0 && c.node != Self {
+		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
+		s.reschedule(h, func() { j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter()) })
+	}
 	if j.retry == 0 || until <= now || stale {
 		return
 	}
