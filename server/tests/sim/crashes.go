@@ -23,6 +23,7 @@ func (n *faultInjector) restarter(p *proc) func() {
 // restart starts a process again. Its clock may have changed.
 func (n *faultInjector) restart(p *proc) {
 	s := n.s
+	p.faults.begin(nodeDown) // also if it was restarting in good order
 	s.net.dropLinksTo(p)
 	p.faults.begin(nodeDown) // also if it was stopped in good order: the clock of its machine changes
 	p.clockOffset += s.profile.drawClockJump(s.rng)

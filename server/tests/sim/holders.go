@@ -229,7 +229,7 @@ func (c *clients) safeCopies(j *job) (n int) {
 }
 
 // holdersAgree reports whether the nodes with a copy of a job know each other and have it under the same id and
-// generation, and whether it is in one place at most: in a queue, or at a consumer.
+// generation, and whether it is in one place: in a queue or at a consumer, unless it is dead or backs off.
 func (c *clients) holdersAgree(j *job) bool {
 	type version struct {
 		id         store.ID
@@ -237,7 +237,7 @@ func (c *clients) holdersAgree(j *job) bool {
 	}
 	var procs []*proc
 	var known [][]string
-	versions, places := map[version]bool{}, 0
+	versions, places, rests := map[version]bool{}, 0, false
 	if c.s.now < j.lease.until {
 		places++
 	}
@@ -254,6 +254,7 @@ func (c *clients) holdersAgree(j *job) bool {
 				seen := version{id: v.ID}
 				if v.Attributes != nil {
 					seen.generation = v.Attributes.Generation
+					rests = rests || v.State == store.Dead || v.Attributes.BackingOff
 				}
 				if versions[seen] = true; v.State == store.Queued {
 					places++
@@ -261,7 +262,8 @@ func (c *clients) holdersAgree(j *job) bool {
 			})
 		}
 	}
-	return len(versions) <= 1 && places <= 1 && knowEachOther(procs, known)
+	placed := places == 1 || places == 0 && rests
+	return len(versions) <= 1 && placed && knowEachOther(procs, known)
 }
 
 // knowEachOther reports whether all these nodes are in each list of holders.

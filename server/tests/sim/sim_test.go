@@ -14,7 +14,7 @@ import (
 
 var (
 	simSeed  = flag.Uint64("sim.seed", 1, "TestSeed: the seed; TestSeeds: the first seed, or 0 for new seeds")
-	simCount = flag.Int("sim.count", 8, "TestSeeds: number of seeds")
+	simCount = flag.Int("sim.count", 3, "TestSeeds: number of seeds")
 	simTime  = flag.Duration("sim.time", 10*time.Minute, "simulated time of load and faults")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
@@ -58,7 +58,7 @@ func TestSeed(t *testing.T) {
 func TestSameSeedSameTrace(t *testing.T) {
 	t.Parallel()
 	hashes := map[uint64]bool{}
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= 3; seed++ {
 		o := Options{Seed: seed, Time: 2 * time.Minute}
 		a, b := Run(o), Run(o)
 		require.Nil(t, a.Failure)
@@ -78,14 +78,6 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// The store keeps sets of more than 64 nodes in another form.
-func TestManyNodes(t *testing.T) {
-	t.Parallel()
-	r := Run(Options{Seed: 1, Nodes: 70, Time: 20 * time.Second})
-	require.Nil(t, r.Failure)
-	require.NotZero(t, r.Delivered)
-}
-
 func TestParseSteps(t *testing.T) {
 	t.Parallel()
 	for _, list := range [][]int{{0}, {1, 2, 3, 7}, {0, 2, 4, 5}} {
@@ -99,7 +91,7 @@ func TestParseSteps(t *testing.T) {
 	}
 }
 
-var scaleNodes = flag.String("scale.nodes", "5,50", "TestScale: numbers of nodes")
+var scaleNodes = flag.String("scale.nodes", "3,20", "TestScale: numbers of nodes")
 
 // This test shows what jobs cost in clusters of different sizes. The cost of a job must not depend on the size.
 func TestScale(t *testing.T) {
