@@ -23,7 +23,6 @@ func (n *faultInjector) restarter(p *proc) func() {
 // restart starts a process again. Its clock may have changed.
 func (n *faultInjector) restart(p *proc) {
 	s := n.s
-	p.faults.begin(nodeDown) // also if it was restarting in good order
 	s.net.dropLinksTo(p)
 	p.faults.begin(nodeDown) // also if it was stopped in good order: the clock of its machine changes
 	p.clockOffset += s.profile.drawClockJump(s.rng)
@@ -155,6 +154,7 @@ func (p *proc) alwaysSyncs() bool { return p.logged && p.policy == aof.Always }
 // the node does not have then are counted as lost.
 func (n *faultInjector) endAndRestart(p *proc, disk *memfs.FS, held []*job, down int64) {
 	p.faults.begin(nodeDown)
+	n.s.clients.noteUnloggedTokens(p)
 	p.end(disk)
 	p.atRisk = append(p.atRisk, held...)
 	n.s.in(down, n.restarter(p))

@@ -16,7 +16,7 @@ type fault uint32
 const (
 	// Faults of a node.
 	dataLoss     fault = 1 << iota // it has lost what it knew: its disk, its memory without a log, or by FLUSHALL
-	unsyncedLoss                   // it has lost power, and with it the end of its log
+	unsyncedLoss                   // it has crashed, and lost the end of its log
 	forgotten                      // it is removed from the cluster
 	fullDisk                       // it drops the messages that it cannot log
 	nodeDown                       // it was killed or stopped
@@ -47,7 +47,7 @@ const (
 )
 
 var faultNames = [numFaults]excuse{
-	"data loss", "power loss before sync", "node forgotten", "full disk", "node down", "node frozen", "slow disk",
+	"data loss", "end of log lost", "node forgotten", "full disk", "node down", "node frozen", "slow disk",
 	"link cut", "link reset", "slow link",
 	"message misdelivered", "two late messages",
 	"restart", "node leaving", "low memory",

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
@@ -10,11 +12,27 @@ import (
 // laterDelivery returns a delivery with this token or a larger one, and why a node may not know it. A
 // node knows its own deliveries as long as it has the job, unless it loses the end of its log.
 func (c *clients) laterDelivery(p *proc, j *job, id store.ID, token int64) (later delivery, why excuse) {
-	if own := j.holder(p).last; own.id == id && own.token >= token && p.faults.since(unsyncedLoss, own.sentAt) == "" {
+	own := j.holder(p).last
+	lost := cmp.Or(p.faults.since(unsyncedLoss, own.sentAt), j.faults.since(unsyncedLoss, own.sentAt))
+	if own.id == id && own.token >= token && lost == "" {
 		return own, ""
 	}
 	latest := c.latest[id]
 	return latest, c.s.mayNotKnow(j, latest.sentAt)
+}
+
+// logWriteTime is how long a record may take to reach the log if no reply waits for it.
+const logWriteTime = 2 * second
+
+// noteUnloggedTokens is called when a process crashes. A delivery does not wait for the log, so the last ones may be missing.
+func (c *clients) noteUnloggedTokens(p *proc) {
+	for _, j := range c.jobs {
+		for _, h := range j.holders {
+			if h.p == p && h.last.token != 0 && c.s.now < h.last.sentAt+logWriteTime {
+				j.faults.note(unsyncedLoss, c.s.now+newsTime)
+			}
+		}
+	}
 }
 
 // checkToken checks that a delivery has a larger token than the earlier ones.
