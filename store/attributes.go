@@ -40,6 +40,9 @@ const (
 	attributesRecord = 2 + 2 + wire.AttributesSize // bytes in a record without other holders and without a reason
 )
 
+// backingOff reports whether a job with these attributes, which may be nil, waits after a failure.
+func (a *attributes) backingOff() bool { return a != nil && a.flags&attrBackingOff != 0 }
+
 // isDead reports whether jobs of that generation are dead.
 func isDead(generation uint32) bool { return generation&1 != 0 }
 

@@ -55,7 +55,7 @@ func TestAttributesAreLogged(t *testing.T) {
 			case 2, 3:
 				l.s.Nack(l.now, &id, &Refusal{Delay: int64(l.rnd.IntN(100) - 50), Reason: []byte("n")}, &l.fx)
 			case 4:
-				l.s.Promote(l.now, &id, l.rnd.Uint32N(2000), &l.fx)
+				l.s.Promote(&id, l.rnd.Uint32N(2000), &l.fx)
 			case 5:
 				l.pass(1)
 			default:

@@ -205,7 +205,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 		s.sendAfterLog(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
 	}
-	s.end(now, h, Done, false, fx)
+	s.end(h, Done, false, fx)
 	s.notifyAdder(h, nil, fx)
 	to := s.others(h)
 	if s.handedOver(h) { // the receiver may have passed it on, and forgotten it
@@ -224,7 +224,7 @@ func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 		return false
 	}
 	if s.others(h).Empty() {
-		s.end(now, h, Gone, false, fx)
+		s.end(h, Gone, false, fx)
 	}
 	s.drop(now, h, fx)
 	return true
@@ -343,7 +343,8 @@ func (s *Shard) Bury(now int64, id *ID, reason []byte, fx *Effects) bool {
 	if h == 0 {
 		return false
 	}
-	if j := s.slots.get(h); j.state != Queued && !j.returns() || s.generation(h) >= lastGeneration {
+	j := s.slots.get(h)
+	if deliverable := j.state == Queued || j.returns(); !deliverable || s.generation(h) >= lastGeneration {
 		return false
 	}
 	a := s.addAttributes(h)
@@ -387,7 +388,7 @@ func (s *Shard) KickJob(now int64, id *ID, fx *Effects) bool {
 
 // Promote changes the priority of a job, and tells the other holders once. It returns false for unknown and
 // acknowledged jobs.
-func (s *Shard) Promote(now int64, id *ID, priority uint32, fx *Effects) bool {
+func (s *Shard) Promote(id *ID, priority uint32, fx *Effects) bool {
 	h := s.index.Find(id)
 	if h == 0 || s.slots.get(h).state == Acked {
 		return false

@@ -239,8 +239,11 @@ func later(a, b uint32) bool { return int32(a-b) > 0 || a-b == 1<<31 && a > b }
 
 // leased reports whether this node may say that a consumer or a back-off of its own has the job.
 func (c *copies) leased(j *slot, now int64) bool {
-	return c.location == locationLeased && c.node == Self && j.state == Active && j.qtime > now
+	return c.leasedAt(Self) && j.state == Active && j.qtime > now
 }
+
+// leasedAt reports whether the latest announcement says that a consumer of a node has the job.
+func (c *copies) leasedAt(node uint16) bool { return c.location == locationLeased && c.node == node }
 
 // waitsForAnswer reports whether this node has asked others about the job and has no answer yet.
 func (c *copies) waitsForAnswer() bool { return c.asked != askedNobody && c.asked != askNever }

@@ -33,7 +33,7 @@ func (s *jobTable) class(h uint32) Class {
 	case Dead:
 		return ClassDead
 	default:
-		if a := s.slots.attributes(h); j.flags&flagQueuedOnce != 0 && (a == nil || a.flags&attrBackingOff == 0) {
+		if j.flags&flagQueuedOnce != 0 && !s.slots.attributes(h).backingOff() {
 			return ClassActive
 		}
 		if c := s.slots.copies(h); c != nil && c.location != locationUnknown && c.node != Self {

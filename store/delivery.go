@@ -204,7 +204,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	case why == byNack:
 		j.nacks = saturate(j.nacks)
 		s.countJobEvent(j, EventNacked)
-	case a != nil && a.flags&attrBackingOff != 0: // counted when the delivery failed
+	case a.backingOff(): // counted when the delivery failed
 	case why <= byClient && again:
 		j.redeliveries = saturate(j.redeliveries)
 		if why == byTimer {

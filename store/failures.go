@@ -31,7 +31,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	}
 	a, hasDelay := s.slots.attributes(h), how != nil && how.Delay >= 0
 	switch {
-	case a != nil && a.flags&attrBackingOff != 0 && !hasDelay:
+	case a.backingOff() && !hasDelay:
 		return false
 	case how != nil && (how.Delay > 0 || len(how.Reason) > 0):
 		a = s.addAttributes(h)
@@ -172,7 +172,7 @@ func (s *protocol) die(now int64, h uint32, fx *Effects) {
 	s.markDead(now, h)
 	s.countJobEvent(s.slots.get(h), EventDied)
 	s.logStateAndAttributes(h, true, fx)
-	s.end(now, h, Died, true, fx)
+	s.end(h, Died, true, fx)
 	s.announceUpdate(now, h, fx)
 }
 

@@ -6,9 +6,11 @@ import "encoding/binary"
 
 // leased reports whether a consumer of this node has an at-least-once job.
 func (s *jobTable) leased(h uint32, j *slot, c *copies) bool {
-	a := s.slots.attributes(h)
-	return j.state == Active && j.retry > 0 && j.flags&flagDelivered != 0 && (a == nil || a.flags&attrBackingOff == 0) &&
-		(c == nil || c.location == locationLeased && c.node == Self)
+	delivered := j.state == Active && j.retry > 0 && j.flags&flagDelivered != 0
+	if !delivered || s.slots.attributes(h).backingOff() {
+		return false
+	}
+	return c == nil || c.leasedAt(Self)
 }
 
 // stall is a time in which the process stood still, in milliseconds.
@@ -44,7 +46,8 @@ func (s *jobTable) Superseded(id *ID, seq uint8) bool {
 		return false
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	return j.flags>>seqShift != seq || c != nil && c.location == locationLeased && c.node != Self
+	leasedElsewhere := c != nil && c.location == locationLeased && c.node != Self
+	return j.flags>>seqShift != seq || leasedElsewhere
 }
 
 // Deliveries remembers the last deliveriesMax deliveries that were added. The zero value is empty. An entry has 60

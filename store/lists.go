@@ -66,7 +66,7 @@ func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 	l := &q.list
 	s.makeLive(q, now)
 	empty := q.jobs.Len() == 0
-	if l.tail == 0 || empty && side == l.pushed {
+	if keepsPushingHere := empty && side == l.pushed; l.tail == 0 || keepsPushingHere {
 		s.setTail(q, side, fx)
 	}
 	if l.pushed = side; empty {

@@ -165,7 +165,7 @@ func (s *jobTable) inLog(segment uint32) bool { return segment != 0 && segment >
 // logJob writes a record with all of a job.
 func (s *jobTable) logJob(h uint32, fx *Effects) {
 	c := s.slots.copies(h)
-	if s.segment == 0 || c != nil && c.flags&flagExternal != 0 {
+	if s.segment == 0 || s.isExternal(h) {
 		return
 	}
 	s.noteRecord(h)

@@ -344,12 +344,12 @@ func TestPromoteReachesAllHolders(t *testing.T) {
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 5))
 	m.pass(100)
-	m.nodes[1].apply(func(s *Shard) { require.True(t, s.Promote(m.now, &id, 7, &m.nodes[1].fx)) })
+	m.nodes[1].apply(func(s *Shard) { require.True(t, s.Promote(&id, 7, &m.nodes[1].fx)) })
 	m.pass(10)
 	for k := range 3 {
 		require.EqualValues(t, 7, m.attributes(id, k).Priority, k)
 	}
-	m.nodes[0].apply(func(s *Shard) { require.True(t, s.Promote(m.now, &id, 9, &m.nodes[0].fx)) })
+	m.nodes[0].apply(func(s *Shard) { require.True(t, s.Promote(&id, 9, &m.nodes[0].fx)) })
 	m.pass(10)
 	for k := range 3 {
 		require.EqualValues(t, 9, m.attributes(id, k).Priority, k)

@@ -70,7 +70,7 @@ func shardWithAllStates(t testing.TB) (*testShard, []ID) {
 		require.True(t, r.s.Bury(r.now, &revived, nil, &r.fx))
 		require.True(t, r.s.KickJob(r.now, &revived, &r.fx))
 		held := add(job.retry, job.repl, job.sync, false, 0)
-		require.True(t, r.s.Promote(r.now, &held, 5, &r.fx))
+		require.True(t, r.s.Promote(&held, 5, &r.fx))
 		if job.retry > 0 {
 			require.Equal(t, []string{"body"}, r.fetch("q", 1))
 			require.True(t, r.s.Nack(r.now, &held, &Refusal{Delay: 900}, &r.fx))

@@ -48,7 +48,7 @@ func TestStrictPriority(t *testing.T) {
 	for range 1000 {
 		j := &jobs[rnd.IntN(len(jobs))]
 		j.priority = draw()
-		require.True(t, r.s.Promote(r.now, &j.id, j.priority, &r.fx))
+		require.True(t, r.s.Promote(&j.id, j.priority, &r.fx))
 	}
 	require.NoError(t, r.s.Verify(r.now))
 	for range 500 {
@@ -86,7 +86,7 @@ func TestJobsWithoutAttributesTakeNoExtraMemory(t *testing.T) {
 	require.True(t, r.s.Nack(r.now, &id, nil, &r.fx))
 	require.Nil(t, r.s.slots.slabs[0].attributes)
 	require.Equal(t, used, r.s.Used())
-	require.True(t, r.s.Promote(r.now, &id, 5, &r.fx))
+	require.True(t, r.s.Promote(&id, 5, &r.fx))
 	require.Equal(t, used+attributesSize, r.s.Used())
 	require.LessOrEqual(t, attributesSize, 40)
 }

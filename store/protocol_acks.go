@@ -50,7 +50,7 @@ func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 
 // noteDeleted notes that a job ends because it was deleted.
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
-	s.end(now, h, Gone, false, fx)
+	s.end(h, Gone, false, fx)
 	if s.keys.byID[s.slots.get(h).id] != nil {
 		s.noteEndWithUnknownKey(now)
 	}
@@ -72,7 +72,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	if successor != (ID{}) {
 		outcome, added, deleted = Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
 	}
-	s.end(now, h, outcome, false, fx)
+	s.end(h, outcome, false, fx)
 	s.notifyAdder(h, added, fx)
 	if j.state == Queued {
 		s.takeFromQueue(now, h, j)
@@ -246,9 +246,9 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 		s.passOnDelJob(h, from, m, fx)
 		switch {
 		case !m.Deleted && !m.FreeKey:
-			s.end(now, h, Done, false, fx)
+			s.end(h, Done, false, fx)
 		case !s.handedOver(h): // otherwise only this copy is deleted
-			s.end(now, h, Gone, false, fx)
+			s.end(h, Gone, false, fx)
 		}
 	}
 	s.drop(now, h, fx)

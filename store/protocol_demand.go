@@ -147,7 +147,11 @@ func (s *protocol) countImport(now int64, q *queue, from uint16) {
 
 // needs reports whether a consumer waits for jobs of a queue, or is likely to come back soon.
 func (s *protocol) needs(now int64, q *queue) bool {
-	return q != nil && (q.waiters.len > 0 || q.imports != nil && now-q.imports.needed <= needIsFresh)
+	if q == nil {
+		return false
+	}
+	justPolled := q.imports != nil && now-q.imports.needed <= needIsFresh
+	return q.waiters.len > 0 || justPolled
 }
 
 // keepsLast reports whether the only job of a queue came for a consumer that polls, and that is expected back. If nodes

@@ -144,8 +144,10 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		s.logJob(h, fx)
 		s.countImport(now, q, from)
 		s.serveWaiters(now, q, fx)
-	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) && (once || s.slots.get(h).state == Acked) {
-		return nil // SETACK is the answer for an acknowledged job
+	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
+		if once || s.slots.get(h).state == Acked { // SETACK is the answer for an acknowledged job
+			return nil
+		}
 	}
 	if once || m.Stopping {
 		s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)

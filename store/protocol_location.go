@@ -188,7 +188,8 @@ func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects)
 	}
 }
 
-// onLeased is called when a consumer of another node has a job, or the job backs off there.
+// onLeased is called when a consumer of another node has a job, or the job backs off there. See receiveLocation for the
+// invariant.
 func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes}
 	if m.BackingOff {
@@ -339,8 +340,7 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	c.observe(a.Number)
 	c.flags &^= flagUnlocated | flagWasQueued
 	// After a restart, this node must not claim a lease again, or take the job for one that is still delayed.
-	wasLeasedHere := c.location == locationLeased && c.node == Self
-	mustLog := wasLeasedHere || j.flags&flagQueuedOnce == 0
+	mustLog := c.leasedAt(Self) || j.flags&flagQueuedOnce == 0
 	notBefore := int64(0)
 	if deferring := c.asked == deferred || c.asked == deferredEarly; deferring && !a.firstHand() {
 		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before

@@ -174,6 +174,8 @@ func (s *protocol) onOrphanAckOfUnknown(now int64, from uint16, m *wire.OrphanAc
 }
 
 // onOrphanAnswer is called when a node says whether it knows the job of an orphan ack.
+//
+// Invariant: an orphan ack is kept until a holder has it, every member has denied knowing the job, or it expires.
 func (s *protocol) onOrphanAnswer(now int64, from uint16, id *ID, known bool, fx *Effects) {
 	o := s.orphanAcks[*id]
 	if o == nil {

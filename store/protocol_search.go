@@ -99,7 +99,7 @@ func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	switch _, searching := s.search.absent[h]; {
 	case !plainCopy || c.asked == askedAll || s.delayedUntil(now, h) != 0:
 		return // it is delayed, or about to be queued here
-	case c.location == locationLeased && c.node == from && c.until > now:
+	case c.leasedAt(from) && c.until > now:
 		return // that node has lost the lease in its restart, but the consumer may go on
 	case c.location == locationUnknown && c.until > now && c.node != from && s.winsTie(c.node, from, &j.id):
 		return // another node is about to queue it, and does not give way to this one

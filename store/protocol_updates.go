@@ -222,7 +222,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 	case j.state == WaitRepl, c != nil && c.flags&flagMoved != 0, j.retry == 0 && j.flags&flagDelivered != 0:
 	case dead && j.state != Dead:
 		s.markDead(now, h)
-		s.end(now, h, Died, false, fx)
+		s.end(h, Died, false, fx)
 	case !dead && j.state == Dead:
 		s.revive(now, h)
 	case !dead:

@@ -58,7 +58,7 @@ const (
 
 // Watch lets the end of a job be reported in Effects.Ended. It returns at once how the job ended if that is known. ok is
 // false if the job is not here, and there is no space for another watch.
-func (s *Shard) Watch(now int64, id *ID, fx *Effects) (outcome Outcome, ok bool) {
+func (s *Shard) Watch(id *ID, fx *Effects) (outcome Outcome, ok bool) {
 	if outcome = s.outcome(id); outcome != Lives && outcome != wire.Unknown {
 		return outcome, true
 	}
@@ -162,7 +162,7 @@ func (s *protocol) flushWatches(now int64, fx *Effects) {
 	for _, name := range s.watches.Keys() {
 		id := ID([]byte(name))
 		if h := s.index.Find(&id); h != 0 && s.others(h).Empty() {
-			s.end(now, h, Gone, false, fx)
+			s.end(h, Gone, false, fx)
 		}
 	}
 	s.watches.hurry()
@@ -227,7 +227,7 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 }
 
 // end tells those who wait for the end of a job. A dead job is always reported.
-func (s *protocol) end(now int64, h uint32, outcome Outcome, here bool, fx *Effects) {
+func (s *protocol) end(h uint32, outcome Outcome, here bool, fx *Effects) {
 	j := s.slots.get(h)
 	w := s.watches.of(&j.id)
 	if w == nil && !here {

@@ -129,8 +129,11 @@ func (s *jobTable) makeLive(q *queue, now int64) {
 
 // idle reports whether a live queue has been without jobs and consumers for longer than limit milliseconds.
 func (q *queue) idle(now, limit int64) bool {
-	return q.live && q.pause == 0 && q.jobs.Len() == 0 && q.waiters.len == 0 && (q.dead == nil || q.dead.Len() == 0) && now-q.atime > limit &&
-		(q.imports == nil || q.imports.requested.Empty())
+	if !q.live || q.pause != 0 || q.jobs.Len() > 0 || q.waiters.len > 0 {
+		return false
+	}
+	hasDead, asksOthers := q.dead != nil && q.dead.Len() > 0, q.imports != nil && !q.imports.requested.Empty()
+	return !hasDead && !asksOthers && now-q.atime > limit
 }
 
 // dropIdle drops an idle queue.

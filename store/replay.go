@@ -272,16 +272,18 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 
 // settleState brings the state of a job up to date. It reports whether the job is to be queued, or is dead.
 func (s *jobTable) settleState(now int64, h uint32, j *slot, alone bool, trust Trust, fx *Effects, sum *Settled) (enqueue, dead bool) {
-	queued := j.state == Queued || j.state == WaitRepl && j.qtime == 0
-	if queued || j.state == WaitRepl || j.state == Dead && j.retry == 0 {
+	dueAtOnce, deadOnce := j.state == WaitRepl && j.qtime == 0, j.state == Dead && j.retry == 0
+	queued := j.state == Queued || dueAtOnce
+	if queued || j.state == WaitRepl || deadOnce {
 		j.state = Active
 	}
 	if c := s.slots.copies(h); c != nil {
 		s.settleCopies(now, h, j, c, alone, queued)
 	}
 	delivered := j.flags&flagDelivered != 0
+	mayBeDelivered, queuedNowhereElse := delivered || !trust.Complete, alone || trust.QueueAll || j.retry == 0
 	switch {
-	case j.state == Active && j.retry == 0 && (delivered || !trust.Complete):
+	case j.state == Active && j.retry == 0 && mayBeDelivered:
 		j.flags, j.qtime = j.flags|flagEvictable|flagDelivered, 0
 		s.evictable.Load(h)
 		if !delivered {
@@ -293,7 +295,7 @@ func (s *jobTable) settleState(now int64, h uint32, j *slot, alone bool, trust T
 	case j.state != Active:
 	case alone && delivered && !queued && trust.Peers && j.qtime < now+rejoinTime:
 		j.qtime = now + rejoinTime
-	case queued && (alone || trust.QueueAll || j.retry == 0):
+	case queued && queuedNowhereElse:
 		return true, false
 	}
 	return false, false
@@ -328,7 +330,8 @@ func (s *jobTable) settleCopies(now int64, h uint32, j *slot, c *copies, alone, 
 	if a := s.slots.attributes(h); a != nil && c.location == locationUnknown {
 		a.flags &^= attrBackingOff
 	}
-	if c.location == locationUnknown && (queued || s.class(h) == ClassActive && s.delayedUntil(now, h) == 0) {
+	delayIsOver := s.class(h) == ClassActive && s.delayedUntil(now, h) == 0
+	if deliverable := queued || delayIsOver; deliverable && c.location == locationUnknown {
 		if c.flags |= flagUnlocated; queued {
 			c.flags |= flagWasQueued
 		}

@@ -29,7 +29,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 			s.countJobEvent(j, EventExpired)
 		}
 		if j.state != Acked {
-			s.end(now, h, Gone, false, fx)
+			s.end(h, Gone, false, fx)
 		}
 		s.drop(now, h, fx)
 		return
@@ -93,7 +93,7 @@ func (s *Shard) Evict(now int64, n int, fx *Effects) int {
 			return i
 		}
 		if !s.handedOver(h) {
-			s.end(now, h, Gone, false, fx)
+			s.end(h, Gone, false, fx)
 		}
 		s.drop(now, h, fx)
 	}

@@ -74,8 +74,7 @@ func (s *jobTable) HasDelivery(id *ID, token int64) bool {
 	if !s.is(id, Active) || s.tokens[*id].value != token {
 		return false
 	}
-	a := s.slots.attributes(s.index.Find(id))
-	return a == nil || a.flags&attrBackingOff == 0 // otherwise the consumer has given it back
+	return !s.slots.attributes(s.index.Find(id)).backingOff() // otherwise the consumer has given it back
 }
 
 // logToken writes the record of a token.

@@ -33,7 +33,7 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 			r.s.PurgeLater(r.now, 1, &wire.Purge{Queue: name(i, 12), Classes: uint8(Purgeable), Until: r.now}, 0)
 		},
 		"orphan acks": func(r *testShard, _ int) { r.s.Ack(r.now, new(r.id("q", false)), &r.fx) },
-		"watches":     func(r *testShard, _ int) { r.s.Watch(r.now, new(r.id("q", false)), &r.fx) },
+		"watches":     func(r *testShard, _ int) { r.s.Watch(new(r.id("q", false)), &r.fx) },
 		"demand":      func(r *testShard, i int) { r.s.noteDemand(1, &wire.NeedJobs{Queue: name(i, 24), Count: 1}) },
 		"claims": func(r *testShard, i int) {
 			sp := r.spec("q", strings.Repeat("b", 200))

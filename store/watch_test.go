@@ -12,7 +12,7 @@ import (
 func (n *meshNode) watch(id ID) (outcome Outcome) {
 	n.apply(func(s *Shard) {
 		ok := false
-		outcome, ok = s.Watch(n.mesh.now, &id, &n.fx)
+		outcome, ok = s.Watch(&id, &n.fx)
 		require.True(n.t, ok)
 	})
 	return outcome
@@ -241,7 +241,7 @@ func TestWatchAtAFullNode(t *testing.T) {
 	a.s.SetPressure(MemoryExceeded)
 	for ok := true; ok; {
 		unknown := a.newID("q", false)
-		_, ok = a.s.Watch(m.now, &unknown, &Effects{})
+		_, ok = a.s.Watch(&unknown, &Effects{})
 		require.Less(t, a.s.Usage().Other, int64(2*partReserve))
 	}
 	require.Equal(t, Lives, b.watch(id))
@@ -267,7 +267,7 @@ func TestWatchOfAMovingJob(t *testing.T) {
 		require.Empty(t, m.nodes[2].fetch("q", 1)) // now it asks for the job
 		m.pass(m.rnd.Int64N(60))
 		n := m.nodes[seed%3]
-		n.apply(func(s *Shard) { s.Watch(m.now, &id, &n.fx) })
+		n.apply(func(s *Shard) { s.Watch(&id, &n.fx) })
 		m.pass(300)
 		require.Empty(t, n.ended, "seed %d", seed)
 	}

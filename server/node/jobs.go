@@ -80,7 +80,7 @@ func (n *Node) Dequeue(id *store.ID, logged *LogPos) (ok bool, err error) {
 // Promote changes the priority of a job. It reports whether the job was known and not yet acknowledged.
 func (n *Node) Promote(id *store.ID, priority uint32, logged *LogPos) (ok bool, err error) {
 	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		ok = s.Promote(now, id, priority, fx)
+		ok = s.Promote(id, priority, fx)
 	})
 	return ok, err
 }
