@@ -69,7 +69,7 @@ func (l *link) drop() {
 	l.pong, l.up = l.lastAnswer(), false
 	l.unsynced, l.logWaiter, l.wire, l.inFlight, l.stalled, l.stalledUntil = nil, nil, nil, 0, false, 0
 	s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), 2)
-	if l.from.alive && !l.removed {
+	if l.from.alive && l.from.links == l.links && !l.removed { // not the link of a process that lost power before
 		l.from.in(0, func() { l.links.options.Changed() })
 		l.dial(25 + s.rng.Int64N(25))
 	}
