@@ -220,8 +220,12 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	}
 	asked := c != nil && c.asked != askNever
 	othersMayExpectIt := again || asked || why == byNack
-	if others := s.others(h); why <= byNack && othersMayExpectIt && !others.Empty() {
+	switch others := s.others(h); {
+	case others.Empty():
+	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
+	case why == byMove && s.requeued(h):
+		s.sendQueued(h, others, false, fx)
 	}
 	if a != nil && why <= byNack {
 		s.logStateAndAttributes(h, true, fx)
@@ -230,6 +234,12 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	}
 	s.serveWaiters(now, q, fx)
 	return true
+}
+
+// requeued reports whether a job was queued more than once. Only then may another node have it in its queue too.
+func (s *jobTable) requeued(h uint32) bool {
+	j := s.slots.get(h)
+	return j.nacks > 0 || j.redeliveries > 0 || s.generation(h) > 0
 }
 
 // returns reports whether an active job may be delivered (again).

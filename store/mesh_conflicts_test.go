@@ -207,3 +207,19 @@ func TestLeaseWithLowerNumberIsRespected(t *testing.T) {
 	m.pass(59_000)
 	require.Equal(t, []string{"down", "active"}, m.states(id))
 }
+
+// A fault has left a job in two queues. One of the two nodes leaves it to a third one, which has just heard of the other.
+func TestSecondQueueMovesOn(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 10))
+	m.pass(10)
+	n := m.nodes[2]
+	n.apply(func(s *Shard) {
+		there := wire.Location{ID: id, Node: 1, Number: 5, Left: 10_000, Counts: wire.Counts{Redeliveries: 1}}
+		_ = s.Receive(m.now, 1, wire.Wrap(&wire.Queued{Location: there}), &n.fx)
+		_ = s.Receive(m.now, 2, wire.Wrap(&wire.Enqueue{ID: id}), &n.fx)
+	})
+	m.pass(10)
+	require.Equal(t, []string{"active", "active", "queued"}, m.states(id))
+}

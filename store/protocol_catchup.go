@@ -64,9 +64,8 @@ func (s *protocol) resendLocation(now int64, to Set, h uint32, fx *Effects) {
 	if to = to.And(s.others(h)); to.Empty() || j.retry == 0 {
 		return
 	}
-	hasToken, requeued := s.tokens[j.id].value != 0, j.nacks > 0 || j.redeliveries > 0 || s.generation(h) > 0
-	switch {
-	case !hasToken && !requeued:
+	switch hasToken := s.tokens[j.id].value != 0; {
+	case !hasToken && !s.requeued(h):
 	case s.slots.copies(h).leased(j, now):
 		s.sendLeased(now, h, to, false, fx)
 	case j.state == Queued:
