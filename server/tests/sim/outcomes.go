@@ -90,12 +90,13 @@ func (w *jobWaiter) fault(kinds fault) excuse {
 // lostHolder returns a fault that may have lasted so long that the node of a waiting client counts a holder as lost.
 func (w *jobWaiter) lostHolder() excuse { return w.fault(nodeDown | frozen | cutLink) }
 
-// lacksAnswer returns a fault of any node if the job had ended otherwise before its ACKJOB. Then the answer is that no node
-// knows it, which needs all of them.
+// lacksAnswer returns a fault of any node if the id that a client waits for may have ended before the ACKJOB: by a fault, its
+// TTL, a deletion or a move. Then the answer is that no node knows it, which needs all of them.
 func (w *jobWaiter) lacksAnswer() excuse {
 	s, j := w.p.s, w.j
-	mayBeGone := j.deleted || j.movedAt > 0 || j.acked+s.clockSkew()+second > j.expires || s.faultAtHolder(j, erasing, j.added) != ""
-	return s.faultAmong(s.procs, anyFault|restarting|leaving, w.since).when(mayBeGone && j.orphanAck)
+	expired := j.acked+s.clockSkew()+second > j.expires
+	destroyed := j.orphanAck && s.faultAtHolder(j, erasing, j.added) != ""
+	return s.faultAmong(s.procs, anyFault|restarting|leaving, w.since).when(destroyed || expired || j.deleted || j.movedAt > 0)
 }
 
 // watchJobWaiters checks each second that no client still waits for a job that was acknowledged since. A fault may cost it the
