@@ -308,6 +308,7 @@ func TestPeerWithExtremeValues(t *testing.T) {
 	p.sync(t)
 	refused, _ := l.messageErrors(t)
 	require.Zero(t, refused)
+	require.Equal(t, "+none\r\n", l.c.Do("PAUSE", "mine", "none"), "one of the messages has paused the queue")
 	require.LessOrEqual(t, info(t, l.c, "default", "registered_jobs"), jobs+copies)
 	checkAlive(t, l.p)
 
