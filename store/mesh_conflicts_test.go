@@ -223,3 +223,19 @@ func TestSecondQueueMovesOn(t *testing.T) {
 	m.pass(10)
 	require.Equal(t, []string{"active", "active", "queued"}, m.states(id))
 }
+
+// A job has moved twice when its former consumer says WORKING at the first node, which does not know the last one.
+func TestWorkingReachesAnUnknownHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 1, 1, 10))
+	m.moveJob("q", 0, 1)
+	m.pass(10)
+	m.moveJob("q", 1, 2)
+	m.pass(10)
+	require.Equal(t, []string{"active", "active", "queued"}, m.states(id))
+	n := m.nodes[0]
+	n.apply(func(s *Shard) { require.NoError(t, errorOf(s.Working(m.now, &id, &n.fx))) })
+	m.pass(10)
+	require.Zero(t, m.countInState(id, "queued"))
+}

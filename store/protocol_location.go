@@ -178,6 +178,12 @@ type announcement struct {
 // firstHand reports whether the sender speaks of itself.
 func (a *announcement) firstHand() bool { return a.from == a.Node }
 
+// concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
+// that a client has caused is passed on to that node.
+func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
+	return c.node != Self && c.node != a.from && c.node != a.Node && c.until > now
+}
+
 // onQueued is called when a job is in the queue of another node. See receiveLocation for the invariant.
 func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, queued: true, freshReason: m.ByClient}
@@ -252,6 +258,9 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
+		if a.byClient && a.concernsThirdNode(now, c) && s.isNewer(h, a) {
+			s.send(SetOf(c.node), &wire.Leased{Location: *a.Location, Holders: a.holders, ByClient: true, BackingOff: a.backingOff}, fx)
+		}
 		s.acceptLocation(now, h, a, own && a.firstHand(), fx)
 	}
 }
@@ -271,11 +280,10 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
-		atThirdNode := c.node != a.from && c.node != a.Node && c.until > now
 		switch {
 		case c.node == Self:
 			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
-		case forced && atThirdNode: // the others may not know that node; acceptLocation keeps this from going in circles
+		case forced && a.concernsThirdNode(now, c): // acceptLocation keeps this from going in circles
 			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
 		}
 		s.acceptLocation(now, h, a, forced, fx)
@@ -285,9 +293,8 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 // resolveConflict is called when another node is said to have a job that is queued here. If the announcement is fresh and
 // newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
 func (s *protocol) resolveConflict(now int64, h uint32, a *announcement, fx *Effects) {
-	passedOnAtOnce := a.kind == locationQueued && a.byClient
 	switch {
-	case !a.firstHand() && !passedOnAtOnce: // the job may have left that node long ago
+	case !a.firstHand() && !a.byClient: // it was not passed on at once, so the job may have left that node long ago
 	case s.isNewer(h, a):
 		s.takeFromQueue(now, h, s.slots.get(h))
 		s.acceptLocation(now, h, a, true, fx)
