@@ -19,6 +19,7 @@ type copies struct {
 	tries     uint8    // how often actAt was moved
 	asked     asked    // how far the holders were asked whether the job may be queued here
 	handovers uint8    // how often this node has handed the job over
+	deferrals uint8    // how often it has let another node go first, since it began to ask
 }
 
 // location says where a job is: in the queue of a node, or leased to a consumer of that node. An announcement (QUEUED,
@@ -35,11 +36,10 @@ const (
 type asked uint8
 
 const (
-	askedNobody   asked = iota
-	askedOne            // the node that is known to have the job; sometimes all
-	deferredEarly       // as askedOne, but another node asked too and goes first; all are still to be asked
+	askedNobody asked = iota
+	askedOne          // the node that is known to have the job; sometimes all
+	deferred          // another node asked too and goes first; all are to be asked again
 	askedAll
-	deferred // as askedAll, but another node asked too and goes first
 	askNever // this node need not ask
 )
 
@@ -260,7 +260,7 @@ func (c *copies) askTime(qtime int64) int64 {
 	switch {
 	case c == nil || c.asked >= askedAll:
 		return qtime
-	case c.asked == askedOne, c.asked == deferredEarly:
+	case c.asked == askedOne, c.asked == deferred:
 		return qtime - askAllBefore
 	}
 	return qtime - askOneBefore

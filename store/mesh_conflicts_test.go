@@ -239,3 +239,28 @@ func TestWorkingReachesAnUnknownHolder(t *testing.T) {
 	m.pass(10)
 	require.Zero(t, m.countInState(id, "queued"))
 }
+
+// A holder waits for the winner of a tie, and a third one asks just before that wait ends. Only one of them queues the job.
+func TestQuestionAtTheEndOfADeferral(t *testing.T) {
+	t.Parallel()
+	for late := int64(0); late < 1500; late += 10 {
+		m := newMesh(t, 4)
+		m.extraDelay = map[[2]int]int64{{1, 2}: 20, {2, 1}: 20}
+		id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 10))
+		m.pass(10)
+		m.fail(0, 3)
+		a, b := m.nodes[1], m.nodes[2]
+		h := a.s.index.Find(&id)
+		a.s.reschedule(h, func() { a.s.slots.copies(h).asked, a.s.slots.get(h).qtime = askedAll, m.now+askAllBefore })
+		for other := range a.s.others(h).Without(2).Each {
+			a.s.deferTo(m.now, h, other)
+		}
+		h = b.s.index.Find(&id)
+		b.s.reschedule(h, func() { b.s.slots.get(h).qtime = m.now + askOneBefore + late })
+		for range 400 {
+			m.pass(10)
+			require.LessOrEqual(t, m.countInState(id, "queued"), 1, "%d ms later", late)
+		}
+		require.Equal(t, 1, m.countInState(id, "queued"))
+	}
+}

@@ -22,7 +22,7 @@ func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
 			to = SetOf(c.node)
 		}
 	}
-	s.reschedule(h, func() { c.asked = next })
+	s.reschedule(h, func() { c.deferrals, c.asked = c.deferralsSoFar(), next })
 	s.ask(now, h, to, fx)
 }
 
@@ -92,13 +92,25 @@ func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
 // deferMax is how long a node waits for other holders at most, in milliseconds.
 const deferMax = 8 * askAllBefore
 
+// maxDeferrals is how often a node waits for other holders before it queues a job.
+const maxDeferrals = 6
+
+// deferralsSoFar returns how often this node has waited for others since it began to ask.
+func (c *copies) deferralsSoFar() uint8 {
+	if c.asked == askedNobody {
+		return 0
+	}
+	return c.deferrals
+}
+
 // deferTo lets another holder queue the job first, if both ask at the same time and the other one wins the tie. It
 // waits for a limited time only, because the other one may stop or have paused the queue. Then the nodes that waited for it
 // must not all queue the job at once, so they take turns.
 func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	aboutToAsk := c.asked == askedNobody && c.askTime(j.qtime) <= now+askAllBefore // the other one's QUEUED may come too late
-	asking := aboutToAsk || c.asked == askedOne || c.asked == askedAll
+	stillYields := c.waitsForAnswer() && c.deferrals < maxDeferrals
+	asking := aboutToAsk || stillYields
 	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
 		return
 	}
@@ -110,11 +122,7 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 		return wait < deferMax
 	})
 	s.reschedule(h, func() {
-		if c.asked == askedAll {
-			c.asked = deferred
-		} else {
-			c.asked = deferredEarly // all are still to be asked, since only the other node may get the answer
-		}
+		c.deferrals, c.asked = c.deferralsSoFar()+1, deferred
 		j.qtime = max(j.qtime, now+wait)
 	})
 }
@@ -349,7 +357,7 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	// After a restart, this node must not claim a lease again, or take the job for one that is still delayed.
 	mustLog := c.leasedAt(Self) || j.flags&flagQueuedOnce == 0
 	notBefore := int64(0)
-	if deferring := c.asked == deferred || c.asked == deferredEarly; deferring && !a.firstHand() {
+	if c.asked == deferred && !a.firstHand() {
 		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before
 	}
 	s.reschedule(h, func() {
