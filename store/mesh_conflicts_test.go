@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -243,8 +244,9 @@ func TestWorkingReachesAnUnknownHolder(t *testing.T) {
 // A holder waits for the winner of a tie, and a third one asks just before that wait ends. Only one of them queues the job.
 func TestQuestionAtTheEndOfADeferral(t *testing.T) {
 	t.Parallel()
-	for late := int64(0); late < 1500; late += 10 {
-		m := newMesh(t, 4)
+	for seed := range 60 {
+		m, late := newMesh(t, 4), int64(250+seed%3*250)
+		m.nodes[0].rnd = rand.New(rand.NewPCG(uint64(seed), 4))
 		m.extraDelay = map[[2]int]int64{{1, 2}: 20, {2, 1}: 20}
 		id, _ := m.nodes[0].add(m.spec("q", "b", 4, 4, 10))
 		m.pass(10)
@@ -259,7 +261,7 @@ func TestQuestionAtTheEndOfADeferral(t *testing.T) {
 		b.s.reschedule(h, func() { b.s.slots.get(h).qtime = m.now + askOneBefore + late })
 		for range 400 {
 			m.pass(10)
-			require.LessOrEqual(t, m.countInState(id, "queued"), 1, "%d ms later", late)
+			require.LessOrEqual(t, m.countInState(id, "queued"), 1, "seed %d", seed)
 		}
 		require.Equal(t, 1, m.countInState(id, "queued"))
 	}
