@@ -47,7 +47,7 @@ func TestPlanted(t *testing.T) {
 
 // The report of a failure has the steps that cause it, the history of the job, and the command that repeats it.
 func TestExplain(t *testing.T) {
-	planted.Choose(planted.OneCopyLess)
+	planted.Choose(planted.OneSidedKey)
 	defer planted.Choose(planted.None)
 	for seed := uint64(1); seed < 20; seed++ {
 		o := Options{Seed: seed, Time: plantedTime}
@@ -58,7 +58,7 @@ func TestExplain(t *testing.T) {
 		Explain(&b, o, 20*time.Second)
 		text := b.String()
 		t.Log(text)
-		require.Regexp(t, `seed \d+, commit \w+.*: copies after `, text)
+		require.Regexp(t, `seed \d+, commit \w+.*: unique after `, text)
 		require.Regexp(t, `\n[1-5] of \d+ steps:\n`, text)
 		require.Contains(t, text, "ADDJOB")
 		require.Regexp(t, `\nhistory of job \d+:\n.* node \d adds it`, text)
