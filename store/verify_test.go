@@ -129,15 +129,11 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`1 chunks belong to no job`:      func(r *testShard) { r.s.arena.Alloc(4) },
 		`slab 0: the list of free slots`: func(r *testShard) { r.s.slots.slabs[0].free = 1 },
 		`slab 0: slot`:                   func(r *testShard) { h, j, _ := r.findJob(leased); r.s.wheel.stop(h); *j = slot{} },
-		`slots are live,`: func(r *testShard) {
-			r.s.slots.slabs[0].used++
-			r.s.slots.slabs[0].bump++
-			r.s.slots.slabs[0].slot[r.s.slots.slabs[0].bump-1].id[0] = 1
-		},
-		`has no state or no queue`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.queue = 99 },
-		`has a wrong link`:         func(r *testShard) { r.s.names["w2"].waiters.first.queue = nil },
-		`its list has 2 waiters`:   func(r *testShard) { r.s.names["w2"].waiters.len = 3 },
-		`before the next look`:     func(r *testShard) { r.s.orphanNext = maxTime },
+		`slots are live,`:                func(r *testShard) { r.s.slots.partial = append(r.s.slots.partial, 0) },
+		`has no state or no queue`:       func(r *testShard) { _, j, _ := r.jobInState(Queued); j.queue = 99 },
+		`has a wrong link`:               func(r *testShard) { r.s.names["w2"].waiters.first.queue = nil },
+		`its list has 2 waiters`:         func(r *testShard) { r.s.names["w2"].waiters.len = 3 },
+		`before the next look`:           func(r *testShard) { r.s.orphanNext = maxTime },
 		`is known, but has an orphan acknowledgement`: func(r *testShard) {
 			h, _, _ := r.jobInState(Queued)
 			r.s.orphanAcks[r.s.slots.get(h).id] = &orphanAck{etime: maxTime, ptime: maxTime}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -103,13 +102,10 @@ func TestLargeHold(t *testing.T) {
 	require.Equal(t, pushes, survivor.QueueLen([]byte("q")))
 }
 
-// On a full disk, a command that is refused has changed nothing, and one that frees space works.
+// On a full disk, a command that is refused has changed nothing, and one that frees space works. The test needs real
+// time: virtual time would stand still while the compactor waits at the gate.
 func TestListsOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, listsOnAFullDisk) // a refusal comes only after a timeout
-}
-
-func listsOnAFullDisk(t *testing.T) {
 	fs := memfs.New()
 	n, _ := openNode(t, fs, LogOptions{Policy: aof.No, SegmentSize: 64 << 10})
 	fs.SetCapacity(2 << 20)
