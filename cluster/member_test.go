@@ -106,6 +106,7 @@ func FuzzMeta(f *testing.F) {
 		if m, err := decodeMeta(b); err == nil {
 			again, err := decodeMeta(m.append(nil))
 			require.NoError(t, err)
+			m.outdated = false // this version writes only its own form
 			require.Equal(t, m, again)
 		}
 		_, _ = decodeMessage(b)

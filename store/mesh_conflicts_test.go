@@ -266,3 +266,30 @@ func TestQuestionAtTheEndOfADeferral(t *testing.T) {
 		require.Equal(t, 1, m.countInState(id, "queued"))
 	}
 }
+
+// Holders keep asking while their queue is paused. When the pause ends, the loser of the tie still gives way.
+func TestDeferralAfterALongPause(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 1))
+	m.pass(10)
+	m.pauseAt(0, "q", PauseIn)
+	m.pass(10)
+	m.fail(0)
+	m.partition([]int{1}, []int{2})
+	loser := m.nodes[1]
+	if loser.s.winsTie(Self, 2, &id) {
+		loser = m.nodes[2]
+	}
+	for !loser.s.slots.copies(loser.s.index.Find(&id)).waitsForAnswer() {
+		m.pass(10)
+	}
+	for round := range 3 * maxDeferrals {
+		if round == 3*maxDeferrals-1 {
+			loser.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), 0, false, &loser.fx)) })
+		}
+		loser.apply(func(s *Shard) { _ = s.Receive(m.now, 2, wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.fx) })
+		require.GreaterOrEqual(t, loser.get(id).NextQueue, m.now+3*askAllBefore, "round %d", round)
+		m.pass(2 * askAllBefore)
+	}
+}

@@ -123,6 +123,9 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	})
 	s.reschedule(h, func() {
 		c.deferrals, c.asked = c.deferralsSoFar()+1, deferred
+		if s.queues[j.queue].pause&PauseIn != 0 { // it could not queue the job anyway, and must still give way after the pause
+			c.deferrals = 0
+		}
 		j.qtime = max(j.qtime, now+wait)
 	})
 }
