@@ -27,6 +27,9 @@ const logWriteTime = 2 * second
 // noteUnloggedTokens is called when a process crashes. A delivery does not wait for the log, so the last ones may be missing.
 func (c *clients) noteUnloggedTokens(p *proc) {
 	for _, j := range c.jobs {
+		if d := c.latest[j.id]; d.by == p && c.s.now < d.sentAt+logWriteTime { // its client may not have got it yet
+			j.faults.note(unsyncedLoss, c.s.now+newsTime)
+		}
 		for _, h := range j.holders {
 			if h.p == p && h.last.token != 0 && c.s.now < h.last.sentAt+logWriteTime {
 				j.faults.note(unsyncedLoss, c.s.now+newsTime)
