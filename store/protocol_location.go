@@ -132,28 +132,25 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 
 // sendQueued tells nodes that a job is in the queue here. byClient says that a command has put it there.
 func (s *protocol) sendQueued(h uint32, to Set, byClient bool, fx *Effects) {
-	m := &wire.Queued{Location: s.locationOf(h, Self, int64(s.slots.get(h).retry)*1000), ByClient: byClient}
+	attributes := s.attributesWithoutReason
 	if byClient {
-		m.Attributes = s.attributesOf(h)
+		attributes = s.attributesOf
 	}
-	s.send(to, m, fx)
+	s.send(to, &wire.Queued{Location: s.locationOf(h, Self, int64(s.slots.get(h).retry)*1000, attributes(h)), ByClient: byClient}, fx)
 }
 
 // sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. byClient says that a
 // command has just caused that.
 func (s *protocol) sendLeased(now int64, h uint32, to Set, byClient bool, fx *Effects) {
-	m := &wire.Leased{Location: s.locationOf(h, Self, s.slots.get(h).qtime-now), Holders: s.holders(h), ByClient: byClient}
-	m.Attributes = s.attributesOf(h)
+	m := &wire.Leased{Location: s.locationOf(h, Self, s.slots.get(h).qtime-now, s.attributesOf(h)), Holders: s.holders(h), ByClient: byClient}
 	m.BackingOff = m.Attributes != nil && m.Attributes.BackingOff
 	s.send(to, m, fx)
 }
 
 // locationOf returns the announcement that a node has a job for so many milliseconds.
-func (s *protocol) locationOf(h uint32, node uint16, left int64) wire.Location {
+func (s *protocol) locationOf(h uint32, node uint16, left int64, a *Attributes) wire.Location {
 	j := s.slots.get(h)
-	return wire.Location{
-		ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: s.attributesWithoutReason(h),
-	}
+	return wire.Location{ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: a}
 }
 
 // reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
@@ -167,7 +164,7 @@ func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to Set, f
 
 // forwardLocation passes on the announcement of another node. The time since it came is taken off.
 func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to Set, fx *Effects) {
-	l := s.locationOf(h, c.node, c.until-now)
+	l := s.locationOf(h, c.node, c.until-now, s.attributesWithoutReason(h))
 	if c.location == locationLeased {
 		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: l.Left > int64(s.slots.get(h).retry)*1000}, fx)
 	} else {
@@ -222,8 +219,8 @@ func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects)
 
 // receiveLocation handles an announcement of the job's present generation.
 //
-// Invariant: a job leaves this node's queue only for a newer announcement from the node that has it. So of two nodes that
-// both have it queued, exactly one gives way.
+// Invariant: a job leaves this node's queue only for a newer announcement that is fresh: it comes from the node that has
+// the job, or a client has just caused it. So of two nodes that both have the job queued, exactly one gives way.
 func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	h := s.index.Find(&a.ID)
 	if h == 0 || a.Node == Self {

@@ -39,7 +39,7 @@ func (n *Node) addClaimed(c *store.Claimed) {
 		return func(s *store.Shard, now int64, fx *store.Effects) { s.AddClaimed(now, &c.ID, refused, fx) }
 	}
 	if err := n.apply(sh, need, &LogPos{}, add(nil)); err != nil {
-		_ = n.apply(sh, reservation{}, &LogPos{}, add(err))
+		n.applyUnlogged(sh, add(err))
 	}
 }
 

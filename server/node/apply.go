@@ -138,6 +138,11 @@ func inOrder(sh, second *shard) (low, high *shard) {
 	return sh, second
 }
 
+// applyUnlogged applies a change that needs no space in the log, so it also works when the disk is full.
+func (n *Node) applyUnlogged(sh *shard, change func(*store.Shard, int64, *store.Effects)) {
+	_ = n.apply(sh, reservation{}, &LogPos{}, change)
+}
+
 // lock locks the shards of a change. second may be nil.
 func lock(sh, second *shard) {
 	low, high := inOrder(sh, second)
@@ -181,7 +186,7 @@ func (n *Node) carryOut(out *outcome) {
 // onEachShard applies a change that needs no space in the log to each shard.
 func (n *Node) onEachShard(do change) {
 	for i := range n.shards {
-		_ = n.apply(&n.shards[i], reservation{}, &LogPos{}, do)
+		n.applyUnlogged(&n.shards[i], do)
 	}
 }
 

@@ -194,7 +194,7 @@ func (l *lookup) settle() {
 // ask sends a question. It needs no space in the log.
 func (n *Node) ask(q question) {
 	if !q.to.Empty() {
-		_ = n.apply(n.byHash(q.id.Hash()), reservation{}, &LogPos{},
+		n.applyUnlogged(n.byHash(q.id.Hash()),
 			func(s *store.Shard, now int64, fx *store.Effects) { s.AskQueue(q.to, &q.id, q.round, fx) })
 	}
 }

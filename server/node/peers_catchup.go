@@ -33,7 +33,7 @@ func (n *Node) catchUpPeers() {
 			return
 		}
 		more, sent := false, false
-		_ = n.apply(&n.shards[c.shard], reservation{}, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		n.applyUnlogged(&n.shards[c.shard], func(s *store.Shard, now int64, fx *store.Effects) {
 			more, sent = s.CatchUp(now, fx), len(fx.Outbox.Mail) > 0
 		})
 		if more || sent {

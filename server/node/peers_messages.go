@@ -116,11 +116,6 @@ func (n *Node) applyMessage(sh *shard, from uint16, e wire.Envelope) {
 	}
 }
 
-// applyUnlogged applies a change that needs no space in the log, so it also works when the disk is full.
-func (n *Node) applyUnlogged(sh *shard, change func(*store.Shard, int64, *store.Effects)) {
-	_ = n.apply(sh, reservation{}, &LogPos{}, change)
-}
-
 // spaceFor returns what a message may write to the log. ok is false if this node leaves, or has no memory for it.
 func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 	need, ok = forJobs(1), true

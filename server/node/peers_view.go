@@ -64,7 +64,7 @@ func (n *Node) readLinks() {
 			}
 		}
 		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
-		asked.add(m.number, answers, n.knows(id, wire.KindLookup))
+		asked.add(m.number, answers, knows(st, wire.KindLookup))
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
 				leavers = append(leavers, m.number)
@@ -188,7 +188,5 @@ func (n *Node) SettleLinks() {
 	n.RenewLinks(func(net.Conn) bool { return true }) // connections end when everything is read
 }
 
-// knows reports whether a peer understands messages of a kind. Every peer knows those of the previous release.
-func (n *Node) knows(peer store.NodeID, kind wire.Kind) bool {
-	return n.peers.links.State(peer).Kinds >= uint8(kind)
-}
+// knows reports whether the peer of a link understands messages of a kind. Every peer knows those of the previous release.
+func knows(peer replication.LinkState, kind wire.Kind) bool { return peer.Kinds >= uint8(kind) }

@@ -97,7 +97,7 @@ func (n *Node) receivePublished(from store.NodeID, number uint16, payload []byte
 	case n.peers.bus.Published == nil:
 	case bytes.HasPrefix(channel, []byte(JobChannel)):
 		// Each node publishes on these for its own clients only. So this is from a client of a node of version 0.2.
-	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !n.knows(from, wire.KindLookup): // version 0.2 lets its clients publish there
+	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !knows(n.peers.links.State(from), wire.KindLookup): // version 0.2 lets its clients publish there
 		n.confirmDead(number, channel, message)
 	default:
 		if n.peers.bus.Published(channel, message); planted.Is(planted.RepeatedPublish) {

@@ -47,7 +47,7 @@ func (n *Node) confirmDead(from uint16, channel, text []byte) {
 		n.peers.unpublished.Add(1)
 		return
 	}
-	_ = n.apply(n.byHash(id.Hash()), reservation{}, &LogPos{},
+	n.applyUnlogged(n.byHash(id.Hash()),
 		func(s *store.Shard, now int64, fx *store.Effects) { s.AskOutcome(from, &id, fx) })
 }
 

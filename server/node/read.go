@@ -45,7 +45,7 @@ func (n *Node) QueueLen(name []byte) (l int) {
 // Watch lets the end of a job be reported to Options.OnEnd. It returns at once how the job ended if that is known. ok is
 // false if clients wait for too many jobs.
 func (n *Node) Watch(id *store.ID) (outcome store.Outcome, ok bool) {
-	_ = n.apply(n.byHash(id.Hash()), reservation{}, &LogPos{}, func(s *store.Shard, _ int64, fx *store.Effects) { outcome, ok = s.Watch(id, fx) })
+	n.applyUnlogged(n.byHash(id.Hash()), func(s *store.Shard, _ int64, fx *store.Effects) { outcome, ok = s.Watch(id, fx) })
 	return outcome, ok
 }
 

@@ -86,7 +86,7 @@ func (n scheduleNode) AbandonJob(id store.ID) (ok bool, err error) {
 }
 
 func (n scheduleNode) CancelClaim(id store.ID) (ok bool) {
-	_ = n.apply(n.byHash(id.Hash()), reservation{}, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+	n.applyUnlogged(n.byHash(id.Hash()), func(s *store.Shard, now int64, fx *store.Effects) {
 		if _, added := s.Get(&id); !added {
 			_, _, ok = s.GiveUp(now, &id, fx)
 		}

@@ -43,7 +43,7 @@ func (n statsNode) SetCountingPeers(peers []stats.Member) {
 	}
 	for i := range n.shards {
 		for pos := int64(0); pos >= 0; {
-			_ = n.apply(&n.shards[i], reservation{}, &LogPos{}, func(s *store.Shard, _ int64, _ *store.Effects) {
+			n.applyUnlogged(&n.shards[i], func(s *store.Shard, _ int64, _ *store.Effects) {
 				pos = s.CountDeadWith(others, pos, forgetBatch)
 			})
 		}
@@ -65,7 +65,8 @@ func (n statsNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
 }
 
 func (n statsNode) Send(to store.NodeID, payload []byte) {
-	frame := append(replication.BeginFrame(make([]byte, 0, replication.FrameOverhead+len(payload)), byte(wire.KindStats)), payload...)
-	replication.EndFrame(frame, 0)
+	frame := replication.AppendFrame(make([]byte, 0, replication.FrameOverhead+len(payload)), byte(wire.KindStats), func(dst []byte) []byte {
+		return append(dst, payload...)
+	})
 	n.peers.links.Post(to, frame, nil)
 }

@@ -73,7 +73,7 @@ func (n *Node) relink() {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		if !changed.Empty() { // this needs no space in the log, so that a full disk does not stop it
-			_ = n.apply(sh, reservation{}, &LogPos{}, func(s *store.Shard, now int64, _ *store.Effects) { s.Relink(now, changed) })
+			n.applyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { s.Relink(now, changed) })
 			p.catchUp.pending = true
 		}
 		for more := true; more; {
@@ -95,7 +95,7 @@ func (n *Node) requestJobs() {
 		waited := false
 		n.shards[i].read(func(s *store.Shard) { waited = s.HasWaiters() })
 		if waited {
-			_ = n.apply(&n.shards[i], reservation{}, &LogPos{},
+			n.applyUnlogged(&n.shards[i],
 				func(s *store.Shard, now int64, fx *store.Effects) { s.RequestForWaiters(now, fx) })
 		}
 	}
@@ -114,7 +114,7 @@ func (n *Node) resumeCopies() {
 	p.mu.Unlock()
 	for i := range n.shards {
 		for pos := int64(0); pos >= 0; {
-			_ = n.apply(&n.shards[i], reservation{}, &LogPos{}, func(s *store.Shard, now int64, _ *store.Effects) {
+			n.applyUnlogged(&n.shards[i], func(s *store.Shard, now int64, _ *store.Effects) {
 				pos = s.Resume(now, pos, resumeBatch, restarted)
 			})
 		}

@@ -56,7 +56,7 @@ func (n *Node) Block(queues [][]byte, how store.Taking, w Waiter) (*Ticket, erro
 // Unblock removes a waiter from all waiting lists.
 func (n *Node) Unblock(tk *Ticket) {
 	for _, t := range tk.tickets {
-		_ = n.apply(t.sh, reservation{}, &LogPos{},
+		n.applyUnlogged(t.sh,
 			func(s *store.Shard, _ int64, _ *store.Effects) { s.Unblock(t.ticket) })
 	}
 	tk.tickets = nil
