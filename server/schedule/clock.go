@@ -34,6 +34,9 @@ func (s *Scheduler) Stalled(ms int64, hasPeers bool) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.resume(hasPeers && ms > startDelay)
+		for _, r := range s.running { // no answer could come meanwhile
+			r.deadline = s.node.Now() + runTimeout
+		}
 		s.updateDue()
 	}
 }

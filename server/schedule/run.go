@@ -77,13 +77,15 @@ func (s *Scheduler) takeDueRun() *run {
 		return nil
 	}
 	e := s.queue[0]
+	// The nodes also take turns for a run that became due while they waited for their peers.
 	delay := int64(s.node.Rank(e.Name)) * failoverStep
+	turn := max(e.next, s.notBefore-now+wall) + delay
 	switch {
 	case s.node.Ending(): // the job might be left half added
 		s.queue.put(e, wall+failoverStep)
 		return nil
-	case e.next+delay > wall:
-		s.queue.put(e, e.next+delay)
+	case turn > wall:
+		s.queue.put(e, turn)
 		return nil
 	}
 	r := &run{s: s, entry: e, stored: e.Schedule, at: e.next, upTo: e.next, deadline: now + runTimeout}

@@ -63,6 +63,33 @@ func TestRunWaitsForPeersAndNotForAnEndingNode(t *testing.T) {
 	require.Len(t, n.jobs, 4)
 }
 
+// When all nodes wake together, only the first one adds the job for the missed runs.
+func TestNodesTakeTurnsAfterAStall(t *testing.T) {
+	t.Parallel()
+	n := newMayNode(t)
+	n.rank = 2
+	n.declare("s", "@every 10s", "q", "b")
+	n.now += 50_000
+	n.Stalled(50_000, true)
+	n.pass(9 * time.Second)
+	require.Equal(t, []string{"00:57"}, n.runTimes("UTC", "04:05"))
+}
+
+func TestRunDoesNotTimeOutDuringAStall(t *testing.T) {
+	t.Parallel()
+	n := newMayNode(t)
+	n.waits = true
+	n.declare("s", "@hourly", "q", "b")
+	n.pass(time.Hour)
+	n.now += 50_000
+	n.Stalled(50_000, true)
+	n.pass(time.Second)
+	n.confirm(nil)
+	n.pass(time.Second)
+	require.Len(t, n.jobs, 1)
+	require.EqualValues(t, 1, n.listed()[0].Runs)
+}
+
 func TestRunsInFlightAreBounded(t *testing.T) {
 	t.Parallel()
 	n := newMayNode(t)
