@@ -9,7 +9,7 @@ type SealedSegment struct {
 	used   int64
 }
 
-// Sizes has the figures of a log.
+// Sizes has the sizes and counters of a log.
 type Sizes struct {
 	Files    int   // number of segments, with spares
 	Disk     int64 // bytes of all segments
@@ -36,7 +36,7 @@ func (l *Log) Sealed() []SealedSegment {
 	return append([]SealedSegment(nil), l.sealed...)
 }
 
-// Sizes returns the current figures of the log.
+// Sizes returns the current sizes and counters of the log.
 func (l *Log) Sizes() Sizes {
 	l.mu.Lock()
 	defer l.mu.Unlock()

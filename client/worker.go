@@ -31,7 +31,7 @@ type Worker struct {
 	Handlers int                              // how many jobs run at once; 0: one
 	StopTime time.Duration                    // how long running jobs may take when the worker stops; 0: 30 seconds
 	Log      *slog.Logger                     // gets a line for each failure; nil: the client's
-	Done     func(*Job, time.Duration, error) // is called after each job, for figures; may be nil
+	Done     func(*Job, time.Duration, error) // is called after each job, for metrics; may be nil
 }
 
 // fetchTime is the longest wait of a GETJOB, and so of a worker that stops. Tests shorten it.

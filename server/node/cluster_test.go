@@ -22,7 +22,7 @@ type testCluster struct {
 	now   int64
 	nodes []*testNode
 	wire  []func()
-	sent  int // FIGURES messages
+	sent  int // STATS messages
 }
 
 // testNode is a node and its Links.

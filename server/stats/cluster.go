@@ -43,7 +43,7 @@ type Node interface {
 	EachQueue(yield func(store.QueueStat))
 	// OneQueue returns what EachQueue would yield for a name.
 	OneQueue(name []byte) (st store.QueueStat, ok bool)
-	// Send sends a FIGURES message to a peer, without waiting. The payload is valid during the call.
+	// Send sends a STATS message to a peer, without waiting. The payload is valid during the call.
 	Send(to store.NodeID, payload []byte)
 }
 
@@ -157,7 +157,7 @@ func (c *Cluster) exchange(now int64, membersChanged bool) {
 	}
 }
 
-// Receive handles the payload of a FIGURES message. Totals count only if the sender is the collector of their queue. An
+// Receive handles the payload of a STATS message. Totals count only if the sender is the collector of their queue. An
 // error means that no node sends such a message.
 func (c *Cluster) Receive(from store.NodeID, payload []byte) error {
 	now := c.node.Now()

@@ -14,5 +14,5 @@
 //	local.go      read the statistics of this node
 //	collector.go  add them up, and keep the totals
 //	read.go       answer clients
-//	message.go    the payload of a FIGURES message
+//	message.go    the payload of a STATS message
 package stats

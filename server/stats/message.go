@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// The payload of FIGURES, with the variable-length integers of encoding/binary:
+// The payload of STATS, with the variable-length integers of encoding/binary:
 //
 //	count of numbers 1 | queues: 2*length of the name, + 1 for a total | name | the numbers of Queue, signed
 //
@@ -64,14 +64,14 @@ func (w *writer) flush() {
 // decode reads a payload, and calls yield with each queue. The name is valid during the call.
 func decode(src []byte, yield func(name []byte, total bool, q Queue)) error {
 	if len(src) == 0 || src[0] < numFields {
-		return fmt.Errorf("stats: FIGURES of %d bytes has too few numbers", len(src))
+		return fmt.Errorf("stats: STATS of %d bytes has too few numbers", len(src))
 	}
 	numbers := int(src[0])
 	for src = src[1:]; len(src) > 0; {
 		head, n := binary.Uvarint(src)
 		size := head >> 1
 		if n <= 0 || size > store.LongName || size > uint64(len(src)-n) {
-			return fmt.Errorf("stats: FIGURES has a name of %d bytes, %d are left", size, len(src))
+			return fmt.Errorf("stats: STATS has a name of %d bytes, %d are left", size, len(src))
 		}
 		name := src[n : n+int(size)]
 		src = src[n+int(size):]
@@ -80,7 +80,7 @@ func decode(src []byte, yield func(name []byte, total bool, q Queue)) error {
 		for i := range numbers {
 			v, n := binary.Varint(src)
 			if n <= 0 || v > maxNumber || v < -maxNumber {
-				return errors.New("stats: FIGURES has a number that is cut short or too large")
+				return errors.New("stats: STATS has a number that is cut short or too large")
 			}
 			if src = src[n:]; i < numFields {
 				*fields[i] = v

@@ -54,7 +54,7 @@
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job
 //	revived.go    the check that acknowledged jobs stay away
-//	figures.go    the check that all nodes agree on the statistics
+//	statistics.go the check that all nodes agree on the statistics
 //	history.go    writes the history of one job
 //	shrink.go     the report of a failure
 //	events.go     the queue of future events

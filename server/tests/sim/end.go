@@ -40,7 +40,7 @@ func (s *sim) checkQueued() {
 		c.checkOneQueue(j)
 	})
 	c.checkMoved()
-	s.checkFigures()
+	s.checkStatistics()
 	c.endSchedule()
 }
 

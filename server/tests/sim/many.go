@@ -24,7 +24,7 @@ type Total struct {
 	Failed     *Result // the failure with the lowest seed, or nil
 }
 
-// String returns the figures as one line.
+// String returns the sums as one line.
 func (t *Total) String() string {
 	failed := "0 failures"
 	if t.Failed != nil {

@@ -29,8 +29,8 @@ type network struct {
 	lastPeers    []string             // what gossip last told each node
 	sessions     uint64               // connections so far
 
-	messages, bytes               int64 // sent so far, about jobs
-	figuresMessages, figuresBytes int64 // sent so far, about the figures of queues
+	messages, bytes           int64 // sent so far, about jobs
+	statsMessages, statsBytes int64 // sent so far, about the statistics of queues
 }
 
 func (n *network) init(s *sim) {
@@ -302,8 +302,8 @@ func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) 
 		return false
 	}
 	if frameKind(frames) == wire.KindStats {
-		s.net.figuresMessages++
-		s.net.figuresBytes += int64(len(frames))
+		s.net.statsMessages++
+		s.net.statsBytes += int64(len(frames))
 	} else {
 		s.net.messages++
 		s.net.bytes += int64(len(frames))

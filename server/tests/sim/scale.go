@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// Cost is what an operation costs in messages about jobs. Pings, gossip and the figures of queues are not counted.
+// Cost is what an operation costs in messages about jobs. Pings, gossip and the statistics of queues are not counted.
 type Cost struct {
 	What     string
 	Messages float64
@@ -70,7 +70,7 @@ func (m *measurement) run() {
 	m.queuedJobs()
 	m.idleConsumer()
 	m.remoteConsumers()
-	m.figures()
+	m.statistics()
 	m.joiningNode()
 }
 
@@ -203,8 +203,8 @@ func (m *measurement) remoteConsumers() {
 	m.flush()
 }
 
-// figures measures the messages with which the nodes tell each other the figures of 1000 queues.
-func (m *measurement) figures() {
+// statistics measures the messages with which the nodes tell each other the statistics of 1000 queues.
+func (m *measurement) statistics() {
 	const queues, seconds = 1000, 20
 	s, net := m.s, &m.s.net
 	add := func(at int) {
@@ -213,18 +213,18 @@ func (m *measurement) figures() {
 		}
 	}
 	measure := func(what string, eachSecond func(second int)) {
-		messages, bytes := net.figuresMessages, net.figuresBytes
+		messages, bytes := net.statsMessages, net.statsBytes
 		for i := range seconds {
 			eachSecond(i)
 			s.advance(s.now + second)
 		}
 		per := float64(seconds * len(s.procs))
-		m.r.Costs = append(m.r.Costs, Cost{What: what, Messages: float64(net.figuresMessages-messages) / per, Bytes: float64(net.figuresBytes-bytes) / per})
+		m.r.Costs = append(m.r.Costs, Cost{What: what, Messages: float64(net.statsMessages-messages) / per, Bytes: float64(net.statsBytes-bytes) / per})
 	}
 	add(0)
 	s.advance(s.now + 5*second)
-	measure("figures of 1000 idle queues, by each node in a second", func(int) {})
-	measure("figures of 1000 queues in use, by each node in a second", add)
+	measure("statistics of 1000 idle queues, by each node in a second", func(int) {})
+	measure("statistics of 1000 queues in use, by each node in a second", add)
 	m.flush()
 }
 

@@ -47,7 +47,7 @@ type Failure struct {
 // Error returns the failure as one line.
 func (f *Failure) Error() string { return fmt.Sprintf("%s after %v: %s", f.Kind, f.At, f.Text) }
 
-// Result has the outcome and the figures of a simulation.
+// Result has the outcome and the counts of a simulation.
 type Result struct {
 	Seed       uint64
 	Nodes      int

@@ -199,7 +199,7 @@ var partsOf = map[wire.Kind]byte{
 	wire.KindAbsent: partNumber | partHolders, wire.KindSurplus: partHolders,
 }
 
-// kinds returns all kinds of messages about jobs and queues. FIGURES and PUBLISH have other forms, which tests of
+// kinds returns all kinds of messages about jobs and queues. STATS and PUBLISH have other forms, which tests of
 // package node cover.
 func kinds() (list []wire.Kind) {
 	for k := wire.KindReplJob; k.Known(); k++ {

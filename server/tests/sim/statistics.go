@@ -7,12 +7,12 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// figuresTime is how long the nodes may take to agree on the figures of the cluster.
-const figuresTime = 15 * second
+// statsTime is how long the nodes may take to agree on the statistics of the cluster.
+const statsTime = 15 * second
 
-// checkFigures checks that all nodes know the totals of all queues. There must be no faults and no commands.
-func (s *sim) checkFigures() {
-	for end := s.now + figuresTime; ; s.advance(s.now + second) {
+// checkStatistics checks that all nodes know the totals of all queues. There must be no faults and no commands.
+func (s *sim) checkStatistics() {
+	for end := s.now + statsTime; ; s.advance(s.now + second) {
 		totals, wrong := s.countJobs(), ""
 		for _, name := range s.clients.queues() {
 			first, _, _ := s.procs[0].node.ClusterStats().Queue(name)
@@ -27,13 +27,13 @@ func (s *sim) checkFigures() {
 		if wrong != "" && s.now < end {
 			continue
 		}
-		if s.violates("figures", nil, wrong != "") {
+		if s.violates("statistics", nil, wrong != "") {
 			var said []stats.Queue
 			for _, p := range s.procs {
 				got, _, _ := p.node.ClusterStats().Queue([]byte(wrong))
 				said = append(said, got)
 			}
-			s.fail("figures", nil, "queue %s has %+v, but the nodes say %+v", wrong, totals[wrong], said)
+			s.fail("statistics", nil, "queue %s has %+v, but the nodes say %+v", wrong, totals[wrong], said)
 		}
 		return
 	}
