@@ -237,6 +237,26 @@ func TestKeyOfAMovingJob(t *testing.T) {
 	}
 }
 
+// An at-most-once job is done at another node before the node that gave it away has the receipt.
+func TestKeyOfAJobThatIsDoneBeforeItsReceipt(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	sp := m.unique("a", 1, 0)
+	sp.ID, sp.Retry = m.nodes[1].newID("q", true), 0
+	m.nodes[1].addUnique(sp)
+	m.pass(20)
+	require.Empty(t, m.nodes[2].fetch("q", 1))
+	m.extraDelay = map[[2]int]int64{{2, 1}: 200}
+	m.pass(10)
+	require.Len(t, m.nodes[2].fetch("q", 1), 1)
+	require.True(t, m.nodes[2].ack(sp.ID))
+
+	next := m.unique("a", 1, 0)
+	answer := m.nodes[0].addUnique(next)
+	m.pass(2000)
+	require.Equal(t, next.ID, answer())
+}
+
 // A job is done while one of its holders is down. That node gets a new job with the key before it has links again. It waits
 // for them, but not for ever.
 func TestUniqueRightAfterAStart(t *testing.T) {

@@ -293,3 +293,25 @@ func TestDeferralAfterALongPause(t *testing.T) {
 		m.pass(2 * askAllBefore)
 	}
 }
+
+// Consumers of two nodes have a job. The node with the later lease tells the other one, and stops.
+func TestLaterOfTwoLeasesCounts(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "x", 2, 2, 20))
+	m.pass(10)
+	require.Len(t, a.fetch("q", 1), 1)
+	m.partition([]int{0}, []int{1})
+	m.pass(10_000)
+	b.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &b.fx)) })
+	require.Len(t, b.fetch("q", 1), 1)
+	m.heal()
+	m.connect(1)
+	m.pass(10)
+	m.fail(1)
+	m.pass(19_000)
+	require.Equal(t, []string{"active", "down"}, m.states(id))
+	m.pass(2000)
+	require.Equal(t, []string{"queued", "down"}, m.states(id))
+}

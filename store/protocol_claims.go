@@ -111,6 +111,8 @@ func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 			k.busy = true
 		case o.until > now:
 			k.kept = o.id
+		case s.lives(&o.id) && s.handedOver(s.index.Find(&o.id)): // its receiver may have done it, and does not tell this node
+			k.busy = true
 		default:
 			k.taken = append(k.taken, o.id)
 		}

@@ -263,6 +263,7 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	j.raiseCounts(a.Counts)
 	switch own := c.leased(j, now); {
 	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
+		s.outlastLease(now, h, a, fx)
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
@@ -270,6 +271,17 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 			s.send(SetOf(c.node), &wire.Leased{Location: *a.Location, Holders: a.holders, ByClient: true, BackingOff: a.backingOff}, fx)
 		}
 		s.acceptLocation(now, h, a, own && a.firstHand(), fx)
+	}
+}
+
+// outlastLease is called when consumers of this node and of another one both have a job. The lease here lasts as long as the
+// later of the two, because the other node may have stopped when this one asks.
+func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effects) {
+	j := s.slots.get(h)
+	until := min(now+min(a.Left, int64(j.retry)*1000), maxTime-1)
+	if a.firstHand() && !a.backingOff && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
+		s.reschedule(h, func() { j.qtime = until })
+		s.logState(h, false, fx)
 	}
 }
 
