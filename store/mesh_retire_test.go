@@ -273,6 +273,21 @@ func TestRetireWaitsForReceiver(t *testing.T) {
 	require.Equal(t, []string{"once"}, m.nodes[2].fetch("q", 1))
 }
 
+// All nodes stop at the same time, and one has not heard that the other one is gone. It keeps its at-most-once job.
+func TestRetireKeepsAtMostOnceJobWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	n.add(m.spec("q", "once", 1, 1, 0))
+	m.nodes[1].alive = false
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	n.apply(func(s *Shard) { s.Retire(m.now, 0, 1000, true, true, &n.fx) })
+	m.pass(10)
+	n.apply(func(s *Shard) { s.TakeBack(m.now, 0, 1000, &n.fx) })
+	restartFromLog(n, Trust{Complete: true}, logSnapshot(n)...)
+	require.Equal(t, []string{"once"}, n.fetch("q", 1))
+}
+
 // A job is acknowledged while its only holder is down, and then the node that got the ACKJOB stops too. Another node
 // keeps the acknowledgement until the holder is back.
 func TestRetireEntrustsAcks(t *testing.T) {

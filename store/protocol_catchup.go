@@ -70,9 +70,14 @@ func (s *protocol) resendLocation(now int64, to Set, h uint32, fx *Effects) {
 		s.sendLeased(now, h, to, false, fx)
 	case j.state == Queued:
 		s.sendQueued(h, to, false, fx)
-	case hasToken: // any message carries it
-		s.send(to, &wire.Holders{ID: j.id, Holders: SetOf(Self)}, fx)
+	case hasToken:
+		s.sendToken(j.id, to, fx)
 	}
+}
+
+// sendToken tells holders the latest token of a job. Any message about the job carries it.
+func (s *protocol) sendToken(id ID, to Set, fx *Effects) {
+	s.send(to, &wire.Holders{ID: id, Holders: SetOf(Self)}, fx)
 }
 
 // noteMissed is called when this node has no space for a message that its sender repeats only over a new link.

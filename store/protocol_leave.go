@@ -137,6 +137,10 @@ func (s *protocol) retireUpdate(now int64, h uint32, first bool, fx *Effects) bo
 func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first bool, fx *Effects) bool {
 	switch {
 	case j.state == Queued && s.queues[j.queue].pause == 0:
+		if j.retry == 0 { // a YOURJOB to a node that stops too would get no answer, and then no node may deliver the job
+			s.drainJob(now, h, fx)
+			return !s.view.Linked.Empty()
+		}
 		return s.handOverToAny(now, h, fx)
 	case j.state != Active || c == nil:
 		return false

@@ -13,10 +13,14 @@ func (s *Shard) Receive(now int64, from uint16, e wire.Envelope, fx *Effects) er
 	if e.Token == 0 {
 		return s.dispatch(now, from, e.Message, fx)
 	}
+	behind := e.Token < s.tokens[e.ID].value
 	s.setToken(&e.ID, e.Token, fx)
 	err := s.dispatch(now, from, e.Message, fx)
-	if !s.lives(&e.ID) {
+	switch {
+	case !s.lives(&e.ID):
 		s.dropToken(&e.ID)
+	case behind && e.Kind == wire.KindLeased: // it has delivered the job too, and was no holder when the others were told
+		s.sendToken(e.ID, SetOf(from), fx)
 	}
 	return err
 }

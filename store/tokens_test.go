@@ -128,3 +128,21 @@ func TestTokenOfPlainDelivery(t *testing.T) {
 	require.Empty(t, r.s.tokens)
 	r.check()
 }
+
+// Two nodes deliver a job, and one has missed the other's larger token. It gets that in answer to its announcement.
+func TestOldTokenIsAnswered(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "x", 2, 2, 20))
+	m.pass(10)
+	a.apply(func(s *Shard) { s.setToken(&id, m.now+5000, &a.fx) })
+	a.apply(func(s *Shard) { s.Dequeue(m.now, &id, &a.fx) })
+	var token int64
+	b.apply(func(s *Shard) {
+		s.Enqueue(m.now, &id, &b.fx)
+		_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &b.fx, func(j *Job) bool { token = j.Token; return true })
+	})
+	m.pass(10)
+	require.True(t, b.s.Outdated(&id, token))
+}
