@@ -10,19 +10,35 @@ import (
 //
 // Package node handles some messages itself: it calls ReceiveMoved, PurgeLater and AnswerQueue for them.
 func (s *Shard) Receive(now int64, from uint16, e wire.Envelope, fx *Effects) error {
-	if e.Token == 0 {
+	if e.Token == 0 && len(s.tokens) == 0 {
 		return s.dispatch(now, from, e.Message, fx)
 	}
-	behind := e.Token < s.tokens[e.ID].value
+	known := s.tokens[e.ID].value
 	s.setToken(&e.ID, e.Token, fx)
 	err := s.dispatch(now, from, e.Message, fx)
 	switch {
-	case !s.lives(&e.ID):
+	case e.Token == known:
+	case s.lives(&e.ID):
+		s.spreadToken(from, &e, known, fx)
+	default:
 		s.dropToken(&e.ID)
-	case behind && e.Kind == wire.KindLeased: // it has delivered the job too, and was no holder when the others were told
-		s.sendToken(e.ID, SetOf(from), fx)
 	}
 	return err
+}
+
+// spreadToken is called when a message has another token than this node knew. A node announces a delivery only to the holders
+// that it knows, and the job may just have got another one.
+//
+// Invariant: a node that has the job learns its latest token, from the node that made the token or from the one that gave
+// it the job.
+func (s *protocol) spreadToken(from uint16, e *wire.Envelope, known int64, fx *Effects) {
+	leased, isLeased := e.Message.(*wire.Leased)
+	switch senderHasJob := isLeased || e.Kind == wire.KindQueued; {
+	case e.Token < known && senderHasJob:
+		s.sendToken(e.ID, SetOf(from), fx)
+	case e.Token > known && isLeased:
+		s.sendToken(e.ID, s.others(s.index.Find(&e.ID)).Minus(leased.Holders).Without(from), fx)
+	}
 }
 
 // dispatch calls the handler of a message.

@@ -146,3 +146,24 @@ func TestOldTokenIsAnswered(t *testing.T) {
 	m.pass(10)
 	require.True(t, b.s.Outdated(&id, token))
 }
+
+// A node gives a job to a new holder, while a third node delivers it. The giver passes the token on.
+func TestTokenReachesNewHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "x", 2, 2, 20))
+	m.pass(10)
+	holder, stranger := m.nodes[1], m.nodes[2]
+	if m.states(id)[1] == "" {
+		holder, stranger = stranger, holder
+	}
+	m.extraDelay = map[[2]int]int64{{holder.num, 0}: 100}
+	holder.apply(func(s *Shard) {
+		s.Enqueue(m.now, &id, &holder.fx)
+		_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &holder.fx, func(*Job) bool { return true })
+	})
+	require.Empty(t, stranger.fetch("q", 1))
+	m.pass(200)
+	require.NotZero(t, stranger.s.tokens[id].value)
+	require.Equal(t, holder.s.tokens[id].value, stranger.s.tokens[id].value)
+}
