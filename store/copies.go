@@ -20,6 +20,23 @@ type copies struct {
 	asked     asked    // how far the holders were asked whether the job may be queued here
 	handovers uint8    // how often this node has handed the job over
 	deferrals uint8    // how often it has let another node go first, since it began to ask
+	gaveTo    uint8    // the node that this one has handed the job or its copy over to; see noteGiven
+}
+
+// severalNodes is the value of gaveTo for more than one node, or for a number that does not fit.
+const severalNodes = 255
+
+// noteGiven notes that this node sends the job to a node. No answer says for certain when it has arrived.
+func (c *copies) noteGiven(to uint16) {
+	if c.gaveToOtherThan(to) {
+		to = severalNodes
+	}
+	c.gaveTo = uint8(min(to, severalNodes))
+}
+
+// gaveToOtherThan reports whether this node may have sent the job to another node than this.
+func (c *copies) gaveToOtherThan(node uint16) bool {
+	return c.gaveTo == severalNodes || c.gaveTo != 0 && uint16(c.gaveTo) != node
 }
 
 // location says where a job is: in the queue of a node, or leased to a consumer of that node. An announcement (QUEUED,

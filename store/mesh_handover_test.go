@@ -102,3 +102,21 @@ func TestAckPassesALostNode(t *testing.T) {
 	m.pass(10)
 	require.Zero(t, m.jobCount())
 }
+
+// A job is acknowledged while a YOURJOB is on its way, whose sender has heard of another location since.
+func TestLateHandoverDoesNotRevive(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	b, c := m.nodes[1], m.nodes[2]
+	id, _ := m.nodes[0].add(m.spec("q", "x", 3, 3, 60))
+	m.pass(10)
+	m.extraDelay = map[[2]int]int64{{0, 1}: 200}
+	b.block("q")
+	m.pass(5)
+	require.Equal(t, []string{"active", "active", "active"}, m.states(id))
+	c.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &c.fx)) })
+	m.pass(5)
+	require.True(t, c.ack(id))
+	m.pass(5000)
+	require.Zero(t, m.jobCount(), "%v", m.states(id))
+}

@@ -194,16 +194,10 @@ func (s *jobTable) noteUnknown(h uint32) {
 // have told from that it does not know the job, and get it after that. Messages from here arrive after the copy.
 func (s *protocol) copyInFlight(h uint32, from uint16) bool {
 	c := s.slots.copies(h)
-	switch {
-	case c == nil || s.slots.get(h).state == Acked:
+	if c == nil || s.slots.get(h).state == Acked {
 		return false
-	case !s.pending(h).Without(from).Empty():
-		return true
-	case s.view.Ending && c.handovers > 1: // it may have taken the job back from a node that did not answer
-		return true
 	}
-	gave := c.handovers > 0 && c.location == locationQueued && c.node != Self && c.node != from
-	return c.tries > 0 || c.flags&flagDraining != 0 || gave
+	return !s.pending(h).Without(from).Empty() || c.tries > 0 || c.gaveToOtherThan(from)
 }
 
 // onGotAck is called when a node has confirmed an acknowledgement.
@@ -257,12 +251,10 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 // passOnDelJob repeats a DELJOB to nodes that have got the job from this one. The sender may not know them, or its
 // message may arrive before the job.
 func (s *protocol) passOnDelJob(h uint32, from uint16, m *wire.DelJob, fx *Effects) {
-	c := s.slots.copies(h)
-	gave := c != nil && c.handovers > 0
 	switch {
-	case gave && s.handedOver(h): // the receiver may have passed it on, and forgotten it
+	case s.handedOver(h) && s.slots.copies(h).handovers > 0: // the receiver may have passed it on, and forgotten it
 		s.sendAfterLog(s.view.Known.Without(from), m, fx)
-	case gave && c.node != from, s.copyInFlight(h, from):
+	case s.copyInFlight(h, from):
 		s.sendAfterLog(s.others(h).Without(from), m, fx)
 	}
 }

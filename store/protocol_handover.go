@@ -18,6 +18,7 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 		j.qtime = 0
 		c = s.addCopies(h)
 		s.setHolders(h, s.holders(h).With(to))
+		c.noteGiven(to)
 		if c.handovers++; c.flags&flagSpreading == 0 {
 			s.confirm(h, to)
 		}

@@ -44,6 +44,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 		c.actAt = now + drainWait
 	})
 	s.addHolders(h, to, fx)
+	c.noteGiven(to.At(0))
 	// Another holder that leaves at the same time needs to know the new one.
 	s.send(s.others(h).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	s.sendCopy(now, h, to, fx)
