@@ -111,8 +111,10 @@ func TestLateHandoverDoesNotRevive(t *testing.T) {
 	id, _ := m.nodes[0].add(m.spec("q", "x", 3, 3, 60))
 	m.pass(10)
 	m.extraDelay = map[[2]int]int64{{0, 1}: 200}
+	m.partition([]int{1}, []int{2}) // only the first node hears the request
 	b.block("q")
 	m.pass(5)
+	m.heal()
 	require.Equal(t, []string{"active", "active", "active"}, m.states(id))
 	c.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &c.fx)) })
 	m.pass(5)
