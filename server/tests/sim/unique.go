@@ -51,7 +51,7 @@ func (c *clients) checkTaken(j *job, err error) {
 	if other.acked > other.movedAt {
 		ended = other.acked
 	}
-	if other.goneAt != 0 {
+	if other.goneAt != 0 && s.faultAtHolder(other, unsyncedLoss, other.goneAt) == "" { // or a log has lost its deletion, and it is back
 		ended = min(ended, other.goneAt-1)
 	}
 	if other.reserved > 0 { // if its ADDJOB has no reply, nobody knows since when it has the key
