@@ -188,6 +188,9 @@ func (n *faultInjector) unfreeze(p *proc) {
 	}
 	p.frozen, p.since = false, n.s.now
 	p.faults.end(frozen, n.s.now)
+	if p.node.Size() == 1 && len(n.s.procs) > 1 { // it was forgotten, and could not hear that it is a member again
+		p.faults.note(forgotten, n.s.now+recoveryTime)
+	}
 	n.s.net.changed = true
 	life, waiting := p.boot, p.postponed
 	p.postponed = nil
