@@ -364,3 +364,25 @@ func TestClaimOfAnAddedJob(t *testing.T) {
 	require.Equal(t, &wire.Claimed{ID: reply.ID}, reply.Message)
 	require.True(t, n.s.is(new(answer()), Queued))
 }
+
+// A node has two jobs with one key, and has not heard yet that one of them is done. The other one keeps the key.
+func TestKeyOfTwoJobsAtOneNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	stays, done := m.unique("a", 1, 0), m.unique("a", 2, 0)
+	a.addUnique(stays)
+	m.pass(10)
+	b.s.view.Linked = Set{} // so it does not ask about the key
+	b.addUnique(done)
+	m.updateViews()
+	m.pass(100)
+	require.Equal(t, 2, m.copiesOf(done.ID))
+
+	m.partition([]int{0}, []int{1})
+	require.True(t, b.ack(done.ID))
+	m.heal()
+	answer := b.addUnique(m.unique("a", 1, 0))
+	m.pass(3000)
+	require.Equal(t, stays.ID, answer())
+}

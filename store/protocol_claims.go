@@ -80,6 +80,7 @@ func newClaims() claims {
 type keyState struct {
 	busy  bool // a job with it is about to be added
 	quiet bool // no node knows of a job with it that ended recently
+	more  bool // a node knows more jobs with it than the one that it has named
 	kept  ID   // a job that has it for a time, also if that is done
 	freed ID   // a job that was deleted
 	taken []ID // jobs that have it
@@ -197,7 +198,7 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 	kept := id == c.answers.kept
 	justChanged := !kept && len(c.answers.done) > 0 && c.tries < claimTries // its new owner may be done by now, too
 	switch {
-	case c.answers.busy, taken && s.mayBeDone(now, c.told), taken && justChanged:
+	case c.answers.busy, !taken && c.answers.more, taken && s.mayBeDone(now, c.told), taken && justChanged:
 		s.postponeClaim(now, c)
 	case taken && (kept || s.orphanAcks[id] == nil):
 		if id != c.owner {
@@ -321,6 +322,7 @@ func (s *protocol) onClaim(now int64, from uint16, m *wire.Claim, fx *Effects) {
 	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
 	if id, taken := known.owner(); taken {
 		answer.Owner, answer.Kept = id, id == known.kept
+		answer.More = slices.ContainsFunc(known.taken, func(other ID) bool { return other != id })
 	}
 	switch {
 	case s.deleted(&m.Owner):
@@ -365,7 +367,7 @@ func (s *protocol) onClaimed(now int64, from uint16, m *wire.Claimed, fx *Effect
 	if m.Freed {
 		c.answers.freed = m.Ended
 	}
-	c.answers.quiet, c.answers.busy = c.answers.quiet && m.Quiet, c.answers.busy || m.Busy
+	c.answers.quiet, c.answers.busy, c.answers.more = c.answers.quiet && m.Quiet, c.answers.busy || m.Busy, c.answers.more || m.More
 	if c.told, c.waiting = c.told.With(from), c.waiting.Without(from); c.waiting.Empty() {
 		s.askClaim(now, c, fx)
 	}

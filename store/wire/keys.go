@@ -20,6 +20,7 @@ type Claimed struct {
 	ID    jobid.ID
 	Round uint8
 	Owner jobid.ID // the job that has the key
+	More  bool     // other jobs have it too, after a partition
 	Kept  bool     // FOR keeps the key taken, even if Owner is done
 	Ended jobid.ID // a job that had the key
 	Freed bool     // Ended was deleted, which frees the key whatever FOR says
@@ -31,6 +32,7 @@ const (
 	claimedOwner = 1 << 0
 	claimedFreed = 1 << 1
 	claimedBusy  = 1 << 2
+	claimedMore  = 1 << 3
 	claimedEnded = 1 << 4
 	claimedQuiet = 1 << 5
 	claimedKept  = 1 << 6
@@ -39,13 +41,13 @@ const (
 func (m *Claimed) pack() packet {
 	var none jobid.ID
 	flags := bit(m.Owner != none, claimedOwner) | bit(m.Kept, claimedKept) | bit(m.Ended != none, claimedEnded) |
-		bit(m.Freed, claimedFreed) | bit(m.Busy, claimedBusy) | bit(m.Quiet, claimedQuiet)
+		bit(m.Freed, claimedFreed) | bit(m.Busy, claimedBusy) | bit(m.Quiet, claimedQuiet) | bit(m.More, claimedMore)
 	return packet{kind: KindClaimed, id: m.ID, serial: m.Round, otherID: m.Owner, thirdID: m.Ended, flags: flags}
 }
 
 func (p *packet) claimed() *Claimed {
 	return &Claimed{
 		ID: p.id, Round: p.serial, Owner: p.otherID, Kept: p.has(claimedKept), Ended: p.thirdID, Freed: p.has(claimedFreed),
-		Busy: p.has(claimedBusy), Quiet: p.has(claimedQuiet),
+		Busy: p.has(claimedBusy), Quiet: p.has(claimedQuiet), More: p.has(claimedMore),
 	}
 }
