@@ -149,7 +149,7 @@ func (s *protocol) mayBeDone(now int64, asked Set) bool {
 }
 
 // claimable returns the nodes that are asked about keys. Producers of a leaving node may still add jobs.
-func (s *protocol) claimable() Set { return s.view.Linked.Or(s.view.Leavers) }
+func (s *protocol) claimable() Set { return s.view.Linked.Or(s.view.Leavers).Or(s.view.Congested) }
 
 // addClaimed adds a job whose key is free.
 func (s *protocol) addClaimed(now int64, spec *Spec, name keyName, fx *Effects) (waits bool, err error) {

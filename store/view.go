@@ -5,6 +5,7 @@ type View struct {
 	Reachable Set  // nodes that could hold a copy
 	Linked    Set  // of these, the nodes whose link answers
 	Leavers   Set  // nodes whose link answers, but which leave and take no jobs
+	Congested Set  // nodes whose link answers, but has so much waiting that they count as neither of these two
 	Known     Set  // all other nodes, reachable or not
 	Full      Set  // of these, nodes that are short of memory and take no copies
 	Lost      Set  // nodes that failed so long ago that their copies are replaced

@@ -28,12 +28,13 @@ type testCluster struct {
 // testNode is a node and its Links.
 type testNode struct {
 	*Node
-	c       *testCluster
-	receive func(from store.NodeID, session uint64, typ byte, payload []byte)
-	kinds   uint8  // the highest kind of message that it knows
-	boot    uint64 // how often it was started
-	stopped bool
-	waiting int // bytes in the outboxes of other nodes for this one
+	c         *testCluster
+	receive   func(from store.NodeID, session uint64, typ byte, payload []byte)
+	kinds     uint8  // the highest kind of message that it knows
+	boot      uint64 // how often it was started
+	stopped   bool
+	waiting   int  // bytes in the outboxes of other nodes for this one
+	congested bool // these outboxes are half full
 
 	scheduledJob func(add [][]byte) (*store.Spec, error)
 	runsStarted  int
@@ -142,7 +143,7 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 
 // The other methods of Links.
 func (m *testNode) SetPeers([]store.NodeID)           {}
-func (m *testNode) HasCapacity(store.NodeID) bool     { return true }
+func (m *testNode) HasCapacity(to store.NodeID) bool  { return !m.peer(to).congested }
 func (m *testNode) Stats() (a, b, c, d int64)         { return }
 func (m *testNode) CloseWhenRead(ctx context.Context) {}
 func (m *testNode) Close()                            {}

@@ -85,3 +85,18 @@ func TestNoJobForARestartedPeer(t *testing.T) {
 	n.addAlone("q")
 	require.Equal(t, 1, n.QueueLen([]byte("q")))
 }
+
+// A peer whose outbox is half full gets no new copies, but it is still asked about keys.
+func TestKeyAtACongestedPeer(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2)
+	c.run(3 * time.Second)
+	for _, m := range c.nodes {
+		spec := &store.Spec{Queue: []byte("q"), Body: []byte("b"), Retry: 300, TTL: 3600, Repl: 1, Unique: []byte("key")}
+		_, _, err := m.Add(spec, false, &LogPos{})
+		require.NoError(t, err)
+		m.congested = true
+		c.run(time.Second)
+	}
+	require.Equal(t, []int{1, 0}, []int{c.nodes[0].Jobs(), c.nodes[1].Jobs()})
+}

@@ -39,7 +39,7 @@ func (n *Node) readLinks() {
 		}
 	}
 	p.viewTime = now
-	var known, reachable, linked, leavers, full, lost []uint16
+	var known, reachable, linked, leavers, congested, full, lost []uint16
 	var asked lookupPeers
 	for id, m := range p.members {
 		st := p.links.State(id)
@@ -63,7 +63,11 @@ func (n *Node) readLinks() {
 				v.Unheard = v.Unheard.With(m.number)
 			}
 		}
-		answers := st.Up && p.links.HasCapacity(id) && (st.PingSent == 0 || now-st.PingSent < slowPing)
+		pongs := st.Up && (st.PingSent == 0 || now-st.PingSent < slowPing)
+		answers := pongs && p.links.HasCapacity(id)
+		if pongs && !answers && !m.Failed {
+			congested = append(congested, m.number)
+		}
 		asked.add(m.number, answers, knows(st, wire.KindLookup))
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
@@ -85,7 +89,7 @@ func (n *Node) readLinks() {
 		}
 	}
 	v.Known, v.Reachable, v.Linked = store.SetOf(known...), store.SetOf(reachable...), store.SetOf(linked...)
-	v.Leavers = store.SetOf(leavers...)
+	v.Leavers, v.Congested = store.SetOf(leavers...), store.SetOf(congested...)
 	v.Full, v.Lost = store.SetOf(full...), store.SetOf(lost...)
 	if !v.Linked.Minus(v.Full).In(old.Linked.Minus(old.Full)) {
 		p.resumeNeeded.Store(true)
