@@ -122,3 +122,21 @@ func TestLateHandoverDoesNotRevive(t *testing.T) {
 	m.pass(5000)
 	require.Zero(t, m.jobCount(), "%v", m.states(id))
 }
+
+// A job moves to a new holder, and its giver stops. The acknowledgement at another holder still reaches the job.
+func TestNewHolderIntroducesItself(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "x", 2, 2, 60))
+	m.pass(10)
+	holder, stranger := m.nodes[1], m.nodes[2]
+	if m.states(id)[1] == "" {
+		holder, stranger = stranger, holder
+	}
+	require.Empty(t, stranger.fetch("q", 1))
+	m.pass(200)
+	m.fail(0)
+	require.True(t, holder.ack(id))
+	m.pass(10)
+	require.Empty(t, stranger.fetch("q", 1))
+}

@@ -108,6 +108,10 @@ func (s *protocol) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *E
 	s.send(SetOf(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0}, fx)
 }
 
+// introduceAfter is how long a node that has become a holder by a handover waits before it tells the other holders, in
+// milliseconds. A job that is done by then costs no message.
+const introduceAfter = 100
+
 // takeJob queues the job of a YOURJOB, or returns why it does not.
 func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
 	q := s.lookup([]byte(m.Job.Queue))
@@ -140,6 +144,9 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		}
 		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now
 			s.repair.checkSoon()
+		}
+		if holders.Len() > 2 { // only the giver knows of this copy
+			s.reschedule(h, func() { s.slots.copies(h).actAt = now + introduceAfter })
 		}
 		q = s.putInQueue(now, h, s.slots.get(h))
 		s.logJob(h, fx)

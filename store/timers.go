@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // Tick does what is due at now, for at most budget jobs: TTLs, delays and leases end, and the protocol repeats
 // messages. It reports whether more is due already.
@@ -47,15 +50,8 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 			s.retryCopies(now, h, fx)
 		case c.flags&flagMoved != 0:
 			s.drop(now, h, fx)
-		default: // no node took over this node's copy, or one that was asked for another copy is silent
-			if silent := s.pending(h); !silent.Empty() {
-				s.CheckCopies(now, silent, Set{}) // if this node stays, it must not count on them
-			}
-			s.setPending(h, Set{})
-			s.reschedule(h, func() {
-				c.flags &^= flagDraining
-				c.actAt = 0
-			})
+		default:
+			s.settleHolders(now, h, c, fx)
 		}
 		return
 	}
@@ -71,6 +67,22 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		return
 	}
 	s.timeIsUp(now, h, j, fx)
+}
+
+// settleHolders is called some time after this node has got a job by a handover, or has asked another one to take over its
+// copy. The other holders may not know of the new copy, and would not tell its node about the acknowledgement.
+func (s *Shard) settleHolders(now int64, h uint32, c *copies, fx *Effects) {
+	if silent := s.pending(h); !silent.Empty() {
+		s.CheckCopies(now, silent, Set{}) // if this node stays, it must not count on them
+	}
+	s.setPending(h, Set{})
+	s.reschedule(h, func() {
+		c.flags &^= flagDraining
+		c.actAt = 0
+	})
+	if j := s.slots.get(h); j.retry > 0 {
+		s.send(s.others(h), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
+	}
 }
 
 // waitForPause lets a job wait for another retry time, because its queue is paused in.
