@@ -386,3 +386,31 @@ func TestKeyOfTwoJobsAtOneNode(t *testing.T) {
 	m.pass(3000)
 	require.Equal(t, stays.ID, answer())
 }
+
+// A consumer acknowledges a job at a node without a copy, and the key is claimed before a holder has checked its token.
+func TestKeyAfterAnAckWithAnUncheckedToken(t *testing.T) {
+	t.Parallel()
+	for _, outdated := range []bool{true, false} {
+		for claimant := 1; claimant <= 2; claimant++ {
+			m := newMesh(t, 3)
+			a, b := m.nodes[0], m.nodes[1]
+			first, next := m.unique("a", 1, 0), m.unique("a", 1, 0)
+			a.addUnique(first)
+			m.pass(10)
+			var token int64
+			a.apply(func(s *Shard) {
+				_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &a.fx, func(j *Job) bool { token = j.Token; return true })
+			})
+			want := next
+			if outdated {
+				token, want = token-1, first
+			}
+			m.partition([]int{0}, []int{1})
+			b.apply(func(s *Shard) { _, _ = s.AckDelivery(m.now, &first.ID, token, &b.fx) })
+			m.heal()
+			answer := m.nodes[claimant].addUnique(next)
+			m.pass(3000)
+			require.Equal(t, want.ID, answer(), "outdated %t, claimed at node %d", outdated, claimant)
+		}
+	}
+}

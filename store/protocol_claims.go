@@ -198,7 +198,10 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 	kept := id == c.answers.kept
 	justChanged := !kept && len(c.answers.done) > 0 && c.tries < claimTries // its new owner may be done by now, too
 	switch {
-	case c.answers.busy, !taken && c.answers.more, taken && s.mayBeDone(now, c.told), taken && justChanged:
+	case c.answers.busy, taken && s.mayBeAcked(id):
+		c.owner, c.sure = ID{}, 0 // the next answers say who has the key then
+		s.postponeClaim(now, c)
+	case !taken && c.answers.more, taken && s.mayBeDone(now, c.told), taken && justChanged:
 		s.postponeClaim(now, c)
 	case taken && (kept || s.orphanAcks[id] == nil):
 		if id != c.owner {
@@ -310,6 +313,13 @@ func (s *protocol) tickClaims(now int64, fx *Effects) {
 // deleted reports whether this node knows that a job was deleted. Then it has no key any more.
 func (s *protocol) deleted(id *ID) bool { return s.is(id, Acked) && s.keys.byID[*id] == nil }
 
+// mayBeAcked reports whether this node has an acknowledgement with a token for a job that it does not know. Only a holder
+// can say whether that token is outdated.
+func (s *protocol) mayBeAcked(id ID) bool {
+	o := s.orphanAcks[id]
+	return o != nil && o.token != 0
+}
+
 // onClaim is called when another node asks about a key.
 //
 // Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed.
@@ -327,6 +337,8 @@ func (s *protocol) onClaim(now int64, from uint16, m *wire.Claim, fx *Effects) {
 	switch {
 	case s.deleted(&m.Owner):
 		answer.Ended, answer.Freed = m.Owner, true
+	case s.mayBeAcked(m.Owner):
+		known.busy = true
 	case s.orphanAcks[m.Owner] != nil:
 		answer.Ended = m.Owner
 	case len(known.done) > 0:
