@@ -103,6 +103,8 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 	case keeps:
 		uninformed := s.retireUpdate(now, h, first, fx)
 		return s.retireKept(now, h, j, c, first, fx) || uninformed
+	case first && s.view.Linked.Empty() && c != nil && c.leased(j, now): // no node takes the job over, but one that leaves may hold it
+		s.sendLeased(now, h, s.others(h), false, fx)
 	}
 	s.drainJob(now, h, fx)
 	return s.slots.has(h)

@@ -74,7 +74,7 @@ func (n *Node) HandOverSome() (remaining int, complete bool) {
 	}
 	for h.shard < len(n.shards) {
 		n.updateView()
-		anyPeer, capacity := n.peerCapacity()
+		anyPeer, capacity := n.peerCapacity(!h.laterRound)
 		switch {
 		case !anyPeer:
 			h.remaining, h.shard = 0, len(n.shards) // no peer can take the jobs: end the round
@@ -119,8 +119,8 @@ func (n *Node) KeepsJobs() bool {
 }
 
 // peerCapacity reports whether there is a linked peer that may take jobs, and whether the outboxes of all such peers
-// have space.
-func (n *Node) peerCapacity() (anyPeer, capacity bool) {
+// have space. withLeavers includes the peers that leave: they take no jobs, but deliver their copies, so they must hear of leases.
+func (n *Node) peerCapacity(withLeavers bool) (anyPeer, capacity bool) {
 	p := &n.peers
 	if p.links == nil {
 		return false, false
@@ -129,7 +129,7 @@ func (n *Node) peerCapacity() (anyPeer, capacity bool) {
 	defer p.mu.Unlock()
 	capacity = true
 	for id, m := range p.members {
-		if m.Failed || m.Leaving || m.suspect || !p.links.State(id).Up {
+		if m.Failed || m.Leaving && !withLeavers || m.suspect || !p.links.State(id).Up {
 			continue
 		}
 		anyPeer, capacity = true, capacity && p.links.HasCapacity(id)

@@ -100,3 +100,24 @@ func TestKeyAtACongestedPeer(t *testing.T) {
 	}
 	require.Equal(t, []int{1, 0}, []int{c.nodes[0].Jobs(), c.nodes[1].Jobs()})
 }
+
+// A node stops while its only peer leaves the cluster. That peer takes no job, but it learns of the lease.
+func TestLeavingPeerHearsOfLeases(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2)
+	a, b := c.nodes[0], c.nodes[1]
+	c.run(time.Second)
+	_, _, err := a.Add(&store.Spec{Queue: []byte("q"), Body: []byte("b"), Retry: 10, TTL: 3600, Repl: 2, Sync: 1}, false, &LogPos{})
+	require.NoError(t, err)
+	c.run(5 * time.Second)
+	a.fetch("q", 1)
+	b.SetLeaving(true)
+	a.Node.SetPeers([]Peer{{ID: b.ID(), Leaving: true}})
+	a.Retire()
+	a.HandOverSome()
+	a.stopped = true
+	c.run(9 * time.Second)
+	require.Zero(t, b.QueueLen([]byte("q")))
+	c.run(3 * time.Second)
+	b.fetch("q", 1)
+}
