@@ -397,16 +397,13 @@ func TestKeyAfterAnAckWithAnUncheckedToken(t *testing.T) {
 			first, next := m.unique("a", 1, 0), m.unique("a", 1, 0)
 			a.addUnique(first)
 			m.pass(10)
-			var token int64
-			a.apply(func(s *Shard) {
-				_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &a.fx, func(j *Job) bool { token = j.Token; return true })
-			})
+			token := a.take("q")
 			want := next
 			if outdated {
 				token, want = token-1, first
 			}
 			m.partition([]int{0}, []int{1})
-			b.apply(func(s *Shard) { _, _ = s.AckDelivery(m.now, &first.ID, token, &b.fx) })
+			b.ackDelivery(first.ID, token)
 			m.heal()
 			answer := m.nodes[claimant].addUnique(next)
 			m.pass(3000)

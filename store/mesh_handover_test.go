@@ -123,16 +123,21 @@ func TestLateHandoverDoesNotRevive(t *testing.T) {
 	require.Zero(t, m.jobCount(), "%v", m.states(id))
 }
 
+// holderAndStranger returns which of the nodes 1 and 2 has a copy of a job, and which has none.
+func (m *mesh) holderAndStranger(id ID) (holder, stranger *meshNode) {
+	if m.states(id)[1] == "" {
+		return m.nodes[2], m.nodes[1]
+	}
+	return m.nodes[1], m.nodes[2]
+}
+
 // A job moves to a new holder, and its giver stops. The acknowledgement at another holder still reaches the job.
 func TestNewHolderIntroducesItself(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "x", 2, 2, 60))
 	m.pass(10)
-	holder, stranger := m.nodes[1], m.nodes[2]
-	if m.states(id)[1] == "" {
-		holder, stranger = stranger, holder
-	}
+	holder, stranger := m.holderAndStranger(id)
 	require.Empty(t, stranger.fetch("q", 1))
 	m.pass(200)
 	m.fail(0)

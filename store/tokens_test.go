@@ -138,11 +138,8 @@ func TestOldTokenIsAnswered(t *testing.T) {
 	m.pass(10)
 	a.apply(func(s *Shard) { s.setToken(&id, m.now+5000, &a.fx) })
 	a.apply(func(s *Shard) { s.Dequeue(m.now, &id, &a.fx) })
-	var token int64
-	b.apply(func(s *Shard) {
-		s.Enqueue(m.now, &id, &b.fx)
-		_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &b.fx, func(j *Job) bool { token = j.Token; return true })
-	})
+	b.apply(func(s *Shard) { s.Enqueue(m.now, &id, &b.fx) })
+	token := b.take("q")
 	m.pass(10)
 	require.True(t, b.s.Outdated(&id, token))
 }
@@ -153,15 +150,10 @@ func TestTokenReachesNewHolder(t *testing.T) {
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "x", 2, 2, 20))
 	m.pass(10)
-	holder, stranger := m.nodes[1], m.nodes[2]
-	if m.states(id)[1] == "" {
-		holder, stranger = stranger, holder
-	}
+	holder, stranger := m.holderAndStranger(id)
 	m.extraDelay = map[[2]int]int64{{holder.num, 0}: 100}
-	holder.apply(func(s *Shard) {
-		s.Enqueue(m.now, &id, &holder.fx)
-		_, _ = s.Fetch(m.now, []byte("q"), Taking{Token: true}, 1, &holder.fx, func(*Job) bool { return true })
-	})
+	holder.apply(func(s *Shard) { s.Enqueue(m.now, &id, &holder.fx) })
+	holder.take("q")
 	require.Empty(t, stranger.fetch("q", 1))
 	m.pass(200)
 	require.NotZero(t, stranger.s.tokens[id].value)
