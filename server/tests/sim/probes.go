@@ -126,7 +126,6 @@ func (s *sim) probeSchedules(p *proc) {
 		s.fail("many schedules", nil, "%d of %d schedules have run", len(c.probeRuns), count)
 	}
 	const missed = 10
-	frozenAt := s.now
 	for _, p := range s.procs {
 		s.faults.freeze(p, missed*every)
 	}
@@ -135,7 +134,7 @@ func (s *sim) probeSchedules(p *proc) {
 	// Besides that job, a run may have been in flight, and the next time may have come by the clock that is furthest ahead.
 	most := 3 + int(s.clockSkew()/every)
 	for _, name := range names {
-		if runs := c.probeRuns[name]; s.violates("burst", nil, runs > most, s.faultAmong(s.procs, resetLink, frozenAt)) {
+		if runs := c.probeRuns[name]; s.violates("burst", nil, runs > most) {
 			s.fail("burst", nil, "%q adds %d jobs after a stall", name, runs)
 		}
 	}
