@@ -74,6 +74,7 @@ const (
 	flagRepairing               // with flagSpreading: a copy was lost; see protocol_repair.go
 	flagDeleted                 // of an acknowledged job: it was deleted or moved to another queue, not done
 	flagAstray                  // of an acknowledged at-most-once job: it may be at a node that is not among its holders
+	flagLeaseIntact             // the lease of the latest delivery by this node has not run out here
 )
 
 // copiesSize is the size of copies in bytes, and what Used counts for them.

@@ -156,6 +156,7 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 		if c := s.slots.copies(h); c != nil {
 			c.setOwn(locationLeased)
 			c.asked = askedNobody
+			c.flags |= flagLeaseIntact
 		}
 	})
 	q.atime = now

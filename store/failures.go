@@ -70,8 +70,11 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
-	if s.leased(h, j, s.slots.copies(h)) {
+	if c := s.slots.copies(h); s.leased(h, j, c) {
 		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
+		if c != nil {
+			c.flags &^= flagLeaseIntact
+		}
 		if planted.Is(planted.NoRequeue) {
 			s.reschedule(h, func() { j.qtime = j.etime })
 			return

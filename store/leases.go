@@ -42,12 +42,13 @@ func (s *jobTable) extendLease(now int64, h uint32, j *slot, c *copies) bool {
 // What the first consumer says comes too late then.
 func (s *jobTable) Superseded(id *ID, seq uint8) bool {
 	h := s.index.Find(id)
-	if h == 0 || !s.expiredLeases.Has(id, seq) {
+	if h == 0 {
 		return false
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	leasedElsewhere := c != nil && c.location == locationLeased && c.node != Self
-	return j.flags>>seqShift != seq || leasedElsewhere
+	// Numbers repeat, so an earlier delivery with the number of the latest one may be among the expired leases.
+	replaced := c != nil && c.flags&flagLeaseIntact == 0 && c.location == locationLeased && c.node != Self
+	return (j.flags>>seqShift != seq || replaced) && s.expiredLeases.Has(id, seq)
 }
 
 // Deliveries remembers the last deliveriesMax deliveries that were added. The zero value is empty. An entry has 60

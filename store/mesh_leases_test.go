@@ -271,3 +271,34 @@ func TestTriesCountFailedDeliveries(t *testing.T) {
 	_, failed = tries()
 	require.EqualValues(t, 3, failed)
 }
+
+// The numbers of deliveries repeat: after 16 deliveries, and with a new copy of the job. A consumer whose lease is intact
+// is not taken for the earlier one with the same number, whose lease ran out.
+func TestDeliveryWithTheNumberOfAnExpiredOne(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "x", 2, 1, 2))
+	deliver := func() uint8 {
+		require.Len(t, a.fetch("q", 1), 1)
+		return a.get(id).DeliverySeq
+	}
+	workingElsewhere := func() {
+		b.apply(func(s *Shard) {
+			_, err := s.Working(m.now, &id, &b.fx)
+			require.NoError(t, err)
+		})
+		m.pass(10)
+	}
+	first := deliver()
+	m.pass(2500)
+	for range seqMask {
+		deliver()
+		require.True(t, a.s.Superseded(&id, first))
+		a.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, nil, &a.fx)) })
+		m.pass(10)
+	}
+	require.Equal(t, first, deliver())
+	workingElsewhere()
+	require.False(t, a.s.Superseded(&id, first))
+}
