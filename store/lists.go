@@ -51,6 +51,17 @@ const Forever = math.MaxUint32
 // of others is earlier. But it lives forever, so the end of its TTL says when it was added.
 func (j *slot) added() int64 { return max(j.ctime, (j.etime-Forever*1000)*1e6) }
 
+// foreverFrom returns the end of the TTL of an element that was pushed at a time, in milliseconds.
+func foreverFrom(pushed int64) int64 { return min(pushed+Forever*1000, maxTime-1) }
+
+// pushed returns when an element was pushed, in milliseconds. It is 0 for a job that expires.
+func (j *Job) pushed() int64 {
+	if at := j.Expires - Forever*1000; at >= j.Created/1e6 {
+		return at
+	}
+	return 0
+}
+
 // list says how clients use a queue as a list.
 type list struct {
 	tail       Side   // 0: nobody has said

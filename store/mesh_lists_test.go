@@ -102,6 +102,28 @@ func TestPurgeSparesTheRestOfItsMillisecond(t *testing.T) {
 	}
 }
 
+// An element has the same age at all nodes, however late its copy came. Otherwise a purge would spare that copy.
+func TestLateCopyOfAnElementHasItsAge(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	m.extraDelay = map[[2]int]int64{{0, 1}: 3000}
+	pushed := m.now
+	for _, side := range []Side{Right, Left} {
+		sp := m.spec("q", "x", 2, 1, 300)
+		sp.Side, sp.TTL = side, Forever
+		a.apply(func(s *Shard) {
+			_, _, err := s.Push(m.now, []Spec{*sp}, false, &a.fx)
+			require.NoError(t, err)
+		})
+	}
+	m.pass(3100)
+	b.apply(func(s *Shard) {
+		_, deleted := s.Purge(m.now, []byte("q"), Purgeable, (pushed+1)*1e6, 0, 100, &b.fx)
+		require.Equal(t, 2, deleted)
+	})
+}
+
 // A producer does not wait for nodes that cannot be reached any more.
 func TestPushWhenPeersFail(t *testing.T) {
 	t.Parallel()

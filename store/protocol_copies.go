@@ -120,7 +120,8 @@ func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
 // onWire returns the job as messages have it, without the rest of a delay.
 func (j *Job) onWire(now int64) wire.Job {
 	return wire.Job{
-		Queue: j.Queue, Body: j.Body, Created: j.Created, TTLLeft: max(1, j.Expires-now), Delay: j.Delay, Retry: j.Retry, Repl: j.Repl,
+		Queue: j.Queue, Body: j.Body, Created: j.Created, Pushed: j.pushed(), TTLLeft: max(1, j.Expires-now), Delay: j.Delay,
+		Retry: j.Retry, Repl: j.Repl,
 	}
 }
 
@@ -219,9 +220,13 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	if err != nil {
 		return 0, err
 	}
+	expires := min(now+job.TTLLeft, maxTime-1)
+	if job.Pushed != 0 {
+		expires = foreverFrom(job.Pushed)
+	}
 	h, j := s.slots.alloc()
 	*j = slot{
-		id: m.ID, ctime: job.Created, etime: min(now+job.TTLLeft, maxTime-1), queue: q.num, bodyLen: uint32(len(job.Body)),
+		id: m.ID, ctime: job.Created, etime: expires, queue: q.num, bodyLen: uint32(len(job.Body)),
 		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl, state: Active, flags: flagQueuedOnce,
 	}
 	if job.Delay > 0 {
@@ -230,7 +235,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	if j.retry > 0 {
 		j.qtime = min(now+job.DelayLeft+int64(j.retry)*1000+s.jitter(), maxTime-1)
 	}
-	s.newest = max(s.newest, j.ctime)
+	s.newest = max(s.newest, j.added())
 	s.keepBody(j, job.Delay, job.Body)
 	s.setHolders(h, holders)
 	if c := s.slots.copies(h); c != nil {

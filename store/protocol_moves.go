@@ -92,8 +92,8 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, fx *Effects)
 	m.Moved = m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, &Spec{ID: m.Moved, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
-	if j.etime = job.Expires; job.Expires-Forever*1000 >= job.Created/1e6 {
-		j.etime = j.ctime/1e6 + Forever*1000
+	if j.etime = job.Expires; job.pushed() != 0 {
+		j.etime = foreverFrom(j.ctime / 1e6)
 	}
 	s.placePush(now, q, j, m.ToSide, fx)
 	if a := job.Attributes; a != nil {

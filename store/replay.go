@@ -74,7 +74,7 @@ func (s *jobTable) replayPut(r *record) error {
 	*slot = j.slot()
 	slot.queue, slot.flags = q.num, slot.flags|r.flags&keptFlags
 	s.keepBody(slot, j.Delay, j.Body)
-	s.lastCtime = max(s.lastCtime, j.Created)
+	s.lastCtime = max(s.lastCtime, slot.added())
 	if r.attributes != nil {
 		s.setAttributes(h, r.attributes)
 	}

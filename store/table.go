@@ -141,7 +141,7 @@ func (s *jobTable) fill(now int64, j *slot, q *queue, spec *Spec) {
 		repl: spec.Repl, state: Active,
 	}
 	if spec.TTL == Forever {
-		j.etime = j.ctime/1e6 + Forever*1000 // see added
+		j.etime = foreverFrom(j.ctime / 1e6)
 	}
 	if spec.Delay > 0 {
 		j.qtime = now + int64(spec.Delay)*1000

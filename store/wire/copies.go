@@ -10,11 +10,16 @@ type Job struct {
 	Queue     string
 	Body      []byte
 	Created   int64  // nanoseconds since the epoch; orders the jobs of a queue
+	Pushed    int64  // of an element of a list: milliseconds since the epoch; 0 for other jobs, and from version 0.2
 	TTLLeft   int64  // milliseconds
 	DelayLeft int64  // milliseconds; 0: the delay is over
 	Delay     uint32 // seconds
 	Retry     uint32 // seconds; 0: at most once
 	Repl      uint16
+}
+
+func (j *Job) packAs(kind Kind, id jobid.ID, holders nodeset.Set) packet {
+	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed}
 }
 
 // Counts has the counters of a job that GETJOB WITHCOUNTERS shows.
@@ -33,10 +38,9 @@ type Copy struct {
 }
 
 func (c *Copy) packAs(kind Kind) packet {
-	return packet{
-		kind: kind, id: c.ID, job: &c.Job, counts: c.Counts, attributes: c.Attributes, text: c.Key, textLeft: c.KeyLeft,
-		holders: c.Holders, number: c.Number,
-	}
+	p := c.Job.packAs(kind, c.ID, c.Holders)
+	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
+	return p
 }
 
 func (p *packet) copy() Copy {
@@ -152,5 +156,7 @@ type Moved struct {
 }
 
 func (m *Moved) pack() packet {
-	return packet{kind: KindMoved, id: m.ID, otherID: m.OldID, job: &m.Job, holders: m.Holders}
+	p := m.Job.packAs(KindMoved, m.ID, m.Holders)
+	p.otherID = m.OldID
+	return p
 }

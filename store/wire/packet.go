@@ -141,6 +141,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 	}
 	if parts&partJob != 0 {
 		p.job.read(&r, &p.id)
+		p.job.Pushed = p.time
 	}
 	if parts&partAttributes != 0 {
 		p.attributes = r.attributes()

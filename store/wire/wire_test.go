@@ -40,6 +40,7 @@ func examples() []Message {
 	location := Location{ID: id, Node: 2, Number: 25, Left: 26, Counts: counts, Attributes: &Attributes{Priority: 1, WithoutReason: true}}
 	lease := Location{ID: id, Node: 2, Number: 25, Left: 26}
 	news := Update{ID: id, Counts: counts, Attributes: attributes, Holders: holders}
+	element := Job{Queue: "q", Created: 17, Pushed: 38, TTLLeft: 18, Retry: 21, Repl: 22}
 	return []Message{
 		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: full, Handover: 27, Stopping: true}, &GotJob{ID: id, Handover: 27},
 		&Refused{ID: id, Handover: 27, HoldsCopy: true}, &Holders{ID: id, Holders: holders}, &CheckCopy{ID: id},
@@ -60,6 +61,7 @@ func examples() []Message {
 		&Claim{ID: id, Round: 36, Queue: queue, Key: "key", Owner: other}, &Claimed{ID: id, Round: 36, Owner: other, Kept: true, Quiet: true},
 		&Claimed{ID: id, Ended: third, Freed: true}, &Claimed{ID: id, Busy: true},
 		&Lookup{ID: id, Round: 36}, &Found{ID: id, Round: 36, Known: true, Queue: queue},
+		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 	}
 }
 

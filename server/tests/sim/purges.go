@@ -52,12 +52,8 @@ func (c *clients) purge(p *proc, step *Step) {
 
 // copiesToPurge returns the copies of a job that a purge at a node must delete.
 func (c *clients) copiesToPurge(j *job, by *proc, bcast bool) (list []purgedCopy) {
+	surelyOlder := max(j.added+j.keyWait, j.movedAt) < c.s.now-c.s.clockSkew()
 	for _, h := range j.holders {
-		added := max(j.added+j.keyWait, j.movedAt)
-		if j.spec.TTL == store.Forever && c.s.faultAtHolder(j, delaying|misdelivery, j.added) != "" {
-			added = max(added, h.copyAt) // the age of an element follows from its TTL, which a late message shifts
-		}
-		surelyOlder := added < c.s.now-c.s.clockSkew()
 		if concerned := h.p == by || bcast && surelyOlder; concerned && (!h.p.alive || h.p.hasLive(j.id)) {
 			list = append(list, purgedCopy{j, j.id, h.p, h.copyAt})
 		}
