@@ -77,6 +77,9 @@ const (
 	flagLeaseIntact             // the lease of the latest delivery by this node has not run out here
 )
 
+// flagsUnsettled has the flags which say that a job is being copied, handed over or searched for.
+const flagsUnsettled = flagSpreading | flagExternal | flagMoved | flagDraining | flagHandingOver | flagUnlocated | flagWasQueued | flagRepairing
+
 // copiesSize is the size of copies in bytes, and what Used counts for them.
 const copiesSize = 48
 

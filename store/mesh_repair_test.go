@@ -249,6 +249,23 @@ func TestSurplusCopyIsDropped(t *testing.T) {
 	}
 }
 
+// An earlier delivery does not keep a surplus copy at its node.
+func TestSurplusCopyOfADeliveredJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 300))
+	m.pass(10)
+	holder, _ := m.holderAndStranger(id)
+	m.nodes[0].fetch("q", 1)
+	require.True(t, holder.nack(id, nil))
+	m.run(5000)
+	m.lose(0)
+	m.run(10_000)
+	m.connect(0)
+	m.run(10_000)
+	m.requireCopies([]ID{id}, 2)
+}
+
 // No node can take the missing copies. The others look for one more and more rarely. When one comes, it gets them soon.
 func TestNoNodeForLostCopies(t *testing.T) {
 	t.Parallel()

@@ -298,7 +298,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	s.addHolders(h, m.Holders.With(from), fx)
 	c, others := s.slots.copies(h), s.confirmed(h).Without(Self).Minus(s.view.Lost)
 	switch {
-	case j.retry == 0 || others.Len() < int(j.repl) || c.flags&^(flagPresent|flagWide) != 0:
+	case j.retry == 0 || others.Len() < int(j.repl) || c.flags&flagsUnsettled != 0:
 	case j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, c):
 		s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
 		s.drop(now, h, fx)
