@@ -139,9 +139,14 @@ func (c *clients) heldBy(p *proc) (held []*job) {
 // copiesElsewhere returns how many other nodes have a copy of a job.
 func (c *clients) copiesElsewhere(j *job, but *proc) (n int) {
 	for _, p := range c.s.procs {
-		if p != but && p.holds(j) {
-			n++
+		if p == but || !p.alive {
+			continue
 		}
+		p.get(j, func(v *store.Job) {
+			if seeksHolders := j.spec.External && v.State == store.WaitRepl; !seeksHolders {
+				n++
+			}
+		})
 	}
 	return n
 }
