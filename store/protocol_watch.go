@@ -66,11 +66,15 @@ func (s *Shard) Watch(id *ID, fx *Effects) (outcome Outcome, ok bool) {
 	if w == nil {
 		return Lives, false
 	}
-	if w.own = true; !s.askOutcome(id, w, false, fx) {
-		s.dropWatch(id)
-		return Gone, true
+	if s.askOutcome(id, w, false, fx) {
+		w.own = true
+		return Lives, true
 	}
-	return Lives, true
+	if w.own { // other clients have waited before
+		fx.Ended = append(fx.Ended, Ended{ID: *id, Outcome: Gone, Watched: true})
+	}
+	s.dropWatch(id)
+	return Gone, true
 }
 
 // askOutcome asks the other nodes to say how a job ends. It returns false if the job is gone, because there is none to ask.

@@ -272,3 +272,16 @@ func TestWatchOfAMovingJob(t *testing.T) {
 		require.Empty(t, n.ended, "seed %d", seed)
 	}
 }
+
+// A second client finds out at once that a job is gone, because all other nodes are lost by then. The first one hears it too.
+func TestSecondWatchEndsTheFirst(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a := m.nodes[0]
+	id, _ := m.nodes[1].add(m.spec("q", "b", 1, 1, 50))
+	require.Equal(t, Lives, a.watch(id))
+	m.pass(10)
+	m.lose(1)
+	require.Equal(t, Gone, a.watch(id))
+	require.Equal(t, []Ended{{ID: id, Outcome: Gone, Watched: true}}, a.ended)
+}
