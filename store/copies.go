@@ -39,6 +39,11 @@ func (c *copies) gaveToOtherThan(node uint16) bool {
 	return c.gaveTo == severalNodes || c.gaveTo != 0 && uint16(c.gaveTo) != node
 }
 
+// handedOverTo reports whether this node has handed the job over, and last knew it in the queue of a node.
+func (c *copies) handedOverTo(node uint16) bool {
+	return c.handovers > 0 && c.location == locationQueued && c.node == node
+}
+
 // location says where a job is: in the queue of a node, or leased to a consumer of that node. An announcement (QUEUED,
 // LEASED, WORKING) tells other nodes. See "Which node has the job" in PROTOCOL.md.
 type location uint8

@@ -145,3 +145,33 @@ func TestNewHolderIntroducesItself(t *testing.T) {
 	m.pass(10)
 	require.Empty(t, stranger.fetch("q", 1))
 }
+
+// A node adds a job without keeping a copy, and gets it back at once for its own consumer. Its DROPPED crosses the
+// handover, and must not make the giver forget where the job is.
+func TestHandoverCrossesDropped(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a := m.nodes[0]
+	require.Empty(t, a.fetch("q", 1))
+	m.pass(10)
+	sp := m.spec("q", "x", 1, 1, 2)
+	sp.External = true
+	id, _ := a.add(sp)
+	m.run(10_000)
+	require.Equal(t, []string{"queued", "active"}, m.states(id))
+}
+
+// Two nodes have a job in their queues and do not know each other as holders. When one sends the other a copy, they find out.
+func TestCopyMeetsAQueuedJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "x", 2, 2, 2))
+	m.pass(10)
+	b.apply(func(s *Shard) { s.removeHolder(m.now, s.index.Find(&id), 1, &b.fx) })
+	m.pass(3000)
+	require.Equal(t, 2, m.countInState(id, "queued"))
+	b.s.CheckCopies(m.now, Set{}, Set{})
+	m.run(1000)
+	require.Equal(t, 1, m.countInState(id, "queued"))
+}

@@ -204,6 +204,9 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 			s.send(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 			return nil
 		}
+		if j := s.slots.get(h); j.state == Queued && j.retry > 0 { // the sender may not know, and have it in its queue too
+			s.sendQueued(h, SetOf(from), false, fx)
+		}
 	}
 	s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
 	return nil

@@ -177,14 +177,14 @@ func (s *protocol) learnHolders(h uint32, from uint16, named Set, fx *Effects) b
 	return !fresh.Empty()
 }
 
-// hasNone is called when a node says that it holds no copy of a job. asked says that this is the answer to a question:
-// then a copy may still be on its way, from any node. Otherwise one may be on its way if this node has sent several. In
-// both cases the node must hear of the acknowledgement.
-func (s *protocol) hasNone(now int64, h uint32, node uint16, asked bool, fx *Effects) {
+// hasNone is called when a node says that it holds no copy of a job. tooEarly says that one may still be on its way to it,
+// as is the case for any answer to a question. So it is if this node has sent several. Then the node must hear of the
+// acknowledgement.
+func (s *protocol) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *Effects) {
 	s.repair.checkSoon()
 	c := s.slots.copies(h)
 	sentSeveral := c != nil && c.tries > 0 && s.pending(h).Has(node)
-	mayGetCopy := asked || sentSeveral
+	mayGetCopy := tooEarly || sentSeveral
 	if c == nil || s.slots.get(h).state == Acked || !mayGetCopy {
 		s.removeHolder(now, h, node, fx)
 		if s.slots.has(h) && s.slots.get(h).state != Acked { // the others were told that this node would hold a copy
@@ -320,10 +320,12 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	if !s.slots.has(h) {
 		return
 	}
-	if c := s.slots.copies(h); c != nil && m.LogIncomplete {
+	c := s.slots.copies(h)
+	if c != nil && m.LogIncomplete {
 		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
 	}
-	s.hasNone(now, h, from, m.Asked, fx)
+	crossesHandover := c != nil && m.Holders.Empty() && c.handedOverTo(from) // the sender had no copy, but is getting one
+	s.hasNone(now, h, from, m.Asked || crossesHandover, fx)
 	if !s.slots.has(h) {
 		return
 	}
