@@ -249,6 +249,23 @@ func TestSurplusCopyIsDropped(t *testing.T) {
 	}
 }
 
+// A node returns without its jobs, and the question about them or the answer meets a full disk. The copy is still replaced.
+func TestRepairAfterAFullDisk(t *testing.T) {
+	t.Parallel()
+	for full := range 2 {
+		m := newMesh(t, 2)
+		ids := m.addMany(1, 2, 300)
+		m.fail(1)
+		m.nodes[1].start()
+		m.connect(1)
+		m.nodes[full].full = true
+		m.run(150)
+		m.nodes[full].full = false
+		m.run(10_000)
+		m.requireCopies(ids, 2)
+	}
+}
+
 // An earlier delivery does not keep a surplus copy at its node.
 func TestSurplusCopyOfADeliveredJob(t *testing.T) {
 	t.Parallel()

@@ -60,6 +60,7 @@ type meshNode struct {
 	id    NodeID
 	alive bool
 	lost  bool         // it is down for so long that its copies are replaced
+	full  bool         // it has no space for any message
 	added map[ID]error // how the waits of producers ended, by job
 	ended []Ended
 }
@@ -269,6 +270,10 @@ func (n *meshNode) receive(l networkMessage) {
 		e, err := wire.Decode(l.kind, l.data, s.limits.Nodes)
 		require.NoError(n.t, err)
 		num, _ := s.limits.Nodes.Number(n.mesh.nodes[l.from].id)
+		if n.full {
+			s.Refuse(n.mesh.now, num, e.Message, &n.fx)
+			return
+		}
 		switch m := e.Message.(type) {
 		case *wire.Purge: // package node does that, in small steps
 			s.PurgeLater(n.mesh.now, num, m, 0)

@@ -218,9 +218,9 @@ func (s *protocol) askAll(h uint32, living Set, fx *Effects) {
 	s.sendCheck(h, ask, fx)
 }
 
-// sendCheck asks nodes whether they hold a job.
+// sendCheck asks nodes whether they hold a job. Those that cannot be reached, or whose link fails, are asked when they are back.
 func (s *protocol) sendCheck(h uint32, to Set, fx *Effects) {
-	s.send(to.And(s.view.Linked), &wire.CheckCopy{ID: s.slots.get(h).id}, fx)
+	s.send(to.And(s.view.Reachable), &wire.CheckCopy{ID: s.slots.get(h).id}, fx)
 }
 
 // onCheckCopy is called when a holder asks whether this node has a copy.

@@ -118,6 +118,12 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 		s.noteDemand(from, m)
 	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased:
 		s.noteMissed(from)
+	case *wire.CheckCopy:
+		if s.index.Find(&m.ID) == 0 {
+			s.onCheckCopy(now, from, &m.ID, fx)
+		}
+	case *wire.Dropped:
+		s.CheckCopies(now, SetOf(from), Set{})
 	case *wire.Watch:
 		s.onWatch(now, from, &m.ID, fx)
 	case *wire.Ended:

@@ -32,6 +32,7 @@ type testNode struct {
 	receive   func(from store.NodeID, session uint64, typ byte, payload []byte)
 	kinds     uint8  // the highest kind of message that it knows
 	boot      uint64 // how often it was started
+	resets    uint64 // how often the links to it were closed and opened again
 	stopped   bool
 	waiting   int  // bytes in the outboxes of other nodes for this one
 	congested bool // these outboxes are half full
@@ -122,7 +123,7 @@ func (m *testNode) peer(id store.NodeID) *testNode {
 // State implements Links.
 func (m *testNode) State(id store.NodeID) replication.LinkState {
 	o := m.peer(id)
-	return replication.LinkState{Up: !o.stopped, Pong: m.c.now, Session: o.boot, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting}
+	return replication.LinkState{Up: !o.stopped, Pong: m.c.now, Session: o.boot + o.resets, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting}
 }
 
 // Post implements Links.

@@ -100,7 +100,7 @@ type member struct {
 	session     uint64 // of the link to the peer; 0 without a link
 	failedAt    int64  // when it failed, ms; 0: it did not
 	lost        bool   // it failed so long ago that its copies are replaced
-	away        bool   // it could not be reached, or has opened a new link
+	away        bool   // it could not be reached, or one of the two links is new
 }
 
 // sender is a peer that sends messages to this node.

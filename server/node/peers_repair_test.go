@@ -38,3 +38,35 @@ func TestRepairRate(t *testing.T) {
 	require.Greater(t, took, int64((sent-20*size)*1000/rate), "milliseconds; the limit is checked after some jobs")
 	require.Less(t, took, int64(10_000))
 }
+
+// A node returns without its jobs. It gets them back, also if the link to it is in trouble while the others ask.
+func TestRepairOverABadLink(t *testing.T) {
+	t.Parallel()
+	for name, trouble := range map[string]func(c *testCluster, m *testNode){
+		"congested": func(c *testCluster, m *testNode) {
+			m.congested = true
+			c.run(time.Second)
+			m.congested = false
+		},
+		"reset": func(c *testCluster, m *testNode) {
+			for range 20 {
+				c.run(50 * time.Millisecond)
+				c.wire = nil
+			}
+			m.resets++
+		},
+	} {
+		c := newTestCluster(t, 2)
+		c.run(5 * time.Second)
+		n, m := c.nodes[0], c.nodes[1]
+		_, _, err := n.Add(twoCopies(), false, &LogPos{})
+		require.NoError(t, err)
+		c.run(5 * time.Second)
+		m.start(m.ID(), 9)
+		m.Node.SetPeers([]Peer{{ID: n.ID()}})
+		n.updateView()
+		trouble(c, m)
+		c.run(10 * time.Second)
+		require.Equal(t, 1, m.Jobs(), name)
+	}
+}

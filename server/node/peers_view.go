@@ -46,7 +46,7 @@ func (n *Node) readLinks() {
 		m.suspect = now-max(st.Pong, m.timeoutFrom) > timeout
 		known = append(known, m.number)
 		if st.Session != m.session {
-			m.session = st.Session
+			m.session, m.away = st.Session, true
 			p.relinked = append(p.relinked, m.number)
 			p.resumeNeeded.Store(true)
 		}
