@@ -116,6 +116,7 @@ func (l *link) send(data []byte) {
 			l.inFlight -= int64(len(data))
 			return
 		case 2: // it never arrives
+			s.clients.noteLoss(data)
 			l.inFlight -= int64(len(data))
 			return
 		}

@@ -53,7 +53,9 @@ func (s *sim) waitForCopies() {
 			continue
 		}
 		for _, j := range expected {
-			if s.violates("repair", j, lacks(j), why(j)) {
+			unnoticed := lacks(j) && j.checkLostAt > j.lostAt
+			j.unrepaired = j.unrepaired || unnoticed
+			if s.violates("repair", j, lacks(j), why(j), checkLost.when(unnoticed)) {
 				s.fail("repair", j, "%v has too few copies, %d ms after its nodes could make them: %s", j, repairTime, s.describeCopies(j))
 			}
 		}
@@ -61,8 +63,10 @@ func (s *sim) waitForCopies() {
 	}
 }
 
-// No node tells the others of a FLUSHALL.
-const flushedCopy excuse = "copy deleted by FLUSHALL"
+const (
+	flushedCopy excuse = "copy deleted by FLUSHALL" // no node tells the others of that
+	checkLost   excuse = "check of a copy misdelivered"
+)
 
 // alive returns how many nodes run.
 func (s *sim) alive() (n int) {
@@ -74,8 +78,8 @@ func (s *sim) alive() (n int) {
 	return n
 }
 
-// checkNotLast notes which jobs are lost with a node, because they should have one copy only, or lost others in a
-// FLUSHALL.
+// checkNotLast notes which jobs are lost with a node, because they should have one copy only, or lost others without any
+// node hearing of it.
 func (c *clients) checkNotLast(p *proc) {
 	for _, j := range c.heldBy(p) {
 		if c.copiesElsewhere(j, p) > 0 {
@@ -83,7 +87,7 @@ func (c *clients) checkNotLast(p *proc) {
 		}
 		once := false
 		p.get(j, func(v *store.Job) { once = v.Repl < 2 || v.Retry == 0 })
-		if once || j.flushed || j.deleted {
+		if once || j.flushed || j.unrepaired || j.deleted {
 			j.deleted = true
 			c.writeHistory(j, "node %d is lost with the only copy", p.num)
 		}
