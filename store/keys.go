@@ -147,7 +147,7 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 // handOverKey is called before this node forgets a job that it has given to another one. A node that asks both about the key
 // may ask one too early and the other one too late. So for a moment, this one says that it is not settled who has the key.
 func (s *jobTable) handOverKey(now int64, id *ID) {
-	if o := s.keys.byID[*id]; o != nil && o.until == 0 {
+	if o := s.keys.byID[*id]; o != nil && o.until < now+keyHandover {
 		o.until, o.handedOver = now+keyHandover, true
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/wire"
@@ -234,6 +235,42 @@ func TestKeyOfAMovingJob(t *testing.T) {
 		answer = m.nodes[0].addUnique(m.unique("a", 1, 0))
 		m.pass(2000)
 		require.Equal(t, id, answer(), "seed %d", seed)
+	}
+}
+
+// A claim reaches the receiver of an at-most-once job too early, and its giver too late. Whatever else happens to the giver
+// meanwhile, the key does not seem free.
+func TestKeyOfAJobThatHasJustLeft(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		stays     uint32
+		after     int64 // milliseconds from the request for the job
+		meanwhile func(m *mesh, giver *meshNode)
+	}{
+		"its FOR is over": {1, 0, func(*mesh, *meshNode) {}},
+		"it refuses the job": {0, 5, func(m *mesh, giver *meshNode) {
+			m.nodes[2].apply(func(s *Shard) { s.handOverFirst(m.now, s.lookup([]byte("q")), 2, &m.nodes[2].fx) })
+		}},
+		"it leaves": {0, 1, func(m *mesh, giver *meshNode) {
+			giver.apply(func(s *Shard) { s.Drain(m.now, 0, 10, &giver.fx) })
+		}},
+		"it evicts": {0, 1, func(m *mesh, giver *meshNode) {
+			giver.apply(func(s *Shard) { s.Evict(m.now, 10, &giver.fx) })
+		}},
+	} {
+		m := newMesh(t, 3)
+		giver, sp := m.nodes[1], m.unique("a", 1, test.stays)
+		sp.ID, sp.Retry = giver.newID("q", true), 0
+		giver.addUnique(sp)
+		m.pass(2000)
+		m.extraDelay = map[[2]int]int64{{0, 1}: 100}
+		answer := m.nodes[0].addUnique(m.unique("a", 1, 0))
+		m.pass(10)
+		require.Empty(t, m.nodes[2].fetch("q", 1))
+		m.pass(test.after)
+		test.meanwhile(m, giver)
+		m.pass(3000)
+		assert.Equal(t, sp.ID, answer(), name)
 	}
 }
 

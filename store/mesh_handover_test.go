@@ -161,6 +161,20 @@ func TestHandoverCrossesDropped(t *testing.T) {
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 }
 
+// A node begins to leave while an at-most-once job is on its way from it. If the job is refused, it is not lost.
+func TestLeavingNodeWaitsForARefusal(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a := m.nodes[0]
+	id, _ := a.add(m.spec("q", "x", 1, 1, 0))
+	a.apply(func(s *Shard) {
+		s.handOverFirst(m.now, s.lookup([]byte("q")), 1, &a.fx)
+		s.Drain(m.now, 0, 10, &a.fx)
+	})
+	m.pass(10)
+	require.Equal(t, []string{"queued", ""}, m.states(id))
+}
+
 // Two nodes have a job in their queues and do not know each other as holders. When one sends the other a copy, they find out.
 func TestCopyMeetsAQueuedJob(t *testing.T) {
 	t.Parallel()

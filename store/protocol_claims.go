@@ -388,9 +388,9 @@ func (s *protocol) onClaimed(now int64, from uint16, m *wire.Claimed, fx *Effect
 // withKey calls take, which handles a copy from another node, and notes the key of its job before. take may deliver the job
 // or hand it on at once, and then needs the key.
 func (s *protocol) withKey(now int64, m *wire.Copy, fx *Effects, take func() error) error {
-	name, until := keyName{m.Job.Queue, m.Key}, int64(0)
+	name, until, o := keyName{m.Job.Queue, m.Key}, int64(0), s.keys.byID[m.ID]
+	justLeft := o != nil && o.handedOver
 	if m.Key == "" {
-		o := s.keys.byID[m.ID]
 		if o == nil {
 			return take()
 		}
@@ -401,8 +401,13 @@ func (s *protocol) withKey(now int64, m *wire.Copy, fx *Effects, take func() err
 	}
 	s.setKey(&m.ID, name, m.Job.Created/1e6, until, fx)
 	err := take()
-	if !s.lives(&m.ID) {
-		s.endKey(&m.ID, s.index.Find(&m.ID) == 0)
+	if s.lives(&m.ID) {
+		return err
 	}
+	refused := s.index.Find(&m.ID) == 0
+	if refused && justLeft {
+		s.handOverKey(now, &m.ID)
+	}
+	s.endKey(&m.ID, refused)
 	return err
 }

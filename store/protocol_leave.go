@@ -16,6 +16,8 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	switch {
 	case j.state == Acked || j.state == WaitRepl, s.awaited(h) && !s.view.Ending:
 		return
+	case s.handedOver(h): // the answer may say that the job is this node's
+		return
 	case j.retry == 0 && j.flags&flagDelivered != 0:
 		s.drop(now, h, fx)
 		return

@@ -104,7 +104,9 @@ func (s *Shard) Evict(now int64, n int, fx *Effects) int {
 		if !ok {
 			return i
 		}
-		if !s.handedOver(h) {
+		if s.handedOver(h) {
+			s.handOverKey(now, &s.slots.get(h).id)
+		} else {
 			s.end(h, Gone, false, fx)
 		}
 		s.drop(now, h, fx)
