@@ -66,8 +66,8 @@ func TestLimitsDropNothingThatWasAnswered(t *testing.T) {
 
 	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Schedule{Name: []byte("told"), Text: "text", At: r.now}), &r.fx))
 	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Pause{Queue: []byte("told"), State: uint8(PauseIn), At: r.now}), &r.fx))
-	r.s.replayEntry(&Schedule{Name: "logged", Text: "text", At: r.now})
-	r.s.replayEntry(&settings.Queue{Name: "logged", Pause: uint8(PauseIn), PausedAt: r.now})
+	r.s.replayEntry(&Schedule{Name: "logged", Text: "text", At: r.now}, 0)
+	r.s.replayEntry(&settings.Queue{Name: "logged", Pause: uint8(PauseIn), PausedAt: r.now}, 0)
 	for _, name := range []string{"told", "logged"} {
 		require.Equal(t, "text", r.s.ScheduleOf(name).Text)
 		require.Equal(t, PauseIn, Pause(r.s.settings.QueueOf(name).Pause))

@@ -288,7 +288,7 @@ func (s *jobTable) replayKey(r *record) {
 	if o == nil {
 		o = s.newOwner(&r.id, keyName{string(r.queue), r.key})
 	}
-	o.added, o.until = r.added, r.until
+	o.added, o.until = r.noteTime, r.until
 	s.moveKeyRecord(o)
 }
 

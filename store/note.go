@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"encoding/binary"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A note is a record that is not about a job. Version 0.1 knows no notes, but ignores them, because they look like the
@@ -41,6 +43,15 @@ func appendTimedNote(dst []byte, hash uint16, kind byte, at int64) []byte {
 	dst = appendNote(dst, hash, kind)
 	binary.LittleEndian.PutUint64(dst[len(dst)-noteHead+noteTimeAt:], uint64(at))
 	return dst
+}
+
+// timeOfNote reads the time that appendTimedNote wrote.
+func timeOfNote(rec []byte) (int64, error) {
+	at := int64(binary.LittleEndian.Uint64(rec[noteTimeAt:]))
+	if !wire.ValidTime(at) {
+		return 0, wire.Corrupt("a note with the time %d", at)
+	}
+	return at, nil
 }
 
 var noID [len(ID{}) - 2]byte

@@ -86,7 +86,8 @@ type record struct {
 	tail         Side           // of a list
 	token        int64          // of a token, with id
 	key          string         // of a key, with id and queue
-	added, until int64          // of a key
+	until        int64          // of a key
+	noteTime     int64          // of a setting or key; 0: version 0.2 wrote it
 }
 
 // decode decodes a record that RecordHash accepts. Its job and queue alias rec.
@@ -100,6 +101,9 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 				err = wire.Corrupt("a clock of %d bytes", len(rec))
 			}
 		case noteSetting:
+			if r.noteTime, err = timeOfNote(rec); err != nil {
+				return err
+			}
 			r.entry, err = settings.ParseQueue(note)
 		case noteList:
 			if len(note) == 0 || Side(note[0]) != Left && Side(note[0]) != Right {
@@ -118,9 +122,9 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			if len(note) < len(ID{}) {
 				return wire.Corrupt("the key of a job in %d bytes", len(note))
 			}
-			r.id, r.added = ID(note), int64(binary.LittleEndian.Uint64(rec[noteTimeAt:]))
-			if !wire.ValidTime(r.added) {
-				return wire.Corrupt("the key of a job that was added at %d", r.added)
+			r.id = ID(note)
+			if r.noteTime, err = timeOfNote(rec); err != nil {
+				return err
 			}
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:

@@ -39,7 +39,7 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 		s.clock.Clock, s.clock.known = r.clock, true
 		s.moveRecord(&s.clock.recordedIn, segment, clockSize)
 	case noteSetting, noteSchedule:
-		s.replayEntry(r.entry)
+		s.replayEntry(r.entry, r.noteTime)
 	case noteList:
 		s.replayList(&r)
 	case noteToken:
@@ -231,12 +231,10 @@ func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *
 	if pos == 0 && trust.Shift != 0 {
 		s.shift = trust.Shift
 		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
-		for row := range s.settings.All {
-			row.Entry = row.MapTimes(func(ms int64) int64 { return min(max(1, ms+s.shift), maxTime-1) })
-		}
 	}
 	next = s.walk(pos, n, func(h uint32) { s.settleJob(now, h, trust, fx, sum) })
 	if next < 0 {
+		s.settleEntries()
 		s.settleLists()
 		s.settleTokens()
 		s.settleKeys(now)

@@ -102,14 +102,16 @@ func (s *protocol) clearEntries(fx *Effects) {
 	s.expiry.nextAt = 0
 }
 
-// logEntry writes the record of a row.
+// logEntry writes the record of a row. Its purges have times of the log's clock, which version 0.2 expects. The time of the
+// note is that of the latest one as all nodes know it.
 func (s *jobTable) logEntry(row *settings.Row, fx *Effects) {
 	if s.segment == 0 {
 		return
 	}
 	s.moveRecord(&row.Segment, s.segment, entryRecordSize(row.Entry))
 	kind, name := row.Key()
-	fx.Journal.Buf = row.MapTimes(s.logTime).AppendRecord(appendNote(fx.Journal.Buf, Hash16([]byte(name)), entryNotes[kind]))
+	head := appendTimedNote(fx.Journal.Buf, Hash16([]byte(name)), entryNotes[kind], row.LatestPurge())
+	fx.Journal.Buf = row.MapTimes(s.logTime).AppendRecord(head)
 	fx.Journal.end()
 	fx.Journal.Awaited = true
 }
@@ -128,8 +130,30 @@ func (s *jobTable) rewriteEntries(below uint32, fits func(int64) bool, fx *Effec
 	})
 }
 
-func (s *jobTable) replayEntry(e settings.Entry) {
-	s.moveRecord(&s.putEntry(e).Segment, s.segment, entryRecordSize(e))
+// replayEntry reads the record of an entry. latestPurge is the time of its note.
+//
+// Invariant: a purge keeps its time, even if the node's clock was set. With another time it would be a new purge for this
+// node or the others, and delete jobs that were added after it.
+func (s *jobTable) replayEntry(e settings.Entry, latestPurge int64) {
+	if latestPurge != 0 {
+		e = shiftEntry(e, latestPurge-e.LatestPurge())
+	}
+	row := s.putEntry(e)
+	row.InLogTime = latestPurge == 0
+	s.moveRecord(&row.Segment, s.segment, entryRecordSize(e))
+}
+
+// settleEntries converts the times of the entries that version 0.2 has logged, after the log was read.
+func (s *jobTable) settleEntries() {
+	for row := range s.settings.All {
+		if row.InLogTime {
+			row.Entry, row.InLogTime = shiftEntry(row.Entry, s.shift), false
+		}
+	}
+}
+
+func shiftEntry(e settings.Entry, by int64) settings.Entry {
+	return e.MapTimes(func(ms int64) int64 { return min(max(1, ms+by), maxTime-1) })
 }
 
 // Entries that have ended are kept for nodes that have not received them. All times are in milliseconds.

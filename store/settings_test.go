@@ -113,7 +113,7 @@ func TestPurgesOfClasses(t *testing.T) {
 	require.Equal(t, Purgeable, news(t0+101))
 }
 
-// Settings survive a restart, also when the log was written anew. The times of purges follow the clock of the node.
+// Settings survive a restart, also when the log was written anew.
 func TestSettingsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	l := newLoggedShard(t, 1)
@@ -140,9 +140,36 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	l.s.Flush(l.now, 0, 65535, &l.fx) // the jobs are gone, not what is valid for all nodes
 	l.saveRecords()
 	same()
-	fresh, _ := l.restart(Trust{Complete: true, Shift: 5000})
-	require.Equal(t, l.now+5000, fresh.s.settings.QueueOf("purged").Purged[ClassDead])
-	require.Equal(t, l.s.settings.QueueOf("free").PausedAt, fresh.s.settings.QueueOf("free").PausedAt)
+}
+
+// A node restarts twice, and its clock was set each time. An earlier purge does not run again, here or at another node.
+func TestPurgeAfterTheClockWasSet(t *testing.T) {
+	t.Parallel()
+	for _, shift := range []int64{-5000, 5000} {
+		m := newMesh(t, 2)
+		m.purgeAll(0, "q")
+		m.run(1000)
+		ids := []ID{}
+		for _, n := range m.nodes {
+			id, _ := n.add(m.spec("q", "later", 1, 1, 300))
+			ids = append(ids, id)
+		}
+		for i := range int64(2) {
+			restartFromLog(m.nodes[0], Trust{Complete: true, Shift: (i + 1) * shift}, logSnapshot(m.nodes[0])...)
+			m.connect(0)
+			m.run(10_000)
+		}
+		m.requireCopies(ids, 1)
+	}
+}
+
+// Version 0.2 has logged the time of a purge only by the log's clock.
+func TestPurgeInALogOfThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	n := newMesh(t, 1).nodes[0]
+	rec := settings.Purge("q", uint8(Purgeable), t0).AppendRecord(appendNote(nil, Hash16([]byte("q")), noteSetting))
+	restartFromLog(n, Trust{Complete: true, Shift: 5000}, rec)
+	require.EqualValues(t, t0+5000, n.s.settings.QueueOf("q").LatestPurge())
 }
 
 // A node that has left its cluster forgets what was valid there, also after a restart. So it does not tell its next

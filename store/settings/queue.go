@@ -73,7 +73,10 @@ func (q *Queue) Merge(other Entry) (Entry, bool) {
 }
 
 // WrittenAt implements Entry.
-func (q *Queue) WrittenAt() int64 { return max(q.PausedAt, slices.Max(q.Purged[:])) }
+func (q *Queue) WrittenAt() int64 { return max(q.PausedAt, q.LatestPurge()) }
+
+// LatestPurge implements Entry.
+func (q *Queue) LatestPurge() int64 { return slices.Max(q.Purged[:]) }
 
 // Ended implements Entry.
 func (q *Queue) Ended() bool { return q.Pause == 0 }

@@ -56,6 +56,9 @@ func (s *Schedule) Ended() bool { return s.Text == "" }
 // Blank implements Entry.
 func (s *Schedule) Blank() Entry { return &Schedule{Name: s.Name} }
 
+// LatestPurge implements Entry.
+func (s *Schedule) LatestPurge() int64 { return 0 }
+
 // MapTimes implements Entry.
 func (s *Schedule) MapTimes(func(int64) int64) Entry { return s }
 

@@ -27,7 +27,9 @@ type Entry interface {
 	Ended() bool
 	// Blank returns the entry that every other one with the same key wins against.
 	Blank() Entry
-	// MapTimes returns the entry with other values for the times that are compared with those of jobs.
+	// LatestPurge returns the time of the entry's latest purge, in milliseconds; 0 if it has none.
+	LatestPurge() int64
+	// MapTimes returns the entry with other values for the times of its purges.
 	MapTimes(f func(ms int64) int64) Entry
 	// Messages returns what another node must receive to merge the entry.
 	Messages() []wire.Message
@@ -41,7 +43,8 @@ type Entry interface {
 // Row is the place of an entry in the table.
 type Row struct {
 	Entry
-	Segment uint32 // of the log: it has the entry's record, or a later segment does; 0: none
+	Segment   uint32 // of the log: it has the entry's record, or a later segment does; 0: none
+	InLogTime bool   // while the log is read: its purges have times of the log's clock
 }
 
 // rowCost is what each entry takes besides its own fields and strings, in bytes.
