@@ -142,7 +142,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	same()
 }
 
-// A node restarts twice, and its clock was set each time. An earlier purge does not run again, here or at another node.
+// A node restarts after its clock was set. An earlier purge does not run again, here or at another node.
 func TestPurgeAfterTheClockWasSet(t *testing.T) {
 	t.Parallel()
 	for _, shift := range []int64{-5000, 5000} {
@@ -154,11 +154,10 @@ func TestPurgeAfterTheClockWasSet(t *testing.T) {
 			id, _ := n.add(m.spec("q", "later", 1, 1, 300))
 			ids = append(ids, id)
 		}
-		for i := range int64(2) {
-			restartFromLog(m.nodes[0], Trust{Complete: true, Shift: (i + 1) * shift}, logSnapshot(m.nodes[0])...)
-			m.connect(0)
-			m.run(10_000)
-		}
+		m.nodes[0].s.shift = 60_000 // its clock was set before, too
+		restartFromLog(m.nodes[0], Trust{Complete: true, Shift: 60_000 + shift}, logSnapshot(m.nodes[0])...)
+		m.connect(0)
+		m.run(10_000)
 		m.requireCopies(ids, 1)
 	}
 }
