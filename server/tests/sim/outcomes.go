@@ -16,6 +16,7 @@ type jobWaiter struct {
 	p     *proc
 	life  int
 	since int64
+	late  bool // no node had the job any more when the wait began
 	ended bool
 }
 
@@ -24,7 +25,7 @@ func (c *clients) waitJob(p *proc, j *job) {
 	if !j.answered {
 		return // no client knows its id
 	}
-	w := &jobWaiter{j: j, id: j.id, p: p, life: p.boot, since: c.s.now}
+	w := &jobWaiter{j: j, id: j.id, p: p, life: p.boot, since: c.s.now, late: !c.lives(j)}
 	c.jobWaiters = append(c.jobWaiters, w)
 	c.writeHistory(j, "node %d runs WAITJOB", p.num)
 	switch outcome, ok := p.node.Watch(&w.id); {
@@ -90,13 +91,13 @@ func (w *jobWaiter) fault(kinds fault) excuse {
 // lostHolder returns a fault that may have lasted so long that the node of a waiting client counts a holder as lost.
 func (w *jobWaiter) lostHolder() excuse { return w.fault(nodeDown | frozen | cutLink) }
 
-// lacksAnswer returns a fault of any node if the id that a client waits for may have ended before the ACKJOB: by a fault, its
-// TTL, a deletion or a move. Then the answer is that no node knows it, which needs all of them.
+// lacksAnswer returns a fault of any node if the id that a client waits for may have ended before the ACKJOB: before the wait,
+// or by a fault, its TTL, a deletion or a move. Then the answer is that no node knows it, which needs all of them.
 func (w *jobWaiter) lacksAnswer() excuse {
 	s, j := w.p.s, w.j
 	expired := j.acked+s.clockSkew()+second > j.expires
 	destroyed := j.orphanAck && s.faultAtHolder(j, erasing, j.added) != ""
-	return s.faultAmong(s.procs, anyFault|restarting|leaving, w.since).when(destroyed || expired || j.deleted || j.movedAt > 0)
+	return s.faultAmong(s.procs, anyFault|restarting|leaving, w.since).when(w.late || destroyed || expired || j.deleted || j.movedAt > 0)
 }
 
 // watchJobWaiters checks each second that no client still waits for a job that was acknowledged since. A fault may cost it the
