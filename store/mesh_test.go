@@ -55,14 +55,15 @@ type mesh struct {
 
 type meshNode struct {
 	*testShard
-	mesh  *mesh
-	num   int
-	id    NodeID
-	alive bool
-	lost  bool         // it is down for so long that its copies are replaced
-	full  bool         // it has no space for any message
-	added map[ID]error // how the waits of producers ended, by job
-	ended []Ended
+	mesh    *mesh
+	num     int
+	id      NodeID
+	alive   bool
+	lost    bool         // it is down for so long that its copies are replaced
+	full    bool         // it has no space for any message
+	emptyAt int64        // when it started without jobs
+	added   map[ID]error // how the waits of producers ended, by job
+	ended   []Ended
 }
 
 type networkMessage struct {
@@ -276,7 +277,7 @@ func (n *meshNode) receive(l networkMessage) {
 		}
 		switch m := e.Message.(type) {
 		case *wire.Purge: // package node does that, in small steps
-			s.PurgeLater(n.mesh.now, num, m, 0)
+			s.PurgeLater(n.mesh.now, num, m, n.emptyAt)
 			for s.purges.Len() > 0 {
 				s.ContinuePurges(n.mesh.now, 7, &n.fx)
 			}

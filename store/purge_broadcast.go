@@ -17,7 +17,7 @@ import (
 // until, in milliseconds. Call NotePurge when this node has done it.
 func (s *Shard) PurgeElsewhere(name []byte, which Classes, until int64, fx *Effects) {
 	s.createAfter(until)
-	s.sendEntry(s.view.Known, settings.Purge(string(name), uint8(which), until), fx)
+	s.sendAfterLog(s.view.Known, &wire.Purge{Queue: name, Classes: uint8(which), Until: until, Fresh: true}, fx)
 }
 
 // NotePurge notes that this node has done a QPURGE that is valid for all nodes.
@@ -32,7 +32,7 @@ func purgeCost(key string) int64 { return named.EntryCost + 112 + 2*memory.Strin
 
 // PurgeLater notes a QPURGE that is valid for all nodes; ContinuePurges does it. It deletes only jobs that this node
 // knows now and that were created before the command. Jobs that are added later stay, unless the clocks of the nodes
-// differ. A purge from before emptyAt, when this node started without jobs, deletes nothing.
+// differ. A repeated purge from before emptyAt, when this node started without jobs, deletes nothing.
 func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64) {
 	which := Classes(m.Classes & s.settings.QueueOf(string(m.Queue)).PurgedBefore(m.Until))
 	if which == 0 && planted.Is(planted.GreedyPurge) {
@@ -50,7 +50,7 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 		s.account(&s.usage.Other, purgeCost(key))
 	}
 	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Until}
-	if m.Until >= emptyAt {
+	if m.Fresh || m.Until >= emptyAt {
 		p.CreatedUntil = min(s.Newest(min(now, m.Until), false), m.Until*1e6+999_999) // the end of that millisecond
 	}
 	s.purges.Set(key, p)

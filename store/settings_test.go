@@ -142,6 +142,18 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	same()
 }
 
+// A node has just started without jobs, and its clock is ahead. It does not take a new purge for one from before its start.
+func TestPurgeSoonAfterAStart(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[1].add(m.spec("q", "old", 1, 1, 300))
+	m.pass(60_000)
+	m.nodes[1].emptyAt = m.now + 1000
+	m.purgeAll(0, "q")
+	m.pass(10)
+	require.Equal(t, []string{"", ""}, m.states(id))
+}
+
 // A node restarts after its clock was set. An earlier purge does not run again, here or at another node.
 func TestPurgeAfterTheClockWasSet(t *testing.T) {
 	t.Parallel()

@@ -140,7 +140,7 @@ func (p *packet) unpack() Message {
 		if p.has(purgeResend) {
 			return &Resend{}
 		}
-		return &Purge{Queue: p.name, Classes: uint8(p.amount), Until: p.time}
+		return &Purge{Queue: p.name, Classes: uint8(p.amount), Until: p.time, Fresh: p.has(purgeFresh)}
 	case KindSchedule:
 		return &Schedule{Name: p.name, Text: p.text, At: p.time, LastRun: p.stamp, Runs: p.number}
 	case KindClaim:

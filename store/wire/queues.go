@@ -33,10 +33,13 @@ type Purge struct {
 	Queue   []byte
 	Classes uint8 // a store.Classes
 	Until   int64 // milliseconds: jobs that were created later stay
+	Fresh   bool  // the sender has just got the command; otherwise it repeats an entry of the table
 }
 
+const purgeFresh = 1 << 0
+
 func (m *Purge) pack() packet {
-	return packet{kind: KindPurge, name: m.Queue, amount: uint32(m.Classes), time: m.Until}
+	return packet{kind: KindPurge, name: m.Queue, amount: uint32(m.Classes), time: m.Until, flags: bit(m.Fresh, purgeFresh)}
 }
 
 // Schedule has the definition and the last run of a schedule.

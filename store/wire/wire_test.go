@@ -62,6 +62,7 @@ func examples() []Message {
 		&Claimed{ID: id, Ended: third, Freed: true}, &Claimed{ID: id, Busy: true},
 		&Lookup{ID: id, Round: 36}, &Found{ID: id, Round: 36, Known: true, Queue: queue},
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
+		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},
 	}
 }
 
