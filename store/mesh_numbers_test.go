@@ -80,6 +80,8 @@ func TestNumbersAfterARestart(t *testing.T) {
 	require.Zero(t, m.countInState(id, "queued"))
 	m.pass(1_500)
 	require.Equal(t, []string{"queued", "active", "active"}, m.states(id))
+	m.pass(11_000)
+	require.Equal(t, []string{"queued", "active", "active"}, m.states(id))
 	require.Greater(t, c.number, known, "it was asked and has answered")
 	require.Equal(t, c.number, m.copiesAt(id, 1).number)
 
@@ -235,4 +237,22 @@ func TestAnswerWithALowNumber(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The node that has a job loses its numbers in a restart, and queues the job when the lease ends. The other holder believes it,
+// and does not ask again while the next consumer has the job.
+func TestQueuedWithALowNumber(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	id, _ := a.add(m.spec("q", "x", 2, 2, 10))
+	m.pass(10)
+	a.take("q")
+	m.pass(10)
+	b.s.slots.copies(b.s.index.Find(&id)).number = 100
+	m.pass(10_100)
+	require.Equal(t, []string{"queued", "active"}, m.states(id))
+	m.sent = map[wire.Kind]int{}
+	m.pass(5000)
+	require.Zero(t, m.sent[wire.KindWillQueue])
 }

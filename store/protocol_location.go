@@ -357,7 +357,8 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	}
 	until := min(now+left, maxTime-4*askOneBefore)
 	stale := !force && !s.isNewer(h, a)
-	if senderHasLease := a.firstHand() && a.kind == locationLeased; stale && senderHasLease && j.retry > 0 && c.node != Self {
+	senderHasJob := a.firstHand() && (a.kind == locationLeased || a.Node == c.node)
+	if stale && senderHasJob && j.retry > 0 && c.node != Self {
 		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
 		s.reschedule(h, func() { j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter()) })
 	}
