@@ -189,3 +189,18 @@ func TestCopyMeetsAQueuedJob(t *testing.T) {
 	m.run(1000)
 	require.Equal(t, 1, m.countInState(id, "queued"))
 }
+
+// A node refuses a job, and its giver has queued the job again by then. The giver does not count that node as a copy.
+func TestLateRefusalIsNoCopy(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a := m.nodes[0]
+	id, _ := a.add(m.spec("q", "x", 1, 1, 60))
+	a.apply(func(s *Shard) {
+		s.handOverFirst(m.now, s.lookup([]byte("q")), 1, &a.fx)
+		require.True(t, s.Enqueue(m.now, &id, &a.fx))
+	})
+	m.pass(10)
+	require.Equal(t, []string{"queued", ""}, m.states(id))
+	require.Equal(t, SetOf(Self), a.s.confirmed(a.s.index.Find(&id)))
+}

@@ -64,11 +64,14 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 		return
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if c == nil || c.handovers != m.Handover || j.state != Active {
+	if c == nil || j.state == Acked {
 		return
 	}
 	moved, stillThere := c.flags&flagMoved != 0, c.location == locationQueued && c.node == from
-	if !moved && !stillThere {
+	if latest := c.handovers == m.Handover && j.state == Active && (moved || stillThere); !latest {
+		if j.retry > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
+			s.hasNone(now, h, from, true, fx)
+		}
 		return
 	}
 	if s.view.Ending {
