@@ -91,11 +91,11 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 }
 
 // failed returns how many deliveries of a job may have failed by now: those whose lease has ended, and those before the
-// last NACK.
+// last NACK. A late NACK without a token also ends a delivery that another node makes before it hears of it.
 func (c *clients) failed(j *job) (n int) {
 	for _, id := range j.ids() {
 		for _, at := range c.deliveredAt[id] {
-			if at+j.retry <= c.s.now+second || at <= j.nacked {
+			if at+j.retry <= c.s.now+second || at <= j.nacked || j.faults.since(lateNack, at) != "" {
 				n++
 			}
 		}
