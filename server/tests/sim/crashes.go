@@ -101,6 +101,7 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	s := n.s
 	var held []*job
 	if !p.logged {
+		p.emptiedAt = s.now
 		s.clients.noteUntoldMoves(p)
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
 			if j := s.clients.byID[v.ID]; j != nil {

@@ -70,7 +70,8 @@ func (c *clients) checkPurged(by *proc, began int64, doomed []purgedCopy) {
 			return false
 		}
 		stays := d.at.hasLive(d.id) && d.j.holder(d.at).copyAt == d.copyAt
-		lost := cmp.Or(s.faultAmong(both, dataLoss|unsyncedLoss|forgotten, began), c.lostEntry(d.at, began))
+		lost := cmp.Or(s.faultAmong(both, dataLoss|unsyncedLoss|forgotten, began), c.lostEntry(d.at, began),
+			stoppedWithoutLog.when(by.emptiedAt >= began && s.faultAmong(both, delaying|fullDisk, began) != ""))
 		if s.violates("purged", d.j, stays, lost) {
 			s.fail("purged", d.j, "node %d still has %v, %d ms after QPURGE at node %d", d.at.num, d.j, s.now-began, by.num)
 		}
@@ -80,6 +81,9 @@ func (c *clients) checkPurged(by *proc, began int64, doomed []purgedCopy) {
 		s.in(second, func() { c.checkPurged(by, began, doomed) })
 	}
 }
+
+// A node without a log forgets its purges when it stops, also those that a fault has kept it from passing on.
+const stoppedWithoutLog excuse = "stopped without a log"
 
 // lostEntry returns an excuse if the network has lost or reordered a message without a job on its way to a node, since a time.
 func (c *clients) lostEntry(to *proc, since int64) excuse {
