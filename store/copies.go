@@ -40,9 +40,7 @@ func (c *copies) gaveToOtherThan(node uint16) bool {
 }
 
 // handedOverTo reports whether this node has handed the job over, and last knew it in the queue of a node.
-func (c *copies) handedOverTo(node uint16) bool {
-	return c.handovers > 0 && c.location == locationQueued && c.node == node
-}
+func (c *copies) handedOverTo(node uint16) bool { return c.handovers > 0 && c.queuedAt(node) }
 
 // location says where a job is: in the queue of a node, or leased to a consumer of that node. An announcement (QUEUED,
 // LEASED, WORKING) tells other nodes. See "Which node has the job" in PROTOCOL.md.
@@ -270,6 +268,9 @@ func (c *copies) leased(j *slot, now int64) bool {
 
 // leasedAt reports whether the latest announcement says that a consumer of a node has the job.
 func (c *copies) leasedAt(node uint16) bool { return c.location == locationLeased && c.node == node }
+
+// queuedAt reports whether the latest announcement says that the job is in the queue of a node.
+func (c *copies) queuedAt(node uint16) bool { return c.location == locationQueued && c.node == node }
 
 // waitsForAnswer reports whether this node has asked others about the job and has no answer yet.
 func (c *copies) waitsForAnswer() bool { return c.asked != askedNobody && c.asked != askNever }

@@ -67,7 +67,7 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 	if c == nil || j.state == Acked {
 		return
 	}
-	moved, stillThere := c.flags&flagMoved != 0, c.location == locationQueued && c.node == from
+	moved, stillThere := c.flags&flagMoved != 0, c.queuedAt(from)
 	if latest := c.handovers == m.Handover && j.state == Active && (moved || stillThere); !latest {
 		if j.retry > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
 			s.hasNone(now, h, from, true, fx)
