@@ -6,7 +6,7 @@
 //   - plan.go: can a job have its copies?
 //   - frame.go, link_hello.go: the format of frames, and how nodes introduce themselves
 //   - links.go, link_state.go: what callers use
-//   - link_peer.go, link_ping.go, link_out.go: links to other nodes, which send
+//   - link_peer.go, link_ping.go, link_out.go, link_refused.go: links to other nodes, which send
 //   - link_in.go, frame_reader.go: links from other nodes, which receive
 //   - outbox.go, outbox_lane.go, outbox_state.go, outbox_conn.go: what waits to be sent to a node
 //   - node_index.go: short numbers for node ids

@@ -225,7 +225,7 @@ func (in *inboundLink) deliverFrames() (err error) {
 			in.pong = AppendFrame(in.pong[:0], typePong, func(dst []byte) []byte { return append(dst, f.payload...) })
 			err = in.write(in.pong)
 		case f.typ == typeClose:
-			err = fmt.Errorf("the other node says: %.256q", f.payload)
+			err = closeError(f.payload)
 		case f.typ == typeHello, f.typ == typePong:
 			err = fmt.Errorf("a frame of type %d from who dialled", f.typ)
 		}

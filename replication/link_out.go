@@ -85,7 +85,7 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 		err = self.checkPeer(&other)
 	}
 	if err == nil && other.ID != p.id {
-		err = fmt.Errorf("found node %x, not %x", other.ID, p.id)
+		err = otherNodeError{fmt.Errorf("found node %x, not %x", other.ID, p.id)}
 	}
 	if errors.Is(err, admission.ErrOutdated) {
 		p.links.lines.SayOutdated(logSource(p.id), hexID(other.ID), nc.RemoteAddr().String())
@@ -117,7 +117,7 @@ func (l *Links) readHelloFrame(r *frameReader) (frame, error) {
 		case typeHello:
 			return f, nil
 		case typeClose:
-			return f, fmt.Errorf("the other node says: %.256q", f.payload)
+			return f, closeError(f.payload)
 		}
 		return f, fmt.Errorf("a frame of type %d in place of a hello", f.typ)
 	}
@@ -234,7 +234,7 @@ func (k *link) readReplies() error {
 				return err
 			}
 		case typeClose:
-			return fmt.Errorf("the other node says: %.256q", f.payload)
+			return closeError(f.payload)
 		case typeRenew:
 			k.out.retireConn()
 		case typeHello, typePing:

@@ -44,7 +44,11 @@ func TestDiallerRefuses(t *testing.T) {
 				require.Contains(t, log.String(), c.says)
 				require.Equal(t, 1, strings.Count(log.String(), "\n"), "%s", log.String())
 				require.GreaterOrEqual(t, n.dialled(), 3)
-				require.Equal(t, 1, a.changes, "it is silent")
+				if name == "another id" {
+					require.Equal(t, 2, a.changes, "it is refused, and silent")
+				} else {
+					require.Equal(t, 1, a.changes, "it is silent")
+				}
 			})
 		})
 	}

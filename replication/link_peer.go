@@ -18,7 +18,7 @@ const (
 	// again at minBackoff after a link that lasted for steadyAfter. Two dials are always at least minBackoff/2 apart.
 	minBackoff  = 50 * time.Millisecond
 	maxBackoff  = time.Second
-	steadyAfter = 5 * time.Second
+	steadyAfter = 250 * time.Millisecond
 
 	// If the peer has a new address, a dial that began more than staleDial ago is cancelled.
 	staleDial = time.Second
@@ -34,6 +34,7 @@ type peer struct {
 	stop         context.CancelFunc
 	dialRequests chan struct{}        // capacity 1; asks run to dial now
 	link         atomic.Pointer[link] // nil if there is no established link
+	refused      atomic.Bool          // see LinkState.Refused
 
 	mu              sync.Mutex
 	unansweredSince int64     // ms: oldest ping or dial without an answer, 0 if there is none
@@ -105,6 +106,7 @@ func (p *peer) connect() time.Duration {
 	out := newOutbox(int64(p.links.o.OutboxBytes), p.links.o.Now)
 	out.onFail = cancel // if the outbox has failed, a dial for it is useless
 	k, err := p.dial(ctx, out, handshakeTime)
+	p.recordDial(err)
 	if err != nil {
 		if p.ctx.Err() == nil && !errors.Is(err, admission.ErrOutdated) { // that has its own line
 			p.links.lines.Say(slog.LevelInfo, logSource(p.id), "cannot link to a node", "node", hexID(p.id), "error", err)

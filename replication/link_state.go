@@ -17,6 +17,10 @@ type LinkState struct {
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
 	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
 
+	// Refused says that the peer's process is gone: the latest dial was refused, or another node answered. It is
+	// false while a link is up, and after a dial that failed in another way.
+	Refused bool
+
 	MemoryUsed, MemoryMax int64 // bytes, from the peer's last ping; MemoryMax is 0 if there is no limit or the peer has not reported it
 }
 
@@ -31,6 +35,8 @@ func (l *Links) State(id store.NodeID) LinkState {
 	p.mu.Unlock()
 	if k := p.link.Load(); k != nil {
 		s.Up, s.Session, s.Outbox, s.Boot, s.Kinds = true, k.session, int(k.out.size()), k.boot, k.kinds
+	} else {
+		s.Refused = p.refused.Load()
 	}
 	return s
 }

@@ -32,7 +32,7 @@ type Options struct {
 	// Self returns how the node introduces itself. Kinds must be set. If Versions is empty, only Version is spoken.
 	// Session is overwritten.
 	Self func() Hello
-	// Dial connects to a node. It returns when ctx ends, at the latest.
+	// Dial connects to a node. It returns when ctx ends, at the latest. See also ErrNoAddress.
 	Dial func(ctx context.Context, id store.NodeID) (net.Conn, error)
 	// Heard is called when a node has introduced itself on an inbound link, before the first Receive from this link.
 	// The node may not be a peer.
@@ -41,8 +41,8 @@ type Options struct {
 	// in the order in which they were sent. payload is valid only until Receive returns. session identifies the
 	// connection: it is the LinkState.Session at the peer.
 	Receive func(from store.NodeID, session uint64, typ byte, payload []byte)
-	// Changed is called when an outbound link was opened or closed, when a peer was silent for Timeout, and when a
-	// silent peer answers again. It must not block.
+	// Changed is called when an outbound link was opened or closed, when a peer was silent for Timeout, when a
+	// silent peer answers again, and when LinkState.Refused changes. It must not block.
 	Changed func()
 	// Now returns milliseconds of a monotonic clock, more than 0. Post calls it, so it must not take locks that
 	// callers of Post hold.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster"
+	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
@@ -94,7 +95,7 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 func (b *Broker) bus(cfg *config.Config) *node.Bus {
 	return &node.Bus{
 		Name:      cfg.ClusterName,
-		Dial:      func(ctx context.Context, id string) (net.Conn, error) { return b.Cluster.Dial(ctx, id) },
+		Dial:      b.dialPeer,
 		Heard:     func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
 		Published: func(channel, message []byte) { b.publishHere(channel, message) },
 		Address:   b.busAddress,
@@ -131,4 +132,13 @@ func (b *Broker) SetLeaving(on bool) error {
 	b.Log.Info("leaving the cluster", "leaving", on)
 	b.Clients.WakeAll()
 	return nil
+}
+
+// dialPeer opens a link to a member of the cluster.
+func (b *Broker) dialPeer(ctx context.Context, id string) (net.Conn, error) {
+	nc, err := b.Cluster.Dial(ctx, id)
+	if errors.Is(err, cluster.ErrUnknown) {
+		err = replication.ErrNoAddress
+	}
+	return nc, err
 }

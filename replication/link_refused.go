@@ -1,0 +1,42 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"syscall"
+)
+
+// ErrNoAddress is what Options.Dial returns, possibly wrapped, if it did not try to connect. Such a dial says nothing
+// about the peer.
+var ErrNoAddress = errors.New("the node has no address")
+
+// otherNodeError says that the peer's address answers as another node.
+type otherNodeError struct{ error }
+
+// closeError is the reason that the other side gave for closing a connection.
+type closeError string
+
+func (e closeError) Error() string { return fmt.Sprintf("the other node says: %.256q", string(e)) }
+
+// isRefusal reports whether the error of a dial proves that the peer's process is not at its address.
+func isRefusal(err error) bool {
+	var reason closeError
+	if errors.As(err, &reason) { // the texts are those of checkPeer, in all released versions
+		return strings.HasPrefix(string(reason), "it looks for node ") || reason == "this node met itself"
+	}
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &otherNodeError{})
+}
+
+// recordDial notes how a dial has ended; see LinkState.Refused. A dial that was cancelled or never began changes
+// nothing.
+func (p *peer) recordDial(err error) {
+	if errors.Is(err, ErrNoAddress) || errors.Is(err, context.Canceled) {
+		return
+	}
+	refused := isRefusal(err)
+	if p.refused.Swap(refused) != refused && err != nil { // a new link calls Changed itself
+		p.links.o.Changed()
+	}
+}

@@ -1,0 +1,86 @@
+package replication
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store"
+)
+
+func TestRefusedFollowsTheLatestDial(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := &testNet{}
+		var failure atomic.Pointer[error]
+		b := n.add(t, 2, nil)
+		a := n.add(t, 1, func(o *Options) {
+			o.Timeout = func() time.Duration { return time.Hour }
+			o.Dial = func(ctx context.Context, id store.NodeID) (net.Conn, error) {
+				if err := failure.Load(); err != nil {
+					return nil, fmt.Errorf("dial: %w", *err)
+				}
+				return n.dial(ctx, id)
+			}
+		})
+		a.links.SetPeers([]store.NodeID{b.id})
+		b.links.SetPeers([]store.NodeID{a.id})
+		time.Sleep(time.Second)
+		require.False(t, a.links.State(b.id).Refused)
+
+		var refused error = &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+		failure.Store(&refused)
+		b.links.Close()
+		time.Sleep(minBackoff)
+		synctest.Wait()
+		require.True(t, a.links.State(b.id).Refused, "right after the link dropped")
+
+		for _, step := range []struct {
+			err     error
+			refused bool
+			changes int
+		}{
+			{refused, true, 0}, {ErrNoAddress, true, 0}, {context.DeadlineExceeded, false, 1}, {ErrNoAddress, false, 0},
+			{refused, true, 1}, {syscall.EHOSTUNREACH, false, 1}, {refused, true, 1},
+		} {
+			before := a.changed()
+			failure.Store(&step.err)
+			time.Sleep(2 * maxBackoff)
+			require.Equal(t, step.refused, a.links.State(b.id).Refused, step.err)
+			require.Equal(t, step.changes, a.changed()-before, step.err)
+		}
+
+		n.add(t, 2, nil).links.SetPeers([]store.NodeID{a.id})
+		failure.Store(nil)
+		time.Sleep(2 * maxBackoff)
+		require.True(t, a.links.State(b.id).Up)
+		require.False(t, a.links.State(b.id).Refused)
+	})
+}
+
+func TestAnotherNodeAtTheAddressIsARefusal(t *testing.T) {
+	t.Parallel()
+	for name, other := range map[string]byte{"a third node": 3, "the dialling node": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				n := &testNet{}
+				n.add(t, 3, nil)
+				a := n.add(t, 1, func(o *Options) {
+					o.Dial = func(ctx context.Context, _ store.NodeID) (net.Conn, error) { return n.dial(ctx, nodeID(other)) }
+				})
+				a.links.SetPeers([]store.NodeID{nodeID(2)})
+				time.Sleep(time.Second)
+				require.True(t, a.links.State(nodeID(2)).Refused)
+			})
+		})
+	}
+}
