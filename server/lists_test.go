@@ -213,6 +213,18 @@ func TestPushToAFullNode(t *testing.T) {
 	require.Equal(t, []any{int64(1), int64(1)}, transact(t, c, "LLEN q", "DEL q"), "consumers can make room")
 }
 
+// Workers that move each element to a list of their own can empty a node whose memory is full.
+func TestMoveAtAFullNode(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	c.Do("RPUSH", "q", "a", "b", "c", strings.Repeat("x", 2<<20))
+	c.Do("CONFIG", "SET", "maxmemory", "1mb")
+	require.Contains(t, c.Do("RPUSH", "q", "x"), "-OOM")
+	require.Equal(t, "$1\r\na\r\n", c.Do("LMOVE", "q", "mine", "LEFT", "LEFT"))
+	require.Equal(t, "$1\r\nb\r\n", c.Do("BLMOVE", "q", "mine", "LEFT", "LEFT", "0"))
+	require.Equal(t, []any{"c"}, transact(t, c, "LMOVE q mine LEFT LEFT"))
+}
+
 // A worker that waits for an element of a list that cannot take it gets the error, and the next worker gets the element.
 func TestBlockedMoveIsRefused(t *testing.T) {
 	t.Parallel()

@@ -59,3 +59,6 @@ const partReserve = 64 << 10
 
 // mayGrow reports whether a command may add to a part of Usage that has so many bytes.
 func (s *jobTable) mayGrow(part int64) bool { return s.pressure < MemoryExceeded || part < partReserve }
+
+// MayName reports whether there is memory for a command that adds no job to use a queue.
+func (s *Shard) MayName(name []byte) bool { return s.mayName(name) }

@@ -51,6 +51,13 @@ func (n *Node) HasMemory(g Growth) bool {
 	return fits && n.MemoryLevel() == 0
 }
 
+// movesWhenFull is how many acknowledged jobs a node without memory may have, and still move elements.
+const movesWhenFull = 10_000
+
+// MovesWhenFull reports whether the node moves elements although its memory is full. A move adds no element, but the
+// old id stays as an acknowledged job until all holders know. That is long if one of them is down.
+func (n *Node) MovesWhenFull() bool { return n.Counts().Jobs[ClassAcked] < movesWhenFull }
+
 // Push adds jobs to one end of a list: all of them, or none if there is an error. It returns the length of the list, and
 // for how many jobs the producer must wait. The owner of a Hold checks HasMemory itself, once for all its pushes.
 func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
@@ -179,7 +186,9 @@ func (n *Node) Move(m *store.Move, look func(*store.Job), logged *LogPos) (moved
 	m.NewID = func(ttl uint32, atMostOnce bool) store.ID { return n.newID(hash, ttl, atMostOnce) }
 	var refused error
 	err = n.changeTwo(n.byQueue(m.From), n.byHash(hash), n.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
-		moved, refused = store.MoveJob(now, from, to, m, look, fx)
+		if refused = ErrNoMemory; to.MayName(m.To) {
+			moved, refused = store.MoveJob(now, from, to, m, look, fx)
+		}
 	})
 	return moved, firstError(err, refused)
 }

@@ -60,6 +60,8 @@ type state struct {
 	handOver handOver
 	stats    *stats.Cluster
 	lookups  lookups
+
+	handoverReserve handoverReserve
 }
 
 // New makes a node without jobs. Call OpenLog next if the node has a log, then Start.

@@ -107,23 +107,46 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 
 // applyMessage lets a shard receive a message, or refuse it if the node has no space for what it asks.
 func (n *Node) applyMessage(sh *shard, from uint16, e wire.Envelope) {
-	need, ok := n.spaceFor(e.Message)
-	ok = ok && n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-		_ = s.Receive(now, from, e, fx) // the shard itself tells the sender if it does not take a job
-	}) == nil
-	if !ok {
+	if !n.takeMessage(sh, from, e) {
 		n.applyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.Refuse(now, from, e.Message, fx) })
 	}
 }
 
-// spaceFor returns what a message may write to the log. ok is false if this node leaves, or has no memory for it.
+// takeMessage lets a shard receive a message. It returns false if the node has no space for what it asks.
+func (n *Node) takeMessage(sh *shard, from uint16, e wire.Envelope) (taken bool) {
+	switch m := e.Message.(type) {
+	case *wire.ReplJob:
+		if !n.Leaving() && n.MemoryLevel() == 0 {
+			taken, _ = n.receiveCopy(sh, from, e, forCopy(&m.Copy), false)
+		}
+		return taken
+	case *wire.YourJob:
+		return n.takeHandover(sh, from, e, m)
+	}
+	need, ok := n.spaceFor(e.Message)
+	return ok && n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { _ = s.Receive(now, from, e, fx) }) == nil
+}
+
+// receiveCopy lets a shard receive a message that brings a job: with onlyHeld, only if the shard has that job already.
+// An error says that the log has no space.
+//
+// Invariant: no job arrives after the node has begun to leave. Only the shard's lock makes that certain.
+func (n *Node) receiveCopy(sh *shard, from uint16, e wire.Envelope, need reservation, onlyHeld bool) (taken bool, err error) {
+	err = n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if taken = !n.Leaving(); taken && onlyHeld {
+			_, taken = s.Get(&e.ID)
+		}
+		if taken {
+			_ = s.Receive(now, from, e, fx) // the shard itself tells the sender if it does not take the job
+		}
+	})
+	return taken, err
+}
+
+// spaceFor returns what a message without a job may write to the log. ok is false if this node has no memory for it.
 func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 	need, ok = forJobs(1), true
 	switch m := message.(type) {
-	case *wire.ReplJob:
-		return n.spaceForCopy(&m.Copy)
-	case *wire.YourJob:
-		return n.spaceForCopy(&m.Copy)
 	case *wire.NeedJobs:
 		need = forJobs(store.MostGiven)
 	case *wire.Pause:
@@ -143,8 +166,9 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 	return need, ok
 }
 
-func (n *Node) spaceForCopy(c *wire.Copy) (need reservation, ok bool) {
-	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize, aof.Ordinary}, !n.Leaving() && n.MemoryLevel() == 0
+// forCopy returns the reservation for a job that a peer sends.
+func forCopy(c *wire.Copy) reservation {
+	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize, aof.Ordinary}
 }
 
 func reasonSize(a *store.Attributes) int {

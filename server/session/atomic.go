@@ -116,7 +116,7 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 			}
 		}
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
-		span.denyOOM = span.denyOOM || cmd.Flags&catalog.DenyOOM != 0
+		span.denyOOM = span.denyOOM || s.needsMemory(cmd)
 		if cmd.Lists == PushesToList || cmd.Lists == MovesToList {
 			span.targets = append(span.targets, nameIn(database, names[len(names)-1]))
 		}

@@ -119,7 +119,7 @@ func fullName(cmd *Command, args [][]byte) string {
 // run executes an admitted command.
 func (s *Session) run(cmd *Command, args [][]byte) {
 	checked := s.InExec && cmd.Lists != NoLists // EXEC has decided for all its list commands
-	if !checked && s.memoryFull() && cmd.Flags&catalog.DenyOOM != 0 {
+	if !checked && s.memoryFull() && s.needsMemory(cmd) {
 		s.Fail(errOOM)
 		return
 	}
@@ -146,6 +146,15 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 
 // memoryFull reports whether memory is full, although everything that may go was evicted.
 func (s *Session) memoryFull() bool { return s.Node.MemoryLevel() >= 2 && !s.Node.EvictDelivered() }
+
+// needsMemory reports whether a command is refused when memory is full. Unlike in Redis, moves between lists go on,
+// because consumers empty a list with them.
+func (s *Session) needsMemory(cmd *Command) bool {
+	if cmd.Lists == MovesToList {
+		return s.Node.MemoryLevel() >= 2 && !s.Node.MovesWhenFull()
+	}
+	return cmd.Flags&catalog.DenyOOM != 0
+}
 
 // Fail replies with an error.
 func (s *Session) Fail(err error) {
