@@ -99,11 +99,12 @@ func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 
 // takeNext takes the job out of a queue's order that a consumer gets next. side is the end of the list from which it
 // takes. It is 0 for GETJOB, which takes from the same end as the consumers of the list.
-func (s *jobTable) takeNext(q *queue, side Side, fx *Effects) (h uint32) {
+func (s *protocol) takeNext(q *queue, side Side, fx *Effects) (h uint32) {
 	if s.takesLast(q, side, fx) {
 		h, _ = q.jobs.PopMax()
 	} else {
 		h, _ = q.jobs.PopMin()
+		s.noteTaken(q, h)
 	}
 	return h
 }

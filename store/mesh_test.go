@@ -25,6 +25,7 @@ import (
 //	mesh_handover_test.go  also one that goes from node to node
 //	mesh_moves_test.go     LMOVE
 //	mesh_demand_test.go    jobs for consumers of other nodes
+//	mesh_fairness_test.go  priority and age across nodes
 //	mesh_drain_test.go     a node leaves the cluster
 //	mesh_retire_test.go    a node stops
 //	mesh_restart_test.go   a node comes back with its log

@@ -28,6 +28,7 @@ import (
 //	protocol_moves.go     LMOVE: all holders give the job another queue and id
 //	protocol_orphans.go   ACKJOB for a job that this node does not know
 //	protocol_demand.go    jobs for consumers of other nodes
+//	protocol_fairness.go  priority and age across nodes
 //	protocol_handover.go  a queued job moves to another node
 //	settings.go           the replicated table of pauses, purges and schedules
 //	protocol_catchup.go   what is sent over a new link
@@ -42,6 +43,7 @@ type protocol struct {
 	demand        map[string][]need // nodes that need a job, by queue; who has waited longest comes first
 	refusers      Set               // nodes that take no job from this node until refusedUntil
 	refusedUntil  int64
+	fairness      fairness
 	search        search
 	repair        repair
 	claims        claims
@@ -57,7 +59,7 @@ func (s *protocol) init(now int64) {
 	s.jobTable.init(now)
 	s.adders, s.copiesMissing = map[uint32]Adder{}, false
 	s.orphanAcks, s.orphanNext = map[ID]*orphanAck{}, maxTime
-	s.claims = newClaims()
+	s.claims, s.fairness = newClaims(), fairness{}
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }
 

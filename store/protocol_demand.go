@@ -100,7 +100,7 @@ func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
 	if im := q.imports; im != nil && q.waiters.len == 0 && now-im.needed > needLasts {
 		s.cancelRequest(q, fx)
 	}
-	if len(s.demand) > 0 && q.live && q.waiters.len == 0 && q.jobs.Len() > 0 && !s.needs(now, q) {
+	if len(s.demand) > 0 && q.live && q.waiters.len == 0 && q.jobs.Len() > 0 && !q.hasIdleConsumer(now) {
 		s.serveDemand(now, q, fx)
 	}
 }
@@ -145,11 +145,13 @@ func (s *protocol) countImport(now int64, q *queue, from uint16) {
 	q.imported++
 }
 
-// needs reports whether a consumer waits for jobs of a queue, or is likely to come back soon.
+// needs reports whether a queue takes jobs of other nodes. q may be nil.
 func (s *protocol) needs(now int64, q *queue) bool {
-	if q == nil {
-		return false
-	}
+	return q != nil && (q.hasIdleConsumer(now) || q.consumption.expectsEarlier(now))
+}
+
+// hasIdleConsumer reports whether a consumer waits for jobs of a queue, or has found none and is likely to come back soon.
+func (q *queue) hasIdleConsumer(now int64) bool {
 	justPolled := q.imports != nil && now-q.imports.needed <= needIsFresh
 	return q.waiters.len > 0 || justPolled
 }
@@ -164,7 +166,10 @@ func (q *queue) keepsLast(now int64) bool {
 // refuseImport is called when this node refuses a job that another one gave. If the queue needs jobs, this node can
 // take none at the moment.
 func (s *protocol) refuseImport(now int64, name string) {
-	if q := s.names[name]; q != nil && q.imports != nil && s.needs(now, q) {
+	if q := s.names[name]; s.needs(now, q) {
+		if q.imports == nil {
+			q.imports = &imports{}
+		}
 		q.imports.notBefore = now + refusedPause
 	}
 }
@@ -268,7 +273,7 @@ func (s *protocol) dropDemandOf(node uint16) {
 // serveDemand gives one job of a queue to each node that needs one. No consumer may wait here. If some poll here, only
 // nodes with waiting consumers get jobs: among nodes whose consumers all poll, a job would never stay for long enough.
 func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
-	key, own := demandKey(q.name), s.needs(now, q)
+	key, own := demandKey(q.name), q.hasIdleConsumer(now)
 	for _, n := range slices.Clone(s.demand[key]) {
 		if !s.canServe(q) {
 			return

@@ -79,11 +79,12 @@ func (s *Shard) toBeMoved(m *Move, fx *Effects) uint32 {
 	if q == nil || !q.live || !q.deliverable() {
 		return 0
 	}
-	at := 0
 	if s.takesLast(q, m.Side, fx) {
-		at = q.jobs.Len() - 1
+		h, _ := q.jobs.GetAt(q.jobs.Len() - 1)
+		return h
 	}
-	h, _ := q.jobs.GetAt(at)
+	h, _ := q.jobs.Min()
+	s.noteTaken(q, h)
 	return h
 }
 

@@ -41,6 +41,8 @@ type queue struct {
 	imported   uint64   // jobs that other nodes gave or refused
 	imports    *imports // jobs from other nodes; nil until this queue needs some
 
+	consumption *consumption // nil until a consumer takes a job while this node has peers
+
 	waitedNext, waitedPrev *queue // in the list of queues with waiting consumers
 }
 

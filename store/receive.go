@@ -54,6 +54,8 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onRefused(now, from, m, fx)
 	case *wire.NeedJobs:
 		s.onNeedJobs(now, from, m, fx)
+	case *wire.NeedEarlier:
+		s.onNeedEarlier(now, from, m)
 	case *wire.Holders:
 		s.onHolders(now, from, &m.ID, m.Holders, fx)
 	case *wire.CheckCopy:

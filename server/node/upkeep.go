@@ -55,6 +55,7 @@ func (n *Node) upkeep() {
 	}
 	n.repairCopies()
 	n.requestJobs()
+	n.keepOrder()
 	n.onEachShard(func(s *store.Shard, now int64, fx *store.Effects) { s.Search(now, searchBatch, fx) })
 	n.drainStep()
 }

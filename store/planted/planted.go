@@ -55,6 +55,7 @@ const (
 	HalfMove             // LMOVE leaves the job in its old queue at the other holders
 	NoRequeue            // a job whose lease has ended is not queued again
 	UnsentAck            // the other holders are not told of an acknowledgement
+	OwnJobsFirst         // a node asks for jobs of other nodes only when its queue is empty
 	numBugs
 )
 
@@ -66,6 +67,7 @@ var names = [numBugs]string{
 	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
 	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue", "unsent ack",
+	"own jobs first",
 }
 
 // String returns the fault in a few words.

@@ -36,6 +36,7 @@ const (
 	KindSchedule // the last kind of version 0.2
 	KindLookup
 	KindFound
+	KindNeedEarlier
 	endOfKinds
 )
 
@@ -78,6 +79,8 @@ var kinds = [endOfKinds]struct {
 	KindSchedule:  {"SCHEDULE", partTime | partNumber | partName},
 	KindLookup:    {"LOOKUP", 0},
 	KindFound:     {"FOUND", partName},
+
+	KindNeedEarlier: {"NEEDEARLIER", partTime | partNumber | partName},
 }
 
 // Known reports whether this version knows the kind.

@@ -35,7 +35,11 @@ func (p *packet) envelope(m Message) Envelope {
 }
 
 func (p *packet) aboutJob() bool {
-	return p.kind != KindNeedJobs && p.kind != KindPause && p.kind != KindPurge && p.kind != KindSchedule
+	switch p.kind {
+	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule:
+		return false
+	}
+	return true
 }
 
 // carriesToken reports whether the packet may have the latest token of its job. An acknowledged job has none.
@@ -134,6 +138,8 @@ func (p *packet) unpack() Message {
 		return p.ended()
 	case KindNeedJobs:
 		return &NeedJobs{Queue: p.name, Count: p.amount, Polls: p.has(needJobsPolls)}
+	case KindNeedEarlier:
+		return &NeedEarlier{Queue: p.name, Count: p.amount, Priority: p.number, Created: p.time, Round: p.stamp}
 	case KindPause:
 		return &Pause{Queue: p.name, State: uint8(p.amount), At: p.time}
 	case KindPurge:

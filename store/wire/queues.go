@@ -17,6 +17,20 @@ func (m *NeedJobs) pack() packet {
 	return packet{kind: KindNeedJobs, name: m.Queue, amount: m.Count, flags: flags}
 }
 
+// NeedEarlier asks for jobs of a queue that come before those that the sender's consumers are about to get: jobs with a
+// lower Priority, or with the same one and created before Created. The receiver sends YourJob if it has some.
+type NeedEarlier struct {
+	Queue    []byte
+	Count    uint32 // at most so many
+	Priority uint32
+	Created  int64 // milliseconds since the epoch
+	Round    int64 // milliseconds since the sender's previous request; the consumers are expected back within this time
+}
+
+func (m *NeedEarlier) pack() packet {
+	return packet{kind: KindNeedEarlier, name: m.Queue, amount: m.Count, number: m.Priority, time: m.Created, stamp: m.Round}
+}
+
 // Pause has the latest PAUSE bcast of a queue.
 type Pause struct {
 	Queue []byte

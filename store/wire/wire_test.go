@@ -63,6 +63,7 @@ func examples() []Message {
 		&Lookup{ID: id, Round: 36}, &Found{ID: id, Round: 36, Known: true, Queue: queue},
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},
+		&NeedEarlier{Queue: queue, Count: 29, Priority: 10, Created: 39, Round: 40},
 	}
 }
 
