@@ -53,6 +53,7 @@
 //	replaced.go   loses all nodes for good, one after the other
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job
+//	starvation.go the check that busy consumers get the older and more urgent jobs of another node
 //	revived.go    the check that acknowledged jobs stay away
 //	statistics.go the check that all nodes agree on the statistics
 //	history.go    writes the history of one job

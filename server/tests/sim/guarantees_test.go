@@ -36,7 +36,7 @@ var proofs = map[string][]proof{
 	"Returned jobs":  {{"nack", planted.DroppedNack}, {"held", planted.DroppedNack}},
 	"Dead jobs":      {{"died", planted.HastyDeath}, {"dead", planted.UntoldDeath}},
 	"Idle consumers": {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}},
-	"Order":          {{"order", planted.NoPriority}},
+	"Order":          {{"order", planted.NoPriority}, {"starved", planted.OwnJobsFirst}},
 	"Delay and TTL":  {{"early", planted.EarlyCopy}, {"late", planted.LongerTTL}},
 	"Clocks":         {{"stuck", planted.ClockInStore}},
 	"Unique jobs":    {{"unique", planted.OneSidedKey}, {"key is freed", planted.KeptKey}},

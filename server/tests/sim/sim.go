@@ -193,6 +193,7 @@ func (s *sim) run() {
 	s.drain()
 	s.result.Simulated = s.elapsed()
 	s.checkLost()
+	s.checkStarvation()
 	s.runProbes()
 	s.checkPause()
 	s.checkMemory()

@@ -1,0 +1,92 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+)
+
+// This file checks that no job starves: consumers that always find a job at their own node also get the older and more
+// urgent ones of another node. It runs when the cluster has recovered, so it has no excuses.
+
+const (
+	starvedQueue = "starved"
+	starvedJobs  = 20
+	orderTime    = 2 * second // for so long, consumers may get jobs that come after those of another node
+)
+
+// starvation is the workload of the check. The seed draws it.
+type starvation struct {
+	s       *sim
+	backlog *proc   // has the jobs that come first, and no consumer
+	busy    []*proc // each has a consumer, and gets a new job for each one that it takes
+	left    int     // jobs of the backlog that are not delivered yet
+}
+
+func (s *sim) checkStarvation() {
+	if len(s.procs) < 2 {
+		return
+	}
+	draw := func(k, n uint64) int { return int(mix(s.o.Seed, 95, k) % n) }
+	first := draw(0, uint64(len(s.procs)))
+	procs := slices.Concat(s.procs[first:], s.procs[:first])
+	w := &starvation{s: s, backlog: procs[0], busy: procs[1:min(len(procs), 2+draw(1, 2))], left: starvedJobs}
+	pace, urgent := []int64{50, 200, second}[draw(2, 3)], draw(3, 2) == 0
+	s.advance(s.now + recoveryTime)
+	for i := range uint64(starvedJobs) {
+		w.add(w.backlog, "first", urgent, draw(10+i, 4) == 0)
+	}
+	if !urgent {
+		s.advance(s.now + orderTime + s.clockSkew())
+	}
+	for _, p := range w.busy {
+		for range draw(4, 10) {
+			w.add(p, "own", false, false)
+		}
+	}
+	// Each job of the backlog takes one turn of a consumer. In the worst case, the same consumer gets all of them.
+	began := s.now
+	for until := began + orderTime + starvedJobs*pace; w.left > 0 && s.now <= until; s.advance(s.now + pace) {
+		for _, p := range w.busy {
+			w.add(p, "own", false, false)
+			w.take(p)
+		}
+	}
+	if s.violates("starved", nil, w.left > 0) {
+		s.fail("starved", nil, "%d of %d jobs that node %d had are not delivered after %d ms, in which consumers at %d nodes got a job every %d ms",
+			w.left, starvedJobs, w.backlog.num, s.now-began, len(w.busy), pace)
+	}
+}
+
+// add adds a job. Those that no consumer takes expire.
+func (w *starvation) add(p *proc, body string, urgent, atMostOnce bool) {
+	spec := &store.Spec{Queue: []byte(starvedQueue), Body: []byte(body), TTL: 60, Retry: 120, Repl: 1}
+	if urgent {
+		spec.Attributes = &store.Attributes{Priority: store.DefaultPriority - 1}
+	}
+	if atMostOnce {
+		spec.Retry = 0
+	}
+	p.on(p.boot, func() {
+		if _, _, err := p.node.Add(spec, false, &node.LogPos{}); err != nil {
+			w.s.fail("starved", nil, "node %d refuses a job: %v", p.num, err)
+		}
+	})
+}
+
+// take lets the consumer of a node get and acknowledge a job.
+func (w *starvation) take(p *proc) {
+	p.on(p.boot, func() {
+		var id store.ID
+		got, _ := p.node.Fetch([][]byte{[]byte(starvedQueue)}, node.Taking{}, 1, &node.LogPos{}, func(j *store.Job) bool {
+			if id = j.ID; string(j.Body) == "first" {
+				w.left--
+			}
+			return true
+		})
+		if got > 0 {
+			_, _ = p.node.Ack(&id, 0, &node.LogPos{})
+		}
+	})
+}
