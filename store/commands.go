@@ -271,7 +271,7 @@ func (s *Shard) Dequeue(now int64, id *ID, fx *Effects) bool {
 	s.reschedule(h, func() {
 		j.qtime = next
 		if c := s.slots.copies(h); c != nil {
-			c.location, c.asked = locationUnknown, askedNobody
+			c.forgetLocation()
 		}
 	})
 	s.logState(h, true, fx)

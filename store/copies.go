@@ -57,6 +57,9 @@ type asked uint8
 
 const (
 	askedNobody asked = iota
+	resting           // the retry clock has ended, but the job only waits at another node; see protocol_patrol.go
+	awaitsDelay       // the job is stranded, and gets in line when its delay ends; see protocol_takeover.go
+	inLine            // it is stranded, and waits for its turn
 	askedOne          // the node that is known to have the job; sometimes all
 	deferred          // another node asked too and goes first; all are to be asked again
 	askedAll
@@ -78,7 +81,13 @@ const (
 	flagDeleted                 // of an acknowledged job: it was deleted or moved to another queue, not done
 	flagAstray                  // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 	flagLeaseIntact             // the lease of the latest delivery by this node has not run out here
+	flagUnclaimed               // the job waits at another node, and no consumer is known to have had it since
+	flagMayBeLeased             // a consumer may have the job, whatever the location says: only the retry clock queues it
+	flagInherited               // the job is stranded, and this node counts it for the cluster
 )
+
+// flagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
+const flagsOfStandby = flagUnclaimed | flagMayBeLeased | flagInherited
 
 // flagsUnsettled has the flags which say that a job is being copied, handed over or searched for.
 const flagsUnsettled = flagSpreading | flagExternal | flagMoved | flagDraining | flagHandingOver | flagUnlocated | flagWasQueued | flagRepairing
@@ -237,6 +246,34 @@ func (c *copies) setOwn(l location) {
 	c.location, c.node = l, Self
 	c.flags &^= flagUnlocated | flagWasQueued
 	c.number++
+	c.forgetStandby()
+}
+
+// isDormant reports whether the retry clock of a copy is stopped.
+func (c *copies) isDormant() bool { return c.asked >= resting && c.asked <= inLine }
+
+// forgetStranding lets the retry clock of a copy run again. Call it within reschedule.
+func (c *copies) forgetStranding() {
+	if c.flags &^= flagInherited; c.isDormant() {
+		c.asked = askedNobody
+	}
+}
+
+// forgetStandby is forgetStranding for a job of which nothing that this node has heard is true any more.
+func (c *copies) forgetStandby() {
+	c.forgetStranding()
+	c.flags &^= flagsOfStandby
+}
+
+// forgetLocation notes that nobody is known to have the job. Call it within reschedule.
+func (c *copies) forgetLocation() {
+	c.forgetStandby()
+	c.location, c.asked = locationUnknown, askedNobody
+}
+
+// mayBeLeased reports whether a consumer has a job as far as this node knows, or the job backs off.
+func (c *copies) mayBeLeased(j *slot) bool {
+	return j.state == Active && (c.location == locationLeased || c.flags&flagMayBeLeased != 0)
 }
 
 // clientWeight is added to the number of an announcement that follows from a client's command. The client may talk to a
@@ -273,7 +310,7 @@ func (c *copies) leasedAt(node uint16) bool { return c.location == locationLease
 func (c *copies) queuedAt(node uint16) bool { return c.location == locationQueued && c.node == node }
 
 // waitsForAnswer reports whether this node has asked others about the job and has no answer yet.
-func (c *copies) waitsForAnswer() bool { return c.asked != askedNobody && c.asked != askNever }
+func (c *copies) waitsForAnswer() bool { return c.asked >= askedOne && c.asked != askNever }
 
 // How long before a job enters its queue here the other holders are asked, in milliseconds: first the node that is
 // known to have the job, then all.
@@ -281,6 +318,17 @@ const (
 	askOneBefore = 500
 	askAllBefore = 250
 )
+
+// dueTime returns when something is to be done next for an active job that is to enter its queue. c may be nil.
+func (c *copies) dueTime(j *slot) int64 {
+	switch {
+	case c == nil || !c.isDormant():
+		return c.askTime(j.qtime)
+	case c.asked == awaitsDelay:
+		return j.delayEnd()
+	}
+	return maxTime
+}
 
 // askTime returns when to ask the other holders next, if the job is to enter its queue at qtime.
 func (c *copies) askTime(qtime int64) int64 {

@@ -59,6 +59,9 @@ func (s *jobTable) count(h uint32, n int) {
 		if s.withConsumer(h, j) {
 			s.queues[j.queue].leased += n
 		}
+		if c := s.slots.copies(h); c != nil {
+			s.countStandby(j, c, n)
+		}
 		if j.flags&flagQueuedOnce != 0 && s.slots.attributes(h) == nil {
 			return
 		}

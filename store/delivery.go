@@ -171,6 +171,8 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	token := s.newToken(now, &j.id, how.Token, fx)
 	if j.retry > 0 && s.slots.copies(h) != nil && token != 0 {
 		s.sendLeased(now, h, s.others(h), false, fx)
+	} else {
+		s.announceSoon(now, h)
 	}
 	view := s.jobView(h)
 	view.Token = token
@@ -187,6 +189,7 @@ const (
 	byNack                  // a consumer failed to do the job
 	byReturn                // the delivery did not reach its consumer; does not count as a delivery
 	byMove                  // another node gave the job to this one; does not count as a delivery
+	byTakeover              // no other holder has the job, and no consumer is known to have had it; does not count either
 )
 
 // enqueue puts an active job into its queue. It returns false if the job is queued already, or must not be delivered
@@ -225,8 +228,10 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	case others.Empty():
 	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
-	case why == byMove && s.requeued(h):
+	case why == byTakeover, why == byMove && s.requeued(h):
 		s.sendQueued(h, others, false, fx)
+	case why != byTimer:
+		s.announceSoon(now, h)
 	}
 	if a != nil && why <= byNack {
 		s.logStateAndAttributes(h, true, fx)

@@ -81,6 +81,10 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 		}
 	}
 	a := s.slots.attributes(h)
+	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 {
+		s.enqueue(now, h, j, byTakeover, fx)
+		return
+	}
 	if a == nil || !j.returns() || !a.countFailure() {
 		s.enqueue(now, h, j, byTimer, fx)
 		return

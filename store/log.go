@@ -56,9 +56,10 @@ const (
 	recStateAttributes = 9 // as state | sync 2 | holders | attributes
 )
 
-// The flags in records of jobs. Those from keptLease on are for jobs with other holders.
+// The flags in records of jobs. Those from keptElsewhere on are for jobs with other holders.
 const (
 	keptFlags     = flagDelivered | flagQueuedOnce
+	keptElsewhere = 1 << 3 // a consumer of another node may have the job. Version 0.2 ignores it
 	keptLease     = 1 << 4 // a consumer of this node has the job
 	keptMoved     = 1 << 5 // flagMoved
 	keptSpreading = 1 << 6 // flagSpreading
@@ -72,8 +73,10 @@ func (s *jobTable) recordFlags(h uint32) byte {
 	if c == nil {
 		return b
 	}
-	if c.location == locationLeased && c.node == Self && j.state == Active {
+	if c.leasedAt(Self) && j.state == Active {
 		b |= keptLease
+	} else if c.mayBeLeased(j) {
+		b |= keptElsewhere
 	}
 	if c.flags&flagMoved != 0 {
 		b |= keptMoved

@@ -357,8 +357,10 @@ func TestReplicatedJobWaitsAfterRestart(t *testing.T) {
 	require.Empty(t, fresh.fetch("q", 1))
 	fresh.pass(9)
 	require.Empty(t, fresh.fetch("q", 1))
-	fresh.pass(0.6) // the other holder is asked, and does not answer
-	fresh.pass(0.5)
+	fresh.pass(0.6)
+	fresh.s.Patrol(fresh.now, 1, &fresh.fx)
+	fresh.pass(0.3) // the other holder is asked, and does not answer
+	fresh.pass(0.3)
 	require.Equal(t, []string{"shared"}, fresh.fetch("q", 1))
 
 	require.True(t, l.s.Ack(l.now, &spec.ID, &l.fx))

@@ -31,16 +31,17 @@ func TestMessagesPerJob(t *testing.T) {
 		}
 		require.Equal(t, want, m.sent, "%d nodes", nodes)
 
-		// While a job waits in its queue, there is one round of questions in each RETRY. In Disque the first holder that
-		// asks sends R-1 WILLQUEUE, and there are R-1 QUEUED.
-		clear(m.sent)
+		// While a job waits in its queue, the patrol of each holder asks about it at most once in each RETRY. In Disque the
+		// first holder that asks sends R-1 WILLQUEUE, and there are R-1 QUEUED.
 		m.nodes[0].add(m.spec("q", "waits", 3, 3, 30))
 		m.pass(10)
 		clear(m.sent)
 		m.pass(300_000)
+		require.LessOrEqual(t, m.sent[wire.KindHolders], 11*2)
 		require.LessOrEqual(t, m.sent[wire.KindWillQueue], 11*2)
-		require.LessOrEqual(t, m.sent[wire.KindQueued], 11*2)
-		require.Len(t, m.sent, 2, "%d nodes: %v", nodes, m.sent)
+		require.LessOrEqual(t, m.sent[wire.KindQueued], 11*4)
+		require.LessOrEqual(t, m.sent[wire.KindAbsent], 11)
+		require.LessOrEqual(t, len(m.sent), 4, "%d nodes: %v", nodes, m.sent)
 		t.Log(nodes, "nodes, 300 s in the queue, RETRY 30:", m.sent)
 	}
 }

@@ -33,8 +33,12 @@ func TestJobIsQueuedAfterItsNodeDies(t *testing.T) {
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 10))
 	m.pass(10)
-	m.nodes[0].alive = false
-	m.pass(11_000)
+	m.nodes[0].fetch("q", 1)
+	m.pass(200)
+	m.kill(0)
+	m.pass(9800)
+	require.Zero(t, m.countInState(id, "queued"), "the consumer has it")
+	m.pass(1500)
 	require.Equal(t, 1, m.countInState(id, "queued"), m.states(id))
 	for _, n := range m.nodes[1:] {
 		if j, ok := n.s.Get(&id); ok && j.State == Queued {

@@ -176,8 +176,8 @@ func TestPausedHoldersDoNotBlockOthers(t *testing.T) {
 		id, _ := m.nodes[0].add(m.spec("q", "b", 5, 5, 1))
 		m.pass(100)
 		require.Len(t, m.nodes[0].fetch("q", 1), 1)
-		m.nodes[0].alive = false
-		m.updateViews()
+		m.pass(200)
+		m.fail(0)
 		n := m.nodes[open]
 		for range 70 { // each of them asks every 60 ms
 			m.pass(60)

@@ -60,6 +60,7 @@ type meshNode struct {
 	num     int
 	id      NodeID
 	alive   bool
+	silent  bool         // if it is down, it does not count as gone yet
 	lost    bool         // it is down for so long that its copies are replaced
 	full    bool         // it has no space for any message
 	emptyAt int64        // when it started without jobs
@@ -144,7 +145,17 @@ func (m *mesh) updateViews() {
 	}
 }
 
-// fail stops nodes at once.
+// kill stops nodes, and the others look for stranded jobs at once.
+func (m *mesh) kill(nodes ...int) {
+	m.fail(nodes...)
+	for _, n := range m.nodes {
+		if n.alive {
+			n.apply(func(s *Shard) { s.FindStranded(m.now, 0, 1<<20, Set{}) })
+		}
+	}
+}
+
+// fail stops nodes at once. The others find their jobs only by retry clocks and the patrol.
 func (m *mesh) fail(nodes ...int) {
 	for _, i := range nodes {
 		m.nodes[i].alive = false
@@ -262,9 +273,34 @@ func (adder) Added(error) {}
 // apply changes a node and sends its messages.
 func (n *meshNode) apply(change func(s *Shard)) {
 	n.testShard.now = n.mesh.now
+	n.s.view.Gone = n.gone()
 	change(n.s)
 	n.applyEffects()
 	n.check()
+}
+
+// gone returns the nodes that are down, or cut off from this one.
+func (n *meshNode) gone() (gone Set) {
+	for _, o := range n.mesh.nodes {
+		if down := !o.alive || n.mesh.cutLinks[[2]int{n.num, o.num}]; down && o != n && !o.silent {
+			gone = gone.With(n.numberOf(o.num))
+		}
+	}
+	return gone
+}
+
+// numberOf returns the number that this node has for another one.
+func (n *meshNode) numberOf(other int) uint16 {
+	num, _ := meshIndex{n.mesh, n.num}.Number(n.mesh.nodes[other].id)
+	return num
+}
+
+// takeOver is the part of the upkeep that takes the place of retry clocks.
+func (n *meshNode) takeOver(s *Shard) {
+	for s.QueueStranded(n.mesh.now, 256, &n.fx) {
+	}
+	s.AskStranded(n.mesh.now, 1000, &n.fx)
+	s.Patrol(n.mesh.now, 100, &n.fx)
 }
 
 func (n *meshNode) receive(l networkMessage) {
@@ -301,11 +337,15 @@ func (m *mesh) pass(ms int64) {
 			if at, ok := n.s.Next(); ok && n.alive {
 				next = min(next, max(at, m.now))
 			}
+			if n.alive && (n.s.HasStranded() || n.s.Resting() > 0) {
+				next = min(next, m.now/100*100+100)
+			}
 		}
 		if next > end {
 			m.now = end
 			return
 		}
+		upkeep := next > m.now && next%100 == 0
 		m.now = max(m.now, next)
 		for len(m.inFlight) > 0 && m.inFlight[0].at <= m.now {
 			l := m.inFlight[0]
@@ -318,6 +358,9 @@ func (m *mesh) pass(ms int64) {
 			if n.alive {
 				n.apply(func(s *Shard) {
 					for s.Tick(m.now, 100, &n.fx) {
+					}
+					if upkeep {
+						n.takeOver(s)
 					}
 				})
 			}

@@ -183,7 +183,8 @@ func TestNackOfDeliveryByAnotherNode(t *testing.T) {
 	id, _ := m.nodes[0].add(spec)
 	m.pass(100)
 	m.extraDelay = map[[2]int]int64{{1, 0}: 20_000, {0, 1}: 20_000}
-	m.pass(12_000)
+	m.nodes[1].apply(func(s *Shard) { s.strand(m.now, s.index.Find(&id)) })
+	m.pass(7000)
 	require.Equal(t, []string{"queued", "queued"}, m.states(id), "they have not heard each other yet")
 	require.Equal(t, []string{"b"}, m.nodes[1].fetch("q", 1))
 	require.True(t, m.nodes[1].nack(id, &Refusal{Delay: 60}))

@@ -21,6 +21,10 @@ import (
 //	protocol_location.go  which node has the job
 //	leases.go             a consumer of this or another node has the job
 //	protocol_search.go    which node has the job, after a start
+//	protocol_thaw.go      and after the process has stood still
+//	protocol_announce.go  the holders hear of deliveries and handovers
+//	protocol_takeover.go  a node is gone: other holders queue its jobs
+//	protocol_patrol.go    jobs that wait at another node are asked about slowly
 //	protocol_repair.go    a node is lost: new copies replace its own
 //	protocol_updates.go   a job died, came back or has another priority
 //	protocol_acks.go      ACKJOB: all holders forget the job
@@ -45,6 +49,9 @@ type protocol struct {
 	refusedUntil  int64
 	fairness      fairness
 	search        search
+	news          news
+	takeover      takeover
+	patrolAt      int64 // the position where Patrol goes on
 	repair        repair
 	claims        claims
 	recentEnds    recentEnds
@@ -60,6 +67,7 @@ func (s *protocol) init(now int64) {
 	s.adders, s.copiesMissing = map[uint32]Adder{}, false
 	s.orphanAcks, s.orphanNext = map[ID]*orphanAck{}, maxTime
 	s.claims, s.fairness = newClaims(), fairness{}
+	s.news, s.takeover, s.patrolAt = news{}, takeover{}, 0
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }
 

@@ -5,8 +5,8 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A node with a new link may have missed messages. So it is sent the replicated table, and the locations of jobs that have
-// a token or were queued again. That can be far more than the outbox of a link holds: the caller sets the pace, one CatchUp
+// A node with a new link may have missed messages. So it is sent the replicated table, and which jobs this
+// node has. That can be far more than the outbox of a link holds: the caller sets the pace, one CatchUp
 // at a time.
 //
 // A node that had no space for such a message asks for all of it again. So no node keeps messages for later.
@@ -57,21 +57,18 @@ func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 	return s.catchUp.pending()
 }
 
-// resendLocation tells holders what they may have missed about a job: its latest token, and that this node has it, if it
-// was queued more than once. They may have it in their queue too, and no node asks about a job in its own queue.
+// resendLocation tells holders what they may have missed about a job: that this node has it, and its latest token. They may
+// have taken it over, and no node asks about a job in its own queue.
 func (s *protocol) resendLocation(now int64, to Set, h uint32, fx *Effects) {
 	j := s.slots.get(h)
-	if to = to.And(s.others(h)); to.Empty() || j.retry == 0 {
+	if to = to.And(s.others(h)).Minus(s.view.Gone); to.Empty() || j.retry == 0 {
 		return
 	}
-	switch hasToken := s.tokens[j.id].value != 0; {
-	case !hasToken && !s.requeued(h):
-	case s.slots.copies(h).leased(j, now):
-		s.sendLeased(now, h, to, false, fx)
-	case j.state == Queued:
-		s.sendQueued(h, to, false, fx)
-	case hasToken:
+	if !s.announce(now, to, h, fx) && s.tokens[j.id].value != 0 {
 		s.sendToken(j.id, to, fx)
+	}
+	if c := s.slots.copies(h); to.Has(c.node) && c.handedOverTo(c.node) && c.flags&flagUnclaimed == 0 {
+		s.strand(now, h) // the job, or its refusal, may have been lost with the last link
 	}
 }
 

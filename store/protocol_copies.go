@@ -94,7 +94,7 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
 		delayEnd = s.delayedUntil(now, h)
 	}
-	m.Job.DelayLeft = timeLeft(now, delayEnd)
+	m.Job.DelayLeft, m.Leased = timeLeft(now, delayEnd), s.slots.copies(h).mayBeLeased(j)
 	if planted.Is(planted.EarlyCopy) {
 		m.Job.DelayLeft = 0
 	}
@@ -137,7 +137,7 @@ func timeLeft(now, deadline int64) int64 {
 // it got the copy: addCopy set qtime to that end plus RETRY and a jitter. It returns 0 if the delay is over.
 func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	until := j.qtime - int64(j.retry)*1000 + maxJitter
+	until := j.delayEnd()
 	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
 		return 0
 	}
@@ -146,6 +146,9 @@ func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
 	}
 	return until
 }
+
+// delayEnd returns the time for delayedUntil. It is never too early.
+func (j *slot) delayEnd() int64 { return j.qtime - int64(j.retry)*1000 + maxJitter }
 
 // onReplJob takes a copy of a job for another node.
 //
@@ -194,6 +197,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 			s.reschedule(h, func() { s.markMoved(now, h, j, s.slots.copies(h)) })
 		}
 		s.logJob(h, fx)
+		s.strandIfGone(now, h)
 	} else {
 		if s.slots.get(h).state == Acked {
 			s.answerAcked(h, holders, from, fx)
@@ -238,11 +242,20 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	if j.retry > 0 {
 		j.qtime = min(now+job.DelayLeft+int64(j.retry)*1000+s.jitter(), maxTime-1)
 	}
+	if j.retry > 0 && job.Delay > 0 && job.DelayLeft == 0 { // it must not look delayed; see delayEnd
+		j.qtime = min(now+int64(j.retry)*1000-maxJitter, maxTime-1)
+	}
 	s.newest = max(s.newest, j.added())
 	s.keepBody(j, job.Delay, job.Body)
 	s.setHolders(h, holders)
 	if c := s.slots.copies(h); c != nil {
 		c.node, c.number, c.asked = from, m.Number, askedNobody
+		switch {
+		case m.Leased:
+			c.flags |= flagMayBeLeased
+		case j.retry > 0:
+			c.flags |= flagUnclaimed
+		}
 	}
 	if m.Attributes != nil {
 		s.setAttributes(h, m.Attributes)

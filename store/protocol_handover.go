@@ -153,6 +153,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		}
 		q = s.putInQueue(now, h, s.slots.get(h))
 		s.logJob(h, fx)
+		s.announceSoon(now, h)
 		s.countImport(now, q, from)
 		s.serveWaiters(now, q, fx)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {

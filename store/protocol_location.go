@@ -28,9 +28,14 @@ func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
 
 // ask sends WILLQUEUE, and gives the nodes time to answer.
 func (s *protocol) ask(now int64, h uint32, to Set, fx *Effects) {
-	j, c := s.slots.get(h), s.slots.copies(h)
+	j := s.slots.get(h)
 	s.reschedule(h, func() { j.qtime = max(j.qtime, now+askAllBefore) })
-	s.send(to, &wire.WillQueue{ID: j.id, Number: c.number, Attributes: s.attributesWithoutReason(h)}, fx)
+	s.send(to, s.question(h), fx)
+}
+
+// question returns the WILLQUEUE for a job.
+func (s *protocol) question(h uint32) *wire.WillQueue {
+	return &wire.WillQueue{ID: s.slots.get(h).id, Number: s.slots.copies(h).number, Attributes: s.attributesWithoutReason(h)}
 }
 
 // onWillQueue answers a node that is about to queue a job.
@@ -57,7 +62,8 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		s.learnHolders(h, from, SetOf(from), fx)
 	}
 	c := s.slots.copies(h)
-	atThirdNode := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now
+	abandoned := c.location == locationQueued && s.isGone(c.node)
+	atThirdNode := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
 	switch {
 	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
 		c.observe(m.Number)
@@ -73,9 +79,16 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		c.observe(m.Number)
 		c.number++
 		s.sendQueued(h, SetOf(from), false, fx)
+	case m.Patrol && atThirdNode:
+		s.forwardLocation(now, h, c, SetOf(from), fx)
+	case m.Patrol:
+		s.answerPatrol(h, from, fx)
 	default:
 		if atThirdNode {
 			s.forwardLocation(now, h, c, SetOf(from), fx)
+		}
+		if m.Takeover {
+			s.vouch(h, from, fx)
 		}
 		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
 			s.deferTo(now, h, from)
@@ -97,7 +110,7 @@ const maxDeferrals = 6
 
 // deferralsSoFar returns how often this node has waited for others since it began to ask.
 func (c *copies) deferralsSoFar() uint8 {
-	if c.asked == askedNobody {
+	if c.asked < askedOne {
 		return 0
 	}
 	return c.deferrals
@@ -108,9 +121,10 @@ func (c *copies) deferralsSoFar() uint8 {
 // must not all queue the job at once, so they take turns.
 func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	aboutToAsk := c.asked == askedNobody && c.askTime(j.qtime) <= now+askAllBefore // the other one's QUEUED may come too late
+	// The other one's QUEUED may come too late for a node that is about to ask.
+	aboutToAsk := (c.asked == askedNobody || c.asked == resting) && c.askTime(j.qtime) <= now+askAllBefore
 	stillYields := c.waitsForAnswer() && c.deferrals < maxDeferrals
-	asking := aboutToAsk || stillYields
+	asking := aboutToAsk || stillYields || c.asked == inLine
 	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
 		return
 	}
@@ -122,6 +136,9 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 		return wait < deferMax
 	})
 	s.reschedule(h, func() {
+		if c.asked == inLine {
+			j.qtime = now
+		}
 		c.deferrals, c.asked = c.deferralsSoFar()+1, deferred
 		if s.queues[j.queue].pause&PauseIn != 0 { // it could not queue the job anyway, and must still give way after the pause
 			c.deferrals = 0
@@ -151,6 +168,23 @@ func (s *protocol) sendLeased(now int64, h uint32, to Set, byClient bool, fx *Ef
 func (s *protocol) locationOf(h uint32, node uint16, left int64, a *Attributes) wire.Location {
 	j := s.slots.get(h)
 	return wire.Location{ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: a}
+}
+
+// announce tells holders that this node has a job, if it does.
+func (s *protocol) announce(now int64, to Set, h uint32, fx *Effects) (has bool) {
+	switch j, c := s.slots.get(h), s.slots.copies(h); {
+	case c == nil:
+		return false
+	case c.leased(j, now):
+		s.sendLeased(now, h, to, false, fx)
+	case j.state == Queued:
+		s.sendQueued(h, to, false, fx)
+	case s.class(h) == ClassDelayed && j.flags&flagQueuedOnce == 0:
+		s.send(to, &wire.Delayed{ID: j.id}, fx)
+	default:
+		return false
+	}
+	return true
 }
 
 // reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
@@ -189,13 +223,17 @@ func (a *announcement) firstHand() bool { return a.from == a.Node }
 // concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
 // that a client has caused is passed on to that node.
 func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
-	return c.node != Self && c.node != a.from && c.node != a.Node && c.until > now
+	return c.node != Self && c.node != a.from && c.node != a.Node && (c.until > now || c.flags&flagUnclaimed != 0)
 }
 
 // onQueued is called when a job is in the queue of another node. See receiveLocation for the invariant.
 func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, queued: true, freshReason: m.ByClient}
-	if s.mergeReport(now, from, r, fx) {
+	switch {
+	case !s.mergeReport(now, from, r, fx):
+	case m.Vouched:
+		s.onVouched(now, m)
+	default:
 		s.receiveLocation(now, &announcement{
 			Location: &m.Location, from: from, kind: locationQueued, byClient: m.ByClient, newFailures: r.newFailures,
 		}, fx)
@@ -360,7 +398,13 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	senderHasJob := a.firstHand() && (a.kind == locationLeased || a.Node == c.node)
 	if stale && senderHasJob && j.retry > 0 && c.node != Self {
 		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
-		s.reschedule(h, func() { j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter()) })
+		s.reschedule(h, func() {
+			j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter())
+			if c.forgetStranding(); a.kind == locationLeased {
+				c.flags = c.flags&^flagUnclaimed | flagMayBeLeased
+			}
+		})
+		s.strandIfGone(now, h)
 	}
 	if j.retry == 0 || until <= now || stale {
 		return
@@ -376,6 +420,9 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	s.reschedule(h, func() {
 		j.flags |= flagQueuedOnce
 		c.location, c.node, c.until, c.asked = a.kind, a.Node, until, askedNobody
+		if c.forgetStandby(); a.kind == locationQueued && a.firstHand() {
+			c.flags |= flagUnclaimed
+		}
 		if own := s.slots.attributes(h); own != nil {
 			own.flags &^= attrBackingOff
 		}
@@ -386,6 +433,9 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	})
 	if mustLog {
 		s.logState(h, false, fx)
+	}
+	if notBefore == 0 {
+		s.strandIfGone(now, h)
 	}
 }
 
@@ -429,8 +479,10 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		j.flags &^= flagQueuedOnce
 		j.qtime = min(now+m.DelayLeft, maxTime-1)
 		if c != nil {
+			c.forgetStandby()
 			c.asked = askNever
 		}
 	})
 	s.logState(h, true, fx)
+	s.announceSoon(now, h)
 }

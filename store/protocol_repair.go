@@ -321,8 +321,9 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 		return
 	}
 	c := s.slots.copies(h)
-	if c != nil && m.LogIncomplete {
+	if c != nil && m.LogIncomplete && c.flags&flagUnlocated != 0 {
 		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
+		s.endRest(now, h)
 	}
 	crossesHandover := c != nil && m.Holders.Empty() && c.handedOverTo(from) // the sender had no copy, but is getting one
 	s.hasNone(now, h, from, m.Asked || crossesHandover, fx)
@@ -331,6 +332,9 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	}
 	if !m.Holders.Empty() && s.slots.get(h).state != Acked { // the sender may have named nodes that never got a copy
 		s.askAll(h, s.confirmed(h), fx)
+	}
+	if m.Asked {
+		s.notAt(now, h, from)
 	}
 	s.noteAbsent(h, from)
 	if s.endSearch(now, h, fx); !s.slots.has(h) {

@@ -34,20 +34,21 @@ type search struct {
 	absent map[uint32]Set // nodes that do not have a job, for each job that was asked about
 }
 
-// Search goes on with the search, for up to n positions.
-func (s *Shard) Search(now int64, n int, fx *Effects) {
+// Search goes on with the search, for up to n positions. more says that the round is not over.
+func (s *Shard) Search(now int64, n int, fx *Effects) (more bool) {
 	if !s.search.on || now < s.search.nextAt || planted.Is(planted.NoSearch) {
-		return
+		return false
 	}
 	s.search.pos = s.walk(s.search.pos, n, func(h uint32) { s.searchJob(now, h, fx) })
 	if s.search.pos >= 0 {
-		return
+		return true
 	}
 	if s.search.on, s.search.found, s.search.pos = s.search.found, false, 0; !s.search.on {
 		s.search.absent = nil
 	}
 	s.search.nextAt = now + min(searchMax, int64(searchFirst)<<s.search.rounds) + s.jitter()
 	s.search.rounds = min(s.search.rounds+1, 10)
+	return false
 }
 
 // hurrySearch ends the pause between two rounds, because more nodes can be asked.
@@ -85,10 +86,9 @@ func (s *protocol) askWhere(h uint32, to, absent Set, fx *Effects) {
 		s.search.absent = map[uint32]Set{}
 	}
 	s.search.absent[h] = absent
-	s.send(to, &wire.WillQueue{
-		ID: s.slots.get(h).id, Number: s.slots.copies(h).number, Attributes: s.attributesWithoutReason(h), Search: true,
-		LogComplete: s.view.Complete,
-	}, fx)
+	m := s.question(h)
+	m.Search, m.LogComplete = true, s.view.Complete
+	s.send(to, m, fx)
 }
 
 // answerSearch answers a node that searches for a job, if neither this node nor another one is known to have it.
@@ -113,12 +113,16 @@ func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	s.send(SetOf(from), &wire.Absent{ID: j.id, Number: c.number, Holders: s.holders(h)}, fx)
 }
 
-// onAbsent is called when a node does not have a job that this node searches for.
+// onAbsent is called when a node does not have a job that the search or the patrol has asked about.
 //
 // Invariant: the job is queued early only if all holders have said so, including those that the answers name.
 func (s *protocol) onAbsent(now int64, from uint16, m *wire.Absent, fx *Effects) {
 	h := s.index.Find(&m.ID)
-	if _, searching := s.search.absent[h]; h == 0 || !searching {
+	if h == 0 {
+		return
+	}
+	if _, searching := s.search.absent[h]; !searching {
+		s.notAt(now, h, from)
 		return
 	}
 	if !s.isUnlocated(h) {
@@ -149,8 +153,5 @@ func (s *protocol) endSearch(now int64, h uint32, fx *Effects) {
 		return
 	}
 	delete(s.search.absent, h)
-	j := s.slots.get(h)
-	if s.enqueue(now, h, j, byMove, fx); s.slots.has(h) && j.state == Queued {
-		s.sendQueued(h, s.others(h), false, fx)
-	}
+	s.enqueue(now, h, s.slots.get(h), byTakeover, fx)
 }

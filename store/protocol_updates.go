@@ -241,7 +241,7 @@ func (s *protocol) forgetLocation(now int64, h uint32, j *slot, c *copies) {
 	}
 	s.reschedule(h, func() {
 		j.qtime = min(now+int64(j.retry)*1000+s.jitter()+askOneBefore, maxTime-1)
-		c.location, c.asked = locationUnknown, askedNobody
+		c.forgetLocation()
 	})
 }
 

@@ -72,7 +72,11 @@ func (s *Shard) Purge(now int64, name []byte, which Classes, until, pos int64, n
 		return -1, 0
 	}
 	matches := func(h uint32) bool {
-		return which>>s.class(h)&1 != 0 && s.slots.get(h).added() <= until
+		j, c, classes := s.slots.get(h), s.slots.copies(h), s.class(h).Of()
+		if j.state == Active && c != nil && c.flags&flagInherited != 0 {
+			classes |= inheritedClass(j, c).Of()
+		}
+		return which&classes != 0 && j.added() <= until
 	}
 	for ; deleted < n && len(fx.Outbox.Buf) < maxOutbox; deleted++ {
 		h := oldestInOrder(q, matches)
@@ -89,7 +93,7 @@ func (s *Shard) Purge(now int64, name []byte, which Classes, until, pos int64, n
 	}
 	// The others are in no order of the queue, or behind a newer job that was pushed in front of them. Look at all jobs of
 	// the shard, but only if there are some.
-	left := 0
+	left := q.inherited.Queued + q.inherited.Delayed
 	for k, n := range q.countsOf().Jobs {
 		if which>>k&1 != 0 {
 			left += n

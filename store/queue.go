@@ -33,11 +33,12 @@ type queue struct {
 	list       list                  // the queue as a list; see lists.go
 	dead       *btree.BTreeG[uint32] // dead jobs, oldest first; nil until there is one
 	waiters    waitList
-	ctime      int64    // when it became live
-	atime      int64    // when a job was last queued or delivered
-	counts     Counts   // of Jobs only some classes, see countsOf
-	leased     int      // jobs that consumers of this node have
-	deadHere   int      // dead jobs that this node counts for the cluster; see countsDead
+	ctime      int64  // when it became live
+	atime      int64  // when a job was last queued or delivered
+	counts     Counts // of Jobs only some classes, see countsOf
+	leased     int    // jobs that consumers of this node have
+	deadHere   int    // dead jobs that this node counts for the cluster; see countsDead
+	inherited  Inherited
 	imported   uint64   // jobs that other nodes gave or refused
 	imports    *imports // jobs from other nodes; nil until this queue needs some
 
@@ -160,15 +161,17 @@ type QueueStat struct {
 	Counts  Counts
 
 	// What this node adds to the statistics of the cluster; see statistics.go.
-	Leased   int    // jobs that consumers of this node have
-	DeadHere int    // dead jobs that no other node counts
-	Imported uint64 // jobs that other nodes gave or refused, which are in their EventQueued and EventLeft, too
+	Leased    int       // jobs that consumers of this node have
+	DeadHere  int       // dead jobs that no other node counts
+	Inherited Inherited // jobs of nodes that are gone
+	Imported  uint64    // jobs that other nodes gave or refused, which are in their EventQueued and EventLeft, too
 }
 
 func (q *queue) stat(now int64) QueueStat {
 	st := QueueStat{
 		Name: q.name, Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
 		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: q.leased, DeadHere: q.deadHere, Imported: q.imported,
+		Inherited: q.inherited,
 	}
 	if q.jobs != nil {
 		st.Len = q.jobs.Len()

@@ -60,6 +60,8 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onHolders(now, from, &m.ID, m.Holders, fx)
 	case *wire.CheckCopy:
 		s.onCheckCopy(now, from, &m.ID, fx)
+	case *wire.Delayed:
+		s.onDelayed(now, from, &m.ID, fx)
 	case *wire.DoubtCopies:
 		s.onDoubtCopies(now, from, m, fx)
 	case *wire.Dropped:
@@ -118,8 +120,12 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
 		s.noteDemand(from, m)
-	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased:
+	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased, *wire.Delayed:
 		s.noteMissed(from)
+	case *wire.WillQueue:
+		if m.Patrol { // this node cannot deliver the job either
+			s.send(SetOf(from), &wire.Absent{ID: m.ID, Number: m.Number}, fx)
+		}
 	case *wire.CheckCopy:
 		if s.index.Find(&m.ID) == 0 {
 			s.onCheckCopy(now, from, &m.ID, fx)

@@ -104,6 +104,9 @@ func (s *jobTable) replayFlags(h uint32, kept byte) {
 	if kept&keptLease != 0 {
 		c.location, c.node = locationLeased, Self
 	}
+	if kept&keptElsewhere != 0 {
+		c.flags |= flagMayBeLeased
+	}
 	if kept&keptMoved != 0 {
 		c.flags |= flagMoved
 	}
@@ -323,7 +326,7 @@ func (s *jobTable) settleCopies(now int64, h uint32, j *slot, c *copies, alone, 
 		return
 	}
 	if c.location == locationLeased && j.qtime <= now { // it ended while this node was down
-		c.location = locationUnknown
+		c.location, c.flags = locationUnknown, c.flags|flagMayBeLeased
 	}
 	if a := s.slots.attributes(h); a != nil && c.location == locationUnknown {
 		a.flags &^= attrBackingOff
@@ -333,8 +336,11 @@ func (s *jobTable) settleCopies(now int64, h uint32, j *slot, c *copies, alone, 
 		if c.flags |= flagUnlocated; queued {
 			c.flags |= flagWasQueued
 		}
+		if c.flags&flagMayBeLeased == 0 {
+			c.flags |= flagUnclaimed
+		}
 	}
-	c.asked = askedNobody
+	c.asked, s.rejoinedAt = askedNobody, now+rejoinTime
 	if j.qtime == 0 {
 		j.qtime = now + int64(j.retry)*1000
 	}

@@ -92,6 +92,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if len(s.orphanAcks) > 0 {
 		at = min(at, s.orphanNext)
 	}
+	if s.news.at != 0 {
+		at = min(at, s.news.at)
+	}
 	if at = min(at, s.claims.next); s.keys.over.Len() > 0 {
 		first, _ := s.keys.over.Min()
 		at = min(at, first.until)

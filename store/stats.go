@@ -5,6 +5,43 @@ package store
 //	queued, delayed   the node that has the job in its queue, or will queue it after the delay
 //	leased            the node whose consumer has the job
 //	dead              all holders keep a dead job the same way, so countsDead chooses one of them
+//
+// If that node is gone, the job's heir counts it until a node has it again; see protocol_takeover.go.
+
+// Inherited has the numbers of stranded jobs that a node counts for the cluster, by what they were at the node that is gone.
+type Inherited struct{ Queued, Delayed, Leased int }
+
+// countStandby adds n to the counts that depend on the copies of an active job.
+func (s *jobTable) countStandby(j *slot, c *copies, n int) {
+	if c.asked == resting {
+		s.resting += n
+	}
+	if c.flags&flagInherited != 0 {
+		s.queues[j.queue].inherited.add(j, c, n)
+	}
+}
+
+func (in *Inherited) add(j *slot, c *copies, n int) {
+	switch inheritedClass(j, c) {
+	case ClassQueued:
+		in.Queued += n
+	case ClassDelayed:
+		in.Delayed += n
+	default:
+		in.Leased += n
+	}
+}
+
+// inheritedClass returns the class that a stranded job had at the node that is gone.
+func inheritedClass(j *slot, c *copies) Class {
+	switch {
+	case c.mayBeLeased(j):
+		return ClassActive
+	case c.asked == awaitsDelay:
+		return ClassDelayed
+	}
+	return ClassQueued
+}
 
 // withConsumer reports whether a consumer of this node has a job.
 func (s *jobTable) withConsumer(h uint32, j *slot) bool {

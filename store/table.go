@@ -53,13 +53,16 @@ type jobTable struct {
 
 	loadedLists map[string]loadedList // while loading: what the log says about lists, by queue
 
+	resting    int   // copies that rest; see protocol_patrol.go
+	rejoinedAt int64 // when the other nodes have had time to link to this one, after its start or a freeze
+
 	stall         stall
 	expiredLeases Deliveries
 }
 
 // init empties the table. Its time starts at now, in milliseconds.
 func (s *jobTable) init(now int64) {
-	s.counts.Jobs = [numJobClasses]int{}
+	s.counts.Jobs, s.resting = [numJobClasses]int{}, 0
 	s.slots, s.arena = slots{}, arena.Arena{}
 	s.index = index.New(func(h uint32) *ID { return &s.slots.get(h).id })
 	s.wheel = wheel{slots: &s.slots, cur: now}
@@ -269,7 +272,7 @@ func (s *jobTable) markDead(now int64, h uint32) {
 		j.state, j.qtime = Dead, 0
 		s.slots.attributes(h).flags &^= attrDelivered | attrBackingOff
 		if c := s.slots.copies(h); c != nil {
-			c.location, c.asked = locationUnknown, askedNobody
+			c.forgetLocation()
 		}
 	})
 	q := s.queues[j.queue]
@@ -350,7 +353,11 @@ const maxJitter = 250
 // random returns the next of a sequence of random numbers: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
 func (s *jobTable) random() uint64 {
 	s.seed += 0x9e3779b97f4a7c15
-	z := s.seed
+	return mix(s.seed)
+}
+
+// mix returns a number that depends on all bits of z.
+func mix(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31

@@ -21,7 +21,7 @@ func TestTimesChangeInReschedule(t *testing.T) {
 	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
 	exempt := []string{
 		"fill", "addCopy", "addMoved", "startCopies", // before insert
-		"settleState", "settleCopies", "informLater", "markMoved", // within reschedule, or before insert
+		"settleState", "settleCopies", "informLater", "markMoved", "forgetStranding", "forgetLocation", // within reschedule, or before insert
 	}
 	entries, err := os.ReadDir(".")
 	require.NoError(t, err)

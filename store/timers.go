@@ -10,6 +10,7 @@ import (
 func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	s.tickOrphanAcks(now, fx)
 	s.tickClaims(now, fx)
+	s.tickNews(now, fx)
 	for budget > 0 && len(fx.Outbox.Buf) < maxOutbox {
 		n := min(budget, tickStep)
 		budget -= n
@@ -58,11 +59,19 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 	if s.extendLease(now, h, j, c) {
 		return
 	}
+	if c != nil && c.asked == awaitsDelay {
+		s.strand(now, h)
+		return
+	}
+	if s.mayRest(h, c) {
+		s.reschedule(h, func() { c.asked = resting })
+		return
+	}
 	if c != nil && c.asked < askedAll && c.askTime(j.qtime) <= now && !planted.Is(planted.ForgetWillQueue) {
 		s.askHolders(now, h, c, fx)
 		return
 	}
-	if j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0 {
+	if s.isHeldByPause(h) {
 		s.waitForPause(now, h, j, c, fx)
 		return
 	}
@@ -91,7 +100,7 @@ func (s *Shard) waitForPause(now int64, h uint32, j *slot, c *copies, fx *Effect
 		j.qtime = now + int64(j.retry)*1000
 		if c != nil {
 			j.qtime += s.jitter()
-			c.location, c.asked = locationUnknown, askedNobody // this is no lease
+			c.forgetLocation() // this is no lease
 		}
 	})
 	s.logState(h, false, fx)

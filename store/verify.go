@@ -83,8 +83,10 @@ type recount struct {
 	used                     int64
 	refs                     []int // by queue
 	classes                  [][numJobClasses]int
-	leased, deadHere         []int // by queue
+	leased, deadHere         []int       // by queue
+	inherited                []Inherited // by queue
 	informed, attributed     int
+	resting                  int
 	evictable, adders, wides int
 	chunks                   arena.Chunks
 	live                     map[uint32]int64 // bytes of records by segment
@@ -116,6 +118,7 @@ func (s *Shard) verifyStructure(now int64) error {
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
+	sum.inherited = make([]Inherited, n)
 	var err error
 	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
@@ -180,6 +183,12 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	if c != nil {
 		sum.used += copiesSize
 	}
+	if c != nil && j.state == Active && c.asked == resting {
+		sum.resting++
+	}
+	if c != nil && j.state == Active && c.flags&flagInherited != 0 {
+		sum.inherited[j.queue].add(j, c, 1)
+	}
 	w, ok := s.wide[h]
 	if ok != (c != nil && c.flags&flagWide != 0) {
 		return s.badJob(h, "its wide sets are missing, or it should have none")
@@ -220,6 +229,8 @@ func (s *Shard) verifySums(sum *recount) error {
 		return broken("%d jobs are evictable, %d are listed", sum.evictable, s.evictable.Len())
 	case sum.adders != len(s.adders):
 		return broken("%d jobs have adders, of %d adders", sum.adders, len(s.adders))
+	case sum.resting != s.resting:
+		return broken("%d copies rest, %d are counted", sum.resting, s.resting)
 	case sum.wides != len(s.wide):
 		return broken("%d jobs have wide sets, of %d wide sets", sum.wides, len(s.wide))
 	case sum.all() != s.Counts().Jobs:
@@ -394,6 +405,8 @@ func (s *Shard) verifyCopies(h uint32, j *slot, c *copies) error {
 		return s.badJob(h, "it waits for copies, but this node makes none, or it was queued before")
 	case j.state == WaitRepl && c.flags&flagExternal == 0 && s.confirmed(h).Len() >= int(c.sync):
 		return s.badJob(h, "it waits for copies that it has")
+	case j.state == Active && (c.isDormant() || c.flags&flagInherited != 0) && !s.isStandby(h):
+		return s.badJob(h, "this node has it, but leaves it to another one")
 	case c.flags&(flagDraining|flagMoved) != 0 && c.actAt == 0:
 		return s.badJob(h, "it was given away, but has no deadline for the answer")
 	case c.flags&flagSpreading != 0 && c.actAt == 0 && !s.copiesMissing:

@@ -61,6 +61,9 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if leased, dead := sum.leased[num], sum.deadHere[num]; q.leased != leased || q.deadHere != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)
 		}
+		if q.inherited != sum.inherited[num] {
+			return badQueue(q, "it has inherited %+v, but counts %+v", sum.inherited[num], q.inherited)
+		}
 		if err := q.verifyTickets(); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ type View struct {
 	Congested Set  // nodes whose link answers, but has so much waiting that they count as neither of these two
 	Known     Set  // all other nodes, reachable or not
 	Full      Set  // of these, nodes that are short of memory and take no copies
+	Gone      Set  // nodes whose process has ended, or that have been silent for too long: their jobs are taken over
 	Lost      Set  // nodes that failed so long ago that their copies are replaced
 	Unheard   Set  // nodes that have restarted and have no link to this one yet: they cannot answer, and what they needed is outdated
 	Complete  bool // this node has all jobs that it ever had

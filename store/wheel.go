@@ -29,7 +29,7 @@ func (s *slots) deadline(h uint32) int64 {
 	j, c := s.get(h), s.copies(h)
 	at := j.etime
 	if j.state == Active && j.qtime != 0 {
-		at = min(at, c.askTime(j.qtime))
+		at = min(at, c.dueTime(j))
 	}
 	if c != nil && c.actAt != 0 {
 		at = min(at, c.actAt)

@@ -48,7 +48,7 @@ var metrics = []metric{
 		}
 	}),
 	queueGauges("queue_cluster_jobs", "Active and dead jobs of a queue that no other node counts: the sum over all nodes has each job once.", []string{"state"}, func(q *node.QueueStat, emit emit) {
-		emit(float64(q.Leased), "active")
+		emit(float64(q.Leased+q.Inherited.Leased), "active")
 		emit(float64(q.DeadHere), "dead")
 	}),
 	queueGauges("queue_oldest_job_age_seconds", "Age of the oldest queued job of a queue.", nil, func(q *node.QueueStat, emit emit) { emit(oldestAge(q)) }),

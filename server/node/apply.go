@@ -24,6 +24,7 @@ type shard struct {
 	frame      []byte        // buffer for messages, reused; under mu
 	nextTimer  atomic.Int64  // when the next timer of the shard ends, or never
 	used       atomic.Int64  // bytes of its jobs and queues
+	changedAt  int64         // when the last change began; under mu
 	usedAtMost int64         // its part of Node.usedAtMost; under mu
 	_          [64]byte      // keeps the locks of two shards in different cache lines
 }
@@ -248,12 +249,13 @@ func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do c
 // run runs a change, and moves to out what is to be done without the locks. Records and messages stay in sh.fx. The
 // locks of the shards are held.
 func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
-	n.prepare(sh, j)
+	now := n.clock.Now()
+	n.prepare(sh, j, now)
 	if second != nil {
-		n.prepare(second, j)
+		n.prepare(second, j, now)
 	}
 	fx := &sh.fx
-	do(sh.store, n.clock.Now(), fx)
+	do(sh.store, now, fx)
 	out.nextTimer = n.finish(sh)
 	if second != nil {
 		out.nextTimer = min(out.nextTimer, n.finish(second))
@@ -269,7 +271,7 @@ func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
 }
 
 // prepare gets a shard ready for a change.
-func (n *Node) prepare(sh *shard, j *journal) {
+func (n *Node) prepare(sh *shard, j *journal, now int64) {
 	if j != nil {
 		sh.store.Attach(j.firstSegment, j.log.Head())
 	} else {
@@ -277,6 +279,7 @@ func (n *Node) prepare(sh *shard, j *journal) {
 	}
 	sh.store.SetView(n.peers.view.Load())
 	sh.store.SetPressure(n.pressure())
+	n.thawIfFrozen(sh, now)
 }
 
 // finish is called after a change of a shard. It returns when the next timer of the shard ends.

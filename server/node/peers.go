@@ -79,6 +79,7 @@ type peers struct {
 	repairRate   atomic.Int64
 	repairLeft   int64 // bytes that the last repairCopies did not use, or less than 0 if it used too many
 	catchUp      catchUp
+	takeover     takeover
 	resetMu      sync.RWMutex // held for writing during Reset
 
 	invalid      atomic.Int64     // messages that no node can have sent
@@ -97,6 +98,7 @@ type member struct {
 	suspect     bool   // silent for longer than the timeout
 	startID     uint64 // changes when the peer restarts; 0 if unknown
 	heardID     uint64 // the startID with which it last opened a link to this node
+	heardAt     int64  // when that was, ms
 	session     uint64 // of the link to the peer; 0 without a link
 	failedAt    int64  // when it failed, ms; 0: it did not
 	lost        bool   // it failed so long ago that its copies are replaced
@@ -146,16 +148,23 @@ func (n *Node) initPeers(bus *Bus) {
 	})
 }
 
-// noteLink is called when a peer has opened a link to this node. Now that node knows this one, and can answer. Before,
-// it may have ignored what this node said.
+// noteLink is called when a peer has opened a link to this node, before its first message. Now that node knows this one,
+// and can answer. Before, it may have ignored what this node said.
 func (n *Node) noteLink(id store.NodeID, startID uint64) {
 	p := &n.peers
+	var restarted store.Set
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	if m := p.members[id]; m != nil {
-		m.away, m.heardID = true, startID
+		if m.heardID != 0 && m.heardID != startID {
+			restarted = store.SetOf(m.number)
+		}
+		m.away, m.heardID, m.heardAt = true, startID, n.clock.Now()
 		p.relinked = append(p.relinked, m.number)
 		p.resumeNeeded.Store(true)
+	}
+	p.mu.Unlock()
+	if n.readLinks(); !restarted.Empty() {
+		n.findStranded(restarted)
 	}
 }
 

@@ -22,22 +22,29 @@ func (n *Node) post(out *store.Outbox, frame *[]byte, j *journal) {
 		out.Reset()
 		return
 	}
-	from := 0
+	from, bundles := 0, bundler{peers: &n.peers}
 	for i := range out.Mail {
 		mail := &out.Mail[i]
 		payload := out.Buf[from:mail.End]
 		from = mail.End
-		*frame = append(replication.BeginFrame((*frame)[:0], byte(mail.Kind)), payload...)
-		replication.EndFrame(*frame, 0)
+		*frame = (*frame)[:0]
 		var wait replication.LogWait
 		if mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog) {
 			wait = logWaiter{j}
 		}
 		mail.To.Each(func(number uint16) bool {
+			if len(out.Mail) >= minBundled && bundles.add(number, mail, payload) {
+				return true
+			}
+			if len(*frame) == 0 {
+				*frame = append(replication.BeginFrame(*frame, byte(mail.Kind)), payload...)
+				replication.EndFrame(*frame, 0)
+			}
 			n.peers.links.Post(n.peers.index.ID(number), *frame, wait)
 			return true
 		})
 	}
+	bundles.flush()
 	if cap(*frame) > maxKeptFrame {
 		*frame = nil
 	}
@@ -71,6 +78,12 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.stats.Receive(from, payload)
 	case wire.KindPublish:
 		err = n.receivePublished(from, peer.number, payload)
+	case wire.KindBundle:
+		var messages []wire.Envelope
+		if messages, err = wire.DecodeBundle(payload, p.index); err == nil {
+			n.noteSession(from, session)
+			n.receiveBundle(peer.number, messages)
+		}
 	default:
 		var e wire.Envelope
 		if e, err = wire.Decode(kind, payload, p.index); err == nil {

@@ -45,6 +45,9 @@ func (n *Node) readLinks() {
 		st := p.links.State(id)
 		m.suspect = now-max(st.Pong, m.timeoutFrom) > timeout
 		known = append(known, m.number)
+		if (st.Refused || m.suspect) && now-m.heardAt > relinkTime {
+			v.Gone = v.Gone.With(m.number)
+		}
 		if st.Session != m.session {
 			m.session, m.away = st.Session, true
 			p.relinked = append(p.relinked, m.number)
@@ -95,6 +98,7 @@ func (n *Node) readLinks() {
 		p.resumeNeeded.Store(true)
 	}
 	p.view.Store(v)
+	p.takeover.noteView(old, v, timeout)
 	n.lookups.setPeers(asked)
 }
 

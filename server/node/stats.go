@@ -27,7 +27,7 @@ func (n statsNode) Members() (self stats.Member, peers []stats.Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, m := range p.members {
-		if st := p.links.State(id); st.Up && !m.Failed && !m.suspect {
+		if st := p.links.State(id); st.Up && !m.suspect {
 			peers = append(peers, stats.Member{ID: id, Session: st.Session, Leaving: m.Leaving})
 		}
 	}

@@ -41,9 +41,11 @@ func (n *Node) upkeep() {
 	n.shareStats()
 	n.runPeerPurges()
 	if n.Size() == 1 {
+		n.takeOver() // the other holders may have been forgotten
 		return
 	}
 	n.updateView()
+	n.takeOver()
 	if n.peers.resumeNeeded.Swap(false) {
 		n.relink()
 		n.resumeCopies()
@@ -56,7 +58,7 @@ func (n *Node) upkeep() {
 	n.repairCopies()
 	n.requestJobs()
 	n.keepOrder()
-	n.onEachShard(func(s *store.Shard, now int64, fx *store.Effects) { s.Search(now, searchBatch, fx) })
+	n.searchJobs()
 	n.drainStep()
 }
 
@@ -87,8 +89,26 @@ func (n *Node) relink() {
 	}
 }
 
-// searchBatch is how many positions of a shard one upkeep searches for jobs whose place is unknown.
-const searchBatch = 1024
+const (
+	searchBatch = 1024 // positions that are searched before the shard's lock is released for a moment
+	searchSteps = 8    // further batches of one upkeep, beyond one for each shard
+)
+
+// searchJobs goes on with the search for jobs whose place is unknown, as fast as the links allow.
+func (n *Node) searchJobs() {
+	steps := searchSteps
+	for i := range n.shards {
+		for more := true; more; steps-- {
+			n.applyUnlogged(&n.shards[i], func(s *store.Shard, now int64, fx *store.Effects) { more = s.Search(now, searchBatch, fx) })
+			if !more || steps == 0 {
+				break
+			}
+			if backlog, _ := n.outboxes(); backlog > catchUpBacklog {
+				break
+			}
+		}
+	}
+}
 
 // requestJobs asks the peers for jobs that consumers of this node wait for.
 func (n *Node) requestJobs() {

@@ -37,7 +37,8 @@ func (q *Queue) Add(o Queue) {
 func queueOf(st *store.QueueStat) Queue {
 	jobs, events := &st.Counts.Jobs, &st.Counts.Events
 	return Queue{
-		Queued: int64(jobs[store.ClassQueued]), Active: int64(st.Leased), Delayed: int64(jobs[store.ClassDelayed]), Dead: int64(st.DeadHere),
+		Queued: int64(jobs[store.ClassQueued] + st.Inherited.Queued), Active: int64(st.Leased + st.Inherited.Leased),
+		Delayed: int64(jobs[store.ClassDelayed] + st.Inherited.Delayed), Dead: int64(st.DeadHere),
 		Consumers: int64(st.Blocked), Oldest: st.Oldest / 1e6,
 		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
 	}

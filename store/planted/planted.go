@@ -56,6 +56,11 @@ const (
 	NoRequeue            // a job whose lease has ended is not queued again
 	UnsentAck            // the other holders are not told of an acknowledgement
 	OwnJobsFirst         // a node asks for jobs of other nodes only when its queue is empty
+	NoTakeover           // the jobs of a node that is gone wait for their RETRY
+	HastyTakeover        // also jobs that consumers have are taken over
+	UntoldDelivery       // the other holders do not hear of a delivery
+	NoThaw               // a node delivers its jobs after a freeze without asking
+	NoPatrol             // nobody asks about a job that seems to wait at another node
 	numBugs
 )
 
@@ -68,6 +73,7 @@ var names = [numBugs]string{
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
 	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue", "unsent ack",
 	"own jobs first",
+	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 }
 
 // String returns the fault in a few words.

@@ -35,18 +35,22 @@ type Copy struct {
 	KeyLeft    int64       // milliseconds for which the key stays taken at least; 0: as long as the job lives
 	Holders    nodeset.Set
 	Number     uint32 // of the latest announcement that the sender knows; see Location
+	Leased     bool   // a consumer may have the job
 }
+
+const copyLeased = 1 << 3
 
 func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
+	p.flags = bit(c.Leased, copyLeased)
 	return p
 }
 
 func (p *packet) copy() Copy {
 	return Copy{
 		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
-		Number: p.number,
+		Number: p.number, Leased: p.has(copyLeased),
 	}
 }
 
@@ -67,7 +71,7 @@ const yourJobStopping = 1 << 4
 
 func (m *YourJob) pack() packet {
 	p := m.packAs(KindYourJob)
-	p.serial, p.flags = m.Handover, bit(m.Stopping, yourJobStopping)
+	p.serial, p.flags = m.Handover, p.flags|bit(m.Stopping, yourJobStopping)
 	return p
 }
 

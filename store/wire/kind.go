@@ -37,6 +37,7 @@ const (
 	KindLookup
 	KindFound
 	KindNeedEarlier
+	KindBundle // see Bundle
 	endOfKinds
 )
 
@@ -48,39 +49,39 @@ var kinds = [endOfKinds]struct {
 	name  string
 	parts byte
 }{
-	KindReplJob:   {"REPLJOB", partNumber | partCounts | partHolders | partJob},
-	KindGotJob:    {"GOTJOB", 0},
-	KindEnqueue:   {"ENQUEUE", partTime | partNumber},
-	KindWillQueue: {"WILLQUEUE", partNumber},
-	KindQueued:    {"QUEUED", partTime | partNumber | partCounts},
-	KindLeased:    {"LEASED", partTime | partNumber | partHolders},
-	KindWorking:   {"WORKING", partTime | partNumber | partHolders},
-	KindSetAck:    {"SETACK", partHolders},
-	KindGotAck:    {"GOTACK", 0},
-	KindDelJob:    {"DELJOB", 0},
-	KindDropped:   {"DROPPED", partHolders},
-	KindNeedJobs:  {"NEEDJOBS", partName},
-	KindYourJob:   {"YOURJOB", partNumber | partCounts | partHolders | partJob},
-	KindRefused:   {"REFUSED", 0},
-	KindPause:     {"PAUSE", partTime | partName},
-	KindHolders:   {"HOLDERS", partHolders},
-	KindUpdate:    {"UPDATE", partCounts | partHolders},
-	KindGotUpdate: {"GOTUPDATE", partCounts | partHolders},
-	KindPurge:     {"PURGE", partTime | partName},
-	KindAbsent:    {"ABSENT", partNumber | partHolders},
-	KindSurplus:   {"SURPLUS", partHolders},
-	KindStats:     {"STATS", 0},
-	KindMoved:     {"MOVED", partHolders | partJob | partOtherID},
-	KindPublish:   {"PUBLISH", 0},
-	KindClaim:     {"CLAIM", partName | partOtherID},
-	KindClaimed:   {"CLAIMED", partOtherID},
-	KindWatch:     {"WATCH", 0},
-	KindEnded:     {"ENDED", partName},
-	KindSchedule:  {"SCHEDULE", partTime | partNumber | partName},
-	KindLookup:    {"LOOKUP", 0},
-	KindFound:     {"FOUND", partName},
-
+	KindReplJob:     {"REPLJOB", partNumber | partCounts | partHolders | partJob},
+	KindGotJob:      {"GOTJOB", 0},
+	KindEnqueue:     {"ENQUEUE", partTime | partNumber},
+	KindWillQueue:   {"WILLQUEUE", partNumber},
+	KindQueued:      {"QUEUED", partTime | partNumber | partCounts},
+	KindLeased:      {"LEASED", partTime | partNumber | partHolders},
+	KindWorking:     {"WORKING", partTime | partNumber | partHolders},
+	KindSetAck:      {"SETACK", partHolders},
+	KindGotAck:      {"GOTACK", 0},
+	KindDelJob:      {"DELJOB", 0},
+	KindDropped:     {"DROPPED", partHolders},
+	KindNeedJobs:    {"NEEDJOBS", partName},
+	KindYourJob:     {"YOURJOB", partNumber | partCounts | partHolders | partJob},
+	KindRefused:     {"REFUSED", 0},
+	KindPause:       {"PAUSE", partTime | partName},
+	KindHolders:     {"HOLDERS", partHolders},
+	KindUpdate:      {"UPDATE", partCounts | partHolders},
+	KindGotUpdate:   {"GOTUPDATE", partCounts | partHolders},
+	KindPurge:       {"PURGE", partTime | partName},
+	KindAbsent:      {"ABSENT", partNumber | partHolders},
+	KindSurplus:     {"SURPLUS", partHolders},
+	KindStats:       {"STATS", 0},
+	KindMoved:       {"MOVED", partHolders | partJob | partOtherID},
+	KindPublish:     {"PUBLISH", 0},
+	KindClaim:       {"CLAIM", partName | partOtherID},
+	KindClaimed:     {"CLAIMED", partOtherID},
+	KindWatch:       {"WATCH", 0},
+	KindEnded:       {"ENDED", partName},
+	KindSchedule:    {"SCHEDULE", partTime | partNumber | partName},
+	KindLookup:      {"LOOKUP", 0},
+	KindFound:       {"FOUND", partName},
 	KindNeedEarlier: {"NEEDEARLIER", partTime | partNumber | partName},
+	KindBundle:      {"BUNDLE", 0},
 }
 
 // Known reports whether this version knows the kind.

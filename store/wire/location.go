@@ -27,13 +27,17 @@ func (p *packet) location() Location {
 type Queued struct {
 	Location
 	ByClient bool // a command put it there, which ends a lease
+	Vouched  bool // this answers a Takeover, and says only that the sender can reach that node
 }
 
-const queuedByClient = 1 << 1
+const (
+	queuedByClient = 1 << 1
+	queuedVouched  = 1 << 2
+)
 
 func (m *Queued) pack() packet {
 	p := m.packAs(KindQueued)
-	p.flags = bit(m.ByClient, queuedByClient)
+	p.flags = bit(m.ByClient, queuedByClient) | bit(m.Vouched, queuedVouched)
 	return p
 }
 
@@ -66,19 +70,33 @@ type WillQueue struct {
 	Attributes  *Attributes
 	Search      bool // the sender has restarted: also answer Absent
 	LogComplete bool // with Search: the sender has lost no job, so also answer Dropped
+	Takeover    bool // the sender cannot reach the node that had the job: say so if you can
+	Patrol      bool // the sender only checks that the job is still there: also answer Absent
 }
 
 const (
+	willQueueTakeover    = 1 << 0
+	willQueuePatrol      = 1 << 1
 	willQueueSearch      = 1 << 5
 	willQueueLogComplete = 1 << 6
 )
 
 func (m *WillQueue) pack() packet {
-	flags := bit(m.Search, willQueueSearch) | bit(m.LogComplete, willQueueLogComplete)
+	flags := bit(m.Search, willQueueSearch) | bit(m.LogComplete, willQueueLogComplete) |
+		bit(m.Takeover, willQueueTakeover) | bit(m.Patrol, willQueuePatrol)
 	return packet{kind: KindWillQueue, id: m.ID, number: m.Number, attributes: m.Attributes, flags: flags}
 }
 
-// Absent answers a search: the sender holds a copy, but knows of no node that has the job queued or leased.
+// Delayed says that the sender will queue the job when its DELAY ends. Version 0.2 takes it for Holders.
+type Delayed struct{ ID jobid.ID }
+
+const holdersDelayed = 1 << 2
+
+func (m *Delayed) pack() packet {
+	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersDelayed}
+}
+
+// Absent answers a search or a patrol: the sender holds a copy, but knows of no node that has the job queued or leased.
 type Absent struct {
 	ID      jobid.ID
 	Number  uint32

@@ -95,6 +95,8 @@ func (p *packet) unpack() Message {
 			return &DoubtCopies{ID: p.id, Nodes: p.holders}
 		case p.has(holdersCheck):
 			return &CheckCopy{ID: p.id}
+		case p.has(holdersDelayed):
+			return &Delayed{ID: p.id}
 		}
 		return &Holders{ID: p.id, Holders: p.holders}
 	case KindDropped:
@@ -104,12 +106,13 @@ func (p *packet) unpack() Message {
 	case KindMoved:
 		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.job, Holders: p.holders}
 	case KindQueued:
-		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient)}
+		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient), Vouched: p.has(queuedVouched)}
 	case KindLeased, KindWorking:
 		return &Leased{Location: p.location(), Holders: p.holders, ByClient: p.kind == KindWorking, BackingOff: p.has(leasedBackingOff)}
 	case KindWillQueue:
 		return &WillQueue{
 			ID: p.id, Number: p.number, Attributes: p.attributes, Search: p.has(willQueueSearch), LogComplete: p.has(willQueueLogComplete),
+			Takeover: p.has(willQueueTakeover), Patrol: p.has(willQueuePatrol),
 		}
 	case KindAbsent:
 		return &Absent{ID: p.id, Number: p.number, Holders: p.holders}

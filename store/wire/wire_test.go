@@ -64,12 +64,14 @@ func examples() []Message {
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},
 		&NeedEarlier{Queue: queue, Count: 29, Priority: 10, Created: 39, Round: 40},
+		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}}, &Queued{Location: lease, Vouched: true},
+		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Patrol: true}, &Delayed{ID: id},
 	}
 }
 
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
-	seen := map[Kind]bool{KindStats: true, KindPublish: true}
+	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})

@@ -42,7 +42,6 @@
 //	outcomes.go   WAITJOB
 //	schedules.go  a schedule and its runs
 //	channels.go   PUBLISH
-//	schedules.go  a schedule and its runs
 //	proc.go       a process with its clock, its disk and its node
 //	network.go    partitions, gossip, and the links of a node
 //	link.go       one link: connecting, and messages that are late or lost
@@ -50,6 +49,7 @@
 //	crashes.go    kills, stops and freezes processes
 //	end.go        the checks after the last fault
 //	probes.go     checks that need an empty cluster
+//	takeover.go   the checks of what becomes of a failed node's jobs
 //	replaced.go   loses all nodes for good, one after the other
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job

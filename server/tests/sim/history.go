@@ -31,19 +31,16 @@ func (c *clients) writeMessage(l *link, data []byte, arrives bool) {
 	if c.s.o.History == nil || l == nil {
 		return
 	}
-	m, err := decodeFrame(data)
-	if err != nil {
-		return
-	}
-	j := c.byID[m.ID]
-	switch {
-	case j == nil:
-	case arrives:
-		c.writeHistory(j, "node %d receives %v from node %d%s", l.to.num, m.Kind, l.from.num, details(m))
-	case l.up:
-		c.writeHistory(j, "node %d sends %v to node %d%s", l.from.num, m.Kind, l.to.num, details(m))
-	default:
-		c.writeHistory(j, "node %d cannot send %v to node %d, which is not connected", l.from.num, m.Kind, l.to.num)
+	for _, m := range messagesIn(data) {
+		switch j := c.byID[m.ID]; {
+		case j == nil:
+		case arrives:
+			c.writeHistory(j, "node %d receives %v from node %d%s", l.to.num, m.Kind, l.from.num, details(m))
+		case l.up:
+			c.writeHistory(j, "node %d sends %v to node %d%s", l.from.num, m.Kind, l.to.num, details(m))
+		default:
+			c.writeHistory(j, "node %d cannot send %v to node %d, which is not connected", l.from.num, m.Kind, l.to.num)
+		}
 	}
 }
 

@@ -283,15 +283,19 @@ func knowEachOther(procs []*proc, holders [][]string) bool {
 
 // noteLate is called when a message will come late, because TCP must send it or an earlier one again.
 func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
-	j := c.jobIn(frame)
-	if j == nil {
-		return
+	var seen []*job
+	for _, m := range messagesIn(frame) {
+		j := cmp.Or(c.find(m.ID), c.newcomer)
+		if j == nil || m.ID == (store.ID{}) || slices.Contains(seen, j) {
+			continue
+		}
+		seen = append(seen, j)
+		c.writeHistory(j, "%v from node %d to node %d will take %d ms", m.Kind, l.from.num, l.to.num, arrives-c.s.now)
+		if j.lateArrival > 0 && c.s.now < j.lateArrival+newsTime {
+			j.faults.note(lateMessages, arrives+newsTime)
+		}
+		j.lateArrival = max(j.lateArrival, arrives)
 	}
-	c.writeHistory(j, "%v from node %d to node %d will take %d ms", frameKind(frame), l.from.num, l.to.num, arrives-c.s.now)
-	if j.lateArrival > 0 && c.s.now < j.lateArrival+newsTime {
-		j.faults.note(lateMessages, arrives+newsTime)
-	}
-	j.lateArrival = max(j.lateArrival, arrives)
 }
 
 // noteLoss is called when a message is lost although its link stays up. Nodes ask each other about their copies only once for

@@ -17,6 +17,7 @@ func (l *link) dial(after int64) {
 		}
 		took := l.latency() + l.latency()
 		if s.net.unreachableSince(l.from, l.to) <= s.now {
+			l.noteRefused(s.net.refuses(l.from, l.to))
 			l.failedDials++
 			l.dial(took + min(second, int64(50)<<min(l.failedDials, 5)) + s.rng.Int64N(50))
 			return
@@ -29,7 +30,7 @@ func (l *link) dial(after int64) {
 				l.dial(0)
 				return
 			}
-			l.up, l.failedDials = true, 0
+			l.up, l.failedDials, l.refused = true, 0, false
 			s.net.sessions++
 			l.session = s.net.sessions
 			l.toBoot = l.to.boot
@@ -43,6 +44,14 @@ func (l *link) dial(after int64) {
 			})
 		})
 	})
+}
+
+// noteRefused notes how an attempt to connect has failed.
+func (l *link) noteRefused(refused bool) {
+	if refused != l.refused {
+		l.refused = refused
+		l.links.options.Changed()
+	}
 }
 
 // dialBack makes the peer connect at once in the other direction too, if it was waiting before its next attempt.
@@ -135,6 +144,18 @@ func mayMisdeliver(data []byte) bool {
 
 // frameKind returns the kind of the message in a frame.
 func frameKind(data []byte) wire.Kind { return wire.Kind(data[replication.FrameOverhead-1]) }
+
+// messagesIn returns the messages in a frame that package wire can read: several if it is a bundle.
+func messagesIn(data []byte) []wire.Envelope {
+	if frameKind(data) == wire.KindBundle {
+		messages, _ := wire.DecodeBundle(data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
+		return messages
+	}
+	if m, err := decodeFrame(data); err == nil {
+		return []wire.Envelope{m}
+	}
+	return nil
+}
 
 // decodeFrame returns the message in a frame. The numbers of nodes in it have no meaning.
 func decodeFrame(data []byte) (wire.Envelope, error) {

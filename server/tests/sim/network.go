@@ -24,6 +24,7 @@ type network struct {
 	cuts         map[[2]int]int64     // from which node to which nothing arrives, and since when
 	extraLatency map[[2]int]int64     // from which node to which messages are slow, milliseconds
 	forgotten    map[int]bool         // nodes that are removed from the cluster
+	ended        map[int]int          // of each node, the last process whose end its kernel has seen
 	faults       map[[2]int]*faultLog // of each pair of nodes, the lower number first
 	changed      bool                 // gossip has news
 	lastPeers    []string             // what gossip last told each node
@@ -35,7 +36,7 @@ type network struct {
 
 func (n *network) init(s *sim) {
 	n.s, n.cuts, n.extraLatency, n.forgotten = s, map[[2]int]int64{}, map[[2]int]int64{}, map[int]bool{}
-	n.faults = map[[2]int]*faultLog{}
+	n.faults, n.ended = map[[2]int]*faultLog{}, map[int]int{}
 }
 
 // unreachableSince returns since when a node gets no reply from another one. It is never if it gets replies.
@@ -54,6 +55,13 @@ func (n *network) unreachableSince(from, to *proc) int64 {
 		at = min(at, t)
 	}
 	return at
+}
+
+// refuses reports whether the machine of a node tells another one that no process listens.
+func (n *network) refuses(from, to *proc) bool {
+	_, there := n.cuts[[2]int{from.num, to.num}]
+	_, back := n.cuts[[2]int{to.num, from.num}]
+	return !to.alive && n.ended[to.num] == to.boot && !there && !back
 }
 
 // cut stops the messages from one node to another. TCP repeats them, and the nodes close the link after nodeTimeout.
@@ -100,6 +108,7 @@ func (n *network) linksBetween(a, b int) (list []*link) {
 
 // resetLinks ends all links of a process that ended. Its kernel tells the peers.
 func (n *network) resetLinks(p *proc) {
+	n.ended[p.num] = p.boot
 	for _, l := range p.links.order {
 		l.drop()
 	}
@@ -191,6 +200,7 @@ type link struct {
 	session      uint64 // number of the current or last connection
 	toBoot       int    // which process of the peer has accepted it
 	up           bool
+	refused      bool                // the last attempt to connect was refused
 	removed      bool                // the peer has left the cluster
 	failedDials  uint                // since the last connection
 	dials        int                 // number of the last attempt to connect
@@ -266,7 +276,7 @@ func (ls *links) State(id store.NodeID) (st replication.LinkState) {
 	if l == nil {
 		return st
 	}
-	st = replication.LinkState{Up: l.up, Pong: l.pong}
+	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
 	if l.up {
 		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), uint64(l.to.boot)
 		st.Kinds = uint8(wire.LastKind)

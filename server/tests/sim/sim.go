@@ -195,6 +195,7 @@ func (s *sim) run() {
 	s.checkLost()
 	s.checkStarvation()
 	s.runProbes()
+	s.checkTakeover()
 	s.checkPause()
 	s.checkMemory()
 	s.checkNobodyWaits()

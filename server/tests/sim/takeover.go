@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+)
+
+// This file checks what becomes of the jobs of a node that is killed, loses its power or is frozen. It runs when the cluster
+// has recovered, so that this is the only fault, and it has no excuses.
+
+const (
+	strandedQueue = "stranded"
+	takeoverTime  = 3 * second // until the jobs are in other queues, once their node counts as gone
+	strandedDelay = 12         // seconds; the node is still away when this DELAY ends
+	awayTime      = 20 * second
+)
+
+// failover is the workload of the check. The seed draws it.
+type failover struct {
+	s       *sim
+	victim  *proc
+	others  []*proc
+	waiting []store.ID // in their order of delivery
+	leased  []store.ID
+	delayed store.ID
+}
+
+func (s *sim) checkTakeover() {
+	if len(s.procs) < 2 {
+		return
+	}
+	draw := func(k uint64, n int) int { return int(mix(s.o.Seed, 96, k) % uint64(n)) }
+	at := draw(0, len(s.procs))
+	f := &failover{s: s, victim: s.procs[at], others: slices.Delete(slices.Clone(s.procs), at, at+1)}
+	s.advance(s.now + recoveryTime)
+	copies, began := min(len(s.procs), 2+draw(1, 3)), s.now
+	f.delayed = f.add(copies, store.DefaultPriority, strandedDelay)
+	f.fill(copies)
+	limit := int64(nodeTimeout + takeoverTime)
+	switch fault := draw(2, 3); {
+	case fault == 0:
+		s.faults.kill(f.victim, awayTime)
+		limit = takeoverTime
+	case fault == 1 && (f.victim.alwaysSyncs() || !f.victim.logged): // otherwise finished jobs may come back
+		s.faults.powerLoss(f.victim, awayTime)
+	default:
+		s.faults.freeze(f.victim, awayTime)
+	}
+	back := s.now + awayTime
+	first := f.wait()
+	s.advance(s.now + limit)
+	f.checkFirst(first, copies == len(s.procs))
+	f.checkPlaces(f.others, false)
+	s.advance(began + strandedDelay*second - leaseSlack)
+	f.checkPlaces(f.others, false)
+	s.advance(s.now + takeoverTime)
+	f.checkPlaces(f.others, true)
+	f.checkCounts()
+	s.advance(back)
+	f.checkReturn()
+	s.advance(s.now + recoveryTime)
+	f.checkPlaces(s.procs, true)
+	for _, id := range slices.Concat(f.waiting, f.leased, []store.ID{f.delayed}) {
+		f.others[0].on(f.others[0].boot, func() { _, _ = f.others[0].node.Ack(&id, 0, &node.LogPos{}) })
+	}
+	s.advance(s.now + recoveryTime)
+}
+
+func (f *failover) add(copies int, priority, delay uint32) (id store.ID) {
+	spec := &store.Spec{
+		Queue: []byte(strandedQueue), Body: []byte("stranded"), TTL: 120, Retry: 60, Delay: delay, Repl: uint16(copies),
+		Attributes: &store.Attributes{Priority: priority},
+	}
+	f.victim.on(f.victim.boot, func() {
+		var err error
+		if id, _, err = f.victim.node.Add(spec, false, &node.LogPos{}); err != nil {
+			f.s.fail("takeover", nil, "node %d refuses a job: %v", f.victim.num, err)
+		}
+	})
+	return id
+}
+
+// fill adds jobs, the most urgent ones last, and lets a consumer take two of them.
+func (f *failover) fill(copies int) {
+	for priority := uint32(4); priority > 0; priority-- {
+		f.waiting = append([]store.ID{f.add(copies, priority, 0), f.add(copies, priority, 0), f.add(copies, priority, 0)}, f.waiting...)
+	}
+	f.s.advance(f.s.now + second)
+	f.leased = f.fetch(f.victim, 2)
+	f.waiting = f.waiting[2:]
+	f.s.advance(f.s.now + newsTime)
+}
+
+func (f *failover) fetch(p *proc, count int) (ids []store.ID) {
+	p.on(p.boot, func() {
+		_, _ = p.node.Fetch([][]byte{[]byte(strandedQueue)}, node.Taking{}, count, &node.LogPos{}, func(j *store.Job) bool {
+			ids = append(ids, j.ID)
+			return true
+		})
+	})
+	return ids
+}
+
+// wait lets a consumer wait at a node that stays.
+func (f *failover) wait() *probeWaiter {
+	p, w := f.others[0], &probeWaiter{}
+	p.on(p.boot, func() {
+		if _, err := p.node.Block([][]byte{[]byte(strandedQueue)}, node.Taking{}, w); err != nil {
+			f.s.fail("takeover", nil, "node %d lets no consumer wait: %v", p.num, err)
+		}
+	})
+	return w
+}
+
+// checkFirst checks that the consumer has got a waiting job: the first one, if the same nodes hold all.
+func (f *failover) checkFirst(w *probeWaiter, sameHolders bool) {
+	if f.s.violates("lease survives", nil, slices.Contains(f.leased, w.id)) {
+		f.s.fail("lease survives", nil, "a consumer gets %v, which a consumer of node %d has", w.id, f.victim.num)
+	}
+	at := slices.Index(f.waiting, w.id)
+	if f.s.violates("takeover", nil, at < 0 || sameHolders && at > 0) {
+		f.s.fail("takeover", nil, "a consumer has waited for the jobs of node %d, and got the one at place %d", f.victim.num, at)
+	}
+	f.leased = append(f.leased, w.id)
+	f.waiting = slices.DeleteFunc(f.waiting, func(id store.ID) bool { return id == w.id })
+}
+
+// checkPlaces checks that each waiting job is in the queue of one of these nodes, and that the others are in none.
+func (f *failover) checkPlaces(procs []*proc, delayIsOver bool) {
+	expect := func(check string, id store.ID, queued bool) {
+		var at []int
+		for _, p := range procs {
+			p.node.Get(&id, func(j *store.Job) {
+				if j.State == store.Queued {
+					at = append(at, p.num)
+				}
+			})
+		}
+		if f.s.violates(check, nil, len(at) > 1 || queued != (len(at) == 1)) {
+			f.s.fail(check, nil, "%v of node %d is in the queues of the nodes %v; it should be in one: %t", id, f.victim.num, at, queued)
+		}
+	}
+	for _, id := range f.waiting {
+		expect("takeover", id, true)
+	}
+	for _, id := range f.leased {
+		expect("lease survives", id, false)
+	}
+	expect("takeover", f.delayed, delayIsOver)
+}
+
+// checkCounts checks that the nodes that stay count each job once.
+func (f *failover) checkCounts() {
+	var queued, leased int
+	for _, p := range f.others {
+		p.node.ScanQueues(0, -1, true, func(st store.QueueStat) bool {
+			if st.Name == strandedQueue {
+				queued, leased = queued+st.Len+st.Inherited.Queued+st.Inherited.Delayed, leased+st.Leased+st.Inherited.Leased
+			}
+			return true
+		})
+	}
+	got, want := fmt.Sprint(queued, " queued, ", leased), fmt.Sprint(len(f.waiting)+1, " queued, ", len(f.leased))
+	if f.s.violates("takeover", nil, got != want) {
+		f.s.fail("takeover", nil, "without node %d, the nodes count %s leased, and not %s", f.victim.num, got, want)
+	}
+}
+
+// checkReturn checks that the node has no job for a consumer at the moment when it is back.
+func (f *failover) checkReturn() {
+	got := f.fetch(f.victim, 1)
+	if f.s.violates("returned node", nil, len(got) > 0) {
+		f.s.fail("returned node", nil, "node %d is back, and delivers %v, which another node has taken over", f.victim.num, got)
+	}
+}

@@ -1,0 +1,327 @@
+package store
+
+import (
+	"container/heap"
+	"encoding/binary"
+	"slices"
+
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A job is stranded if the node that had it is gone (View.Gone), has restarted, or says that it does not have it. Then
+// another holder takes it over: it asks all holders, as before any retry, and queues its copy if none has the job.
+//
+// Stranded jobs stand in a line for each queue, in their order of delivery, and the caller sets the pace. Of a job's
+// holders, its heir goes first. The others wait for as long as somebody else works the line off. A job that a consumer
+// has is left to its retry clock, and a delayed one gets in line when its delay ends.
+
+const (
+	// backupWait is how long a holder waits for the heir, or for a node that is back, in milliseconds since their last
+	// progress. With each job in line, it may wait backupStep microseconds longer in all.
+	backupWait = 1000
+	backupStep = 40
+
+	skipMax = 64 // for each job that may be asked about, so many that have left their line are passed over
+)
+
+// takeover has the stranded jobs of a shard that this node may have to queue.
+type takeover struct {
+	lines     []*strandedLine // served in turn
+	byQueue   map[uint32]*strandedLine
+	questions []askedJob // oldest question first
+}
+
+// strandedLine has the stranded jobs of a queue. An entry stays when its job leaves the line, and is skipped later.
+type strandedLine struct {
+	queue        uint32
+	own, backup  strandedJobs // those that this node takes over, and those for which it waits
+	backupAt     int64        // when it stops waiting, unless others make progress
+	backupLatest int64        // and when it does in any case, in microseconds
+}
+
+// strandedJob is a place in a line.
+type strandedJob struct {
+	ctime    int64
+	priority uint32
+	h        uint32
+}
+
+// askedJob is a stranded job whose holders have time to answer.
+type askedJob struct {
+	strandedJob
+	qtime int64 // of its slot; an answer changes it
+}
+
+// strandedJobs implements heap.Interface. The first job is the one that is delivered first.
+type strandedJobs []strandedJob
+
+func (l strandedJobs) Len() int      { return len(l) }
+func (l strandedJobs) Swap(a, b int) { l[a], l[b] = l[b], l[a] }
+func (l *strandedJobs) Push(x any)   { *l = append(*l, x.(strandedJob)) }
+
+func (l strandedJobs) Less(a, b int) bool {
+	if l[a].priority != l[b].priority {
+		return l[a].priority < l[b].priority
+	}
+	return l[a].ctime < l[b].ctime
+}
+
+func (l *strandedJobs) Pop() any {
+	last := (*l)[len(*l)-1]
+	*l = (*l)[:len(*l)-1]
+	return last
+}
+
+// isGone reports whether another node cannot deliver jobs any more.
+func (s *protocol) isGone(node uint16) bool {
+	return node != Self && (s.view.Gone.Has(node) || !s.view.Known.Has(node))
+}
+
+// answers reports whether the link to a node works.
+func (s *protocol) answers(node uint16) bool {
+	return s.view.Linked.Or(s.view.Leavers).Or(s.view.Congested).Minus(s.view.Gone).Has(node)
+}
+
+// isStandby reports whether this node only holds a copy of a job that another one has, or had.
+func (s *jobTable) isStandby(h uint32) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	return c != nil && j.state == Active && j.retry > 0 && j.flags&flagQueuedOnce != 0 && c.asked != askNever && !c.leasedAt(Self)
+}
+
+// knowsWhere reports whether this node takes a job to be at one of its other holders.
+func (s *jobTable) knowsWhere(h uint32, c *copies) bool {
+	return c.node != Self && s.confirmed(h).Has(c.node)
+}
+
+// FindStranded is called when nodes are gone or have restarted. It visits up to n jobs from position pos on (0 at first),
+// and returns the position to continue from, -1 at the end. No message of the restarted nodes may have been received yet.
+func (s *Shard) FindStranded(now, pos int64, n int, restarted Set) int64 {
+	present := s.view.Known.Minus(s.view.Gone).Minus(restarted)
+	return s.walk(pos, n, func(h uint32) {
+		if !s.isStandby(h) {
+			return
+		}
+		switch c := s.slots.copies(h); {
+		case c.asked == inLine, planted.Is(planted.NoTakeover):
+		case c.node != Self && !present.Has(c.node), !s.knowsWhere(h, c) && !s.others(h).In(present):
+			s.strand(now, h)
+		}
+	})
+}
+
+// strandIfGone is called when a message says where a job is. Its sender may have died since.
+func (s *protocol) strandIfGone(now int64, h uint32) {
+	if c := s.slots.copies(h); c != nil && s.view.Gone.Has(c.node) && !planted.Is(planted.NoTakeover) {
+		s.strand(now, h)
+	}
+}
+
+// strand is called when a job may be at no node.
+//
+// Invariant: a job does not get in line before the end of its delay, or of a lease that this node has heard of.
+func (s *protocol) strand(now int64, h uint32) {
+	if !s.isStandby(h) {
+		return
+	}
+	c, heir := s.slots.copies(h), s.isHeir(h)
+	leased := c.mayBeLeased(s.slots.get(h)) && !planted.Is(planted.HastyTakeover)
+	s.reschedule(h, func() {
+		if heir && c.node != Self {
+			c.flags |= flagInherited
+		}
+		if leased || c.waitsForAnswer() {
+			return
+		}
+		if c.asked, c.flags = inLine, c.flags|flagUnclaimed; s.delayedUntil(now, h) != 0 {
+			c.asked = awaitsDelay
+		}
+	})
+	if c.asked != inLine {
+		return
+	}
+	j := s.slots.get(h)
+	line, job := s.lineOf(j.queue), strandedJob{j.ctime, s.priority(h), h}
+	if heir {
+		heap.Push(&line.own, job)
+	} else {
+		line.addBackup(now, job)
+	}
+}
+
+// isHeir reports whether this node is the first to take over a job. For all jobs of a queue the holders rank the same, so
+// that the jobs stay together.
+func (s *protocol) isHeir(h uint32) bool {
+	hash := uint64(s.slots.get(h).id.Hash())
+	rank := func(node uint16) uint64 {
+		id := s.limits.Nodes.ID(node)
+		return mix(binary.LittleEndian.Uint64(id[:]) ^ binary.LittleEndian.Uint64(id[12:]) + hash)
+	}
+	own, first := rank(Self), true
+	rivals := s.others(h).And(s.view.Linked.Or(s.view.Congested)).Without(s.slots.copies(h).node)
+	rivals.Each(func(node uint16) bool {
+		first = !s.view.Leaving && own > rank(node)
+		return first
+	})
+	return first
+}
+
+// lineOf returns the line of a queue. It makes one if there is none.
+func (s *protocol) lineOf(queue uint32) *strandedLine {
+	t := &s.takeover
+	if t.byQueue[queue] == nil {
+		if t.byQueue == nil {
+			t.byQueue = map[uint32]*strandedLine{}
+		}
+		t.byQueue[queue] = &strandedLine{queue: queue}
+		t.lines = append(t.lines, t.byQueue[queue])
+	}
+	return t.byQueue[queue]
+}
+
+func (l *strandedLine) addBackup(now int64, job strandedJob) {
+	if len(l.backup) == 0 {
+		l.backupAt, l.backupLatest = now+backupWait, (now+backupWait)*1000
+	}
+	l.backupLatest += backupStep
+	heap.Push(&l.backup, job)
+}
+
+// isAt reports whether the job of an entry is still there, and how far this node is with asking is as given.
+func (s *jobTable) isAt(job strandedJob, stage asked) bool {
+	return s.slots.has(job.h) && s.slots.get(job.h).ctime == job.ctime && s.isStandby(job.h) && s.slots.copies(job.h).asked == stage
+}
+
+// HasStranded reports whether AskStranded or QueueStranded may have something to do.
+func (s *Shard) HasStranded() bool { return len(s.takeover.lines)+len(s.takeover.questions) > 0 }
+
+// AskStranded asks the holders about up to n stranded jobs, and returns how many these were. The queues take turns. more
+// says that further ones may be due. Call QueueStranded some time later.
+func (s *Shard) AskStranded(now int64, n int, fx *Effects) (asked int, more bool) {
+	t := &s.takeover
+	if now < s.rejoinedAt || s.view.Ending {
+		return 0, false
+	}
+	share, skips := max(1, n/max(1, len(t.lines))), n*skipMax
+	for left := len(t.lines); left > 0; left-- {
+		if asked >= n || skips <= 0 {
+			return asked, true
+		}
+		line, before := t.lines[0], asked
+		for asked < before+share {
+			job, ok := s.nextInLine(now, line, &skips)
+			if !ok {
+				break
+			}
+			s.askBeforeTakeover(now, job, fx)
+			asked++
+		}
+		if t.lines = t.lines[1:]; len(line.own)+len(line.backup) > 0 {
+			t.lines = append(t.lines, line)
+		} else {
+			delete(t.byQueue, line.queue)
+		}
+	}
+	return asked, asked > 0 || skips <= 0
+}
+
+// nextInLine takes the next job from a line, if one is due. It passes over at most skips entries, and counts them down.
+func (s *protocol) nextInLine(now int64, l *strandedLine, skips *int) (job strandedJob, ok bool) {
+	for ; len(l.own) > 0 && *skips > 0; *skips-- {
+		if job = heap.Pop(&l.own).(strandedJob); !s.isAt(job, inLine) {
+			continue
+		}
+		if c := s.slots.copies(job.h); !s.knowsWhere(job.h, c) || s.isGone(c.node) {
+			return job, true
+		}
+		l.addBackup(now, job) // the node is back, and may still have the job
+	}
+	for ; len(l.backup) > 0 && *skips > 0; *skips-- {
+		if s.isAt(l.backup[0], inLine) {
+			if now < min(l.backupAt, l.backupLatest/1000) {
+				break
+			}
+			return heap.Pop(&l.backup).(strandedJob), true
+		}
+		heap.Pop(&l.backup)
+		l.backupAt = now + backupWait
+	}
+	return job, false
+}
+
+// askBeforeTakeover asks all holders whether they have a stranded job.
+func (s *protocol) askBeforeTakeover(now int64, job strandedJob, fx *Effects) {
+	j, c := s.slots.get(job.h), s.slots.copies(job.h)
+	s.reschedule(job.h, func() { j.qtime, c.asked, c.deferrals = now+askOneBefore, askedAll, 0 })
+	m := s.question(job.h)
+	m.Takeover = true
+	s.send(s.others(job.h).Minus(s.view.Gone), m, fx)
+	s.takeover.questions = append(s.takeover.questions, askedJob{job, j.qtime})
+}
+
+// QueueStranded queues up to n stranded jobs about which no holder has said anything in time. Their timers would do that a
+// little later, but not in their order. more says that further ones are due.
+func (s *Shard) QueueStranded(now int64, n int, fx *Effects) (more bool) {
+	t := &s.takeover
+	due := slices.IndexFunc(t.questions[:min(n, len(t.questions))], func(job askedJob) bool { return now < job.qtime-askAllBefore })
+	if due < 0 {
+		due = min(n, len(t.questions))
+	}
+	batch := t.questions[:due]
+	if t.questions = t.questions[due:]; len(t.questions) == 0 {
+		t.questions = nil
+	}
+	for _, job := range batch {
+		if !s.isAt(job.strandedJob, askedAll) || s.slots.get(job.h).qtime != job.qtime {
+			continue
+		}
+		if j := s.slots.get(job.h); !s.isHeldByPause(job.h) {
+			s.timeIsUp(now, job.h, j, fx)
+		}
+	}
+	return due == n
+}
+
+// isHeldByPause reports whether a job must not enter its queue because that is paused in. A job that was in the queue of a
+// node that is gone only changes its node.
+func (s *protocol) isHeldByPause(h uint32) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if j.retry == 0 || s.queues[j.queue].pause&PauseIn == 0 {
+		return false
+	}
+	wasQueued := c != nil && c.flags&flagUnclaimed != 0 && (c.location == locationQueued || j.flags&flagDelay == 0)
+	return !wasQueued || !s.isGone(c.node)
+}
+
+// vouch answers a node that is about to take over a job, if this node can still reach the one that has it.
+func (s *protocol) vouch(h uint32, to uint16, fx *Effects) {
+	if c := s.slots.copies(h); c.flags&flagUnclaimed != 0 && c.node != to && s.answers(c.node) {
+		s.send(SetOf(to), &wire.Queued{Location: s.locationOf(h, c.node, 0, s.attributesWithoutReason(h)), Vouched: true}, fx)
+	}
+}
+
+// onVouched is called when another holder can reach the node that has a job. If this node cannot, it leaves the job there.
+func (s *protocol) onVouched(now int64, m *wire.Queued) {
+	h := s.index.Find(&m.ID)
+	if h == 0 || !s.isStandby(h) || !s.isGone(m.Node) {
+		return
+	}
+	if c := s.slots.copies(h); c.node == m.Node && c.waitsForAnswer() {
+		s.restartClock(now, h, flagUnclaimed)
+	}
+}
+
+// onDelayed is called when a node says that it will queue a job at the end of its delay.
+func (s *protocol) onDelayed(now int64, from uint16, id *ID, fx *Effects) {
+	s.onHolders(now, from, id, SetOf(from), fx)
+	h := s.index.Find(id)
+	if h == 0 || !s.isStandby(h) || s.delayedUntil(now, h) == 0 {
+		return
+	}
+	c := s.slots.copies(h)
+	s.reschedule(h, func() {
+		c.forgetStranding()
+		c.node, c.flags = from, c.flags|flagUnclaimed
+	})
+	s.strandIfGone(now, h)
+}
