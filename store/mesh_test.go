@@ -30,6 +30,7 @@ import (
 //	mesh_retire_test.go    a node stops
 //	mesh_restart_test.go   a node comes back with its log
 //	mesh_search_test.go    nodes that come back find out which jobs no node has
+//	mesh_takeover_test.go  the jobs of a node that is gone; the patrol
 //	mesh_repair_test.go    the copies of a lost node are made again
 //	settings_test.go       PAUSE and QPURGE for all nodes
 //	schedules_test.go      which run of a schedule was the last one

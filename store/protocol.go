@@ -20,6 +20,7 @@ import (
 //	protocol_copies.go    ADDJOB: get the job onto enough nodes
 //	protocol_location.go  which node has the job
 //	leases.go             a consumer of this or another node has the job
+//	protocol_renew.go     WORKING at a node without a copy
 //	protocol_search.go    which node has the job, after a start
 //	protocol_thaw.go      and after the process has stood still
 //	protocol_announce.go  the holders hear of deliveries and handovers

@@ -74,6 +74,8 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onQueued(now, from, m, fx)
 	case *wire.Leased:
 		s.onLeased(now, from, m, fx)
+	case *wire.Renew:
+		s.onRenew(now, from, m, fx)
 	case *wire.Absent:
 		s.onAbsent(now, from, m, fx)
 	case *wire.Enqueue:
@@ -122,6 +124,8 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 		s.noteDemand(from, m)
 	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased, *wire.Delayed:
 		s.noteMissed(from)
+	case *wire.Renew:
+		s.send(SetOf(from), &wire.Renewed{ID: m.ID, Request: m.Request, NoJob: true}, fx)
 	case *wire.WillQueue:
 		if m.Patrol { // this node cannot deliver the job either
 			s.send(SetOf(from), &wire.Absent{ID: m.ID, Number: m.Number}, fx)

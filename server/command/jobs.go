@@ -23,12 +23,12 @@ func dequeue(s *session.Session, args [][]byte) { s.Each(args, s.Node.Dequeue) }
 // WORKING id[:token]
 func working(s *session.Session, args [][]byte) {
 	id, token, ok, err := session.ParseDelivery(args[1])
-	if err == nil && !(ok && s.HoldsOwnJob(&id)) {
+	if err == nil && !ok {
 		err = node.ErrNoJob
 	}
 	var retry uint32
 	if err == nil {
-		retry, err = s.Node.Working(&id, s.Delivery(&id, token), &s.Logged)
+		retry, err = s.Working(&id, token)
 	}
 	if err != nil {
 		s.Fail(err)

@@ -23,6 +23,7 @@ type testCluster struct {
 	nodes []*testNode
 	wire  []func()
 	sent  int // STATS messages
+	other int // all other messages
 }
 
 // testNode is a node and its Links.
@@ -34,6 +35,7 @@ type testNode struct {
 	boot      uint64 // how often it was started
 	resets    uint64 // how often the links to it were closed and opened again
 	stopped   bool
+	refuses   bool // its machine refuses connections
 	waiting   int  // bytes in the outboxes of other nodes for this one
 	congested bool // these outboxes are half full
 
@@ -123,7 +125,7 @@ func (m *testNode) peer(id store.NodeID) *testNode {
 // State implements Links.
 func (m *testNode) State(id store.NodeID) replication.LinkState {
 	o := m.peer(id)
-	return replication.LinkState{Up: !o.stopped, Pong: m.c.now, Session: o.boot + o.resets, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting}
+	return replication.LinkState{Up: !o.stopped, Pong: m.c.now, Session: o.boot + o.resets, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting, Refused: o.refuses}
 }
 
 // Post implements Links.
@@ -132,6 +134,8 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 	typ := data[replication.FrameOverhead-1]
 	if typ == byte(wire.KindStats) {
 		m.c.sent++
+	} else {
+		m.c.other++
 	}
 	require.LessOrEqual(m.c.t, typ, o.kinds)
 	m.c.wire = append(m.c.wire, func() {

@@ -80,6 +80,7 @@ type peers struct {
 	repairLeft   int64 // bytes that the last repairCopies did not use, or less than 0 if it used too many
 	catchUp      catchUp
 	takeover     takeover
+	renewals     renewals
 	resetMu      sync.RWMutex // held for writing during Reset
 
 	invalid      atomic.Int64     // messages that no node can have sent
@@ -164,6 +165,7 @@ func (n *Node) noteLink(id store.NodeID, startID uint64) {
 	}
 	p.mu.Unlock()
 	if n.readLinks(); !restarted.Empty() {
+		n.stats.Restarted(id)
 		n.findStranded(restarted)
 	}
 }

@@ -108,6 +108,8 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.receiveMoved(from, m)
 	case *wire.Lookup:
 		n.applyUnlogged(sh, func(s *store.Shard, _ int64, fx *store.Effects) { s.AnswerQueue(from, m, fx) })
+	case *wire.Renewed:
+		n.peers.renewals.receive(m)
 	case *wire.Found:
 		n.receiveFound(from, m)
 	case *wire.Ended:

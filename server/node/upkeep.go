@@ -90,17 +90,21 @@ func (n *Node) relink() {
 }
 
 const (
-	searchBatch = 1024 // positions that are searched before the shard's lock is released for a moment
-	searchSteps = 8    // further batches of one upkeep, beyond one for each shard
+	searchBatch     = 1024 // positions that are searched before the shard's lock is released for a moment
+	searchSteps     = 256  // batches of one upkeep, beyond one for each shard
+	searchQuestions = 8192 // no further batch follows after so many
 )
 
 // searchJobs goes on with the search for jobs whose place is unknown, as fast as the links allow.
 func (n *Node) searchJobs() {
-	steps := searchSteps
+	steps, questions := 0, 0
 	for i := range n.shards {
-		for more := true; more; steps-- {
-			n.applyUnlogged(&n.shards[i], func(s *store.Shard, now int64, fx *store.Effects) { more = s.Search(now, searchBatch, fx) })
-			if !more || steps == 0 {
+		for more := true; more; steps++ {
+			n.applyUnlogged(&n.shards[i], func(s *store.Shard, now int64, fx *store.Effects) {
+				more = s.Search(now, searchBatch, fx)
+				questions += len(fx.Outbox.Mail)
+			})
+			if !more || steps >= searchSteps || questions >= searchQuestions {
 				break
 			}
 			if backlog, _ := n.outboxes(); backlog > catchUpBacklog {

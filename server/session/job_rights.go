@@ -12,7 +12,7 @@ import (
 
 // A user who is limited to some queues may use a job's id only if the job is known to be in one of them. admit refuses
 // the jobs of other queues that this node holds. That is not enough: a job may arrive after that, and some commands reach
-// jobs at other nodes. So commands use the functions of this file. Users with all queues never wait for other nodes here.
+// jobs at other nodes. So commands use the functions of this file. Users with all queues need no lookups.
 
 // HoldsOwnJob reports whether a command that works at this node only may use a job: the user may access all queues, or
 // this node knows that the job is in one of the user's.
@@ -23,6 +23,24 @@ func (s *Session) HoldsOwnJob(id *node.ID) bool {
 	}
 	queue, ok := s.Node.QueueOf(id)
 	return ok && u.Queue(queue)
+}
+
+// Working renews the lease of a job, at this node or else at one that holds it. See node.Working for the results.
+func (s *Session) Working(id *node.ID, token int64) (retry uint32, err error) {
+	if s.HoldsOwnJob(id) {
+		if retry, err = s.Node.Working(id, s.Delivery(id, token), &s.Logged); !errors.Is(err, node.ErrNoJob) {
+			return retry, err
+		}
+	}
+	if !s.User().Every() {
+		switch found, err := s.checkJobs([]node.ID{*id}, false); {
+		case err != nil:
+			return 0, err
+		case found[0].Open || len(found[0].Queues) == 0:
+			return 0, node.ErrNoJob
+		}
+	}
+	return s.Node.WorkingElsewhere(id, token)
 }
 
 // ownJobsAnywhere returns the jobs that some node knows to be in the user's queues. If a node that may hold a job does

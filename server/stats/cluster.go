@@ -90,6 +90,15 @@ func (c *Cluster) Reset() {
 	c.local, c.collected, c.totals = map[string]*local{}, map[string]*collected{}, map[string]*total{}
 }
 
+// Restarted forgets what a peer has said before its restart. It does not repeat the statistics of queues that it has lost.
+func (c *Cluster) Restarted(peer store.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, col := range c.collected {
+		col.parts = slices.DeleteFunc(col.parts, func(p part) bool { return p.from == peer })
+	}
+}
+
 // Share sends the other nodes what has changed in the queues, if a round is due. Call it several times a second.
 func (c *Cluster) Share() {
 	now := c.node.Now()

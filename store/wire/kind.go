@@ -38,6 +38,8 @@ const (
 	KindFound
 	KindNeedEarlier
 	KindBundle // see Bundle
+	KindRenew
+	KindRenewed
 	endOfKinds
 )
 
@@ -82,6 +84,8 @@ var kinds = [endOfKinds]struct {
 	KindFound:       {"FOUND", partName},
 	KindNeedEarlier: {"NEEDEARLIER", partTime | partNumber | partName},
 	KindBundle:      {"BUNDLE", 0},
+	KindRenew:       {"RENEW", partTime | partNumber},
+	KindRenewed:     {"RENEWED", partNumber | partName},
 }
 
 // Known reports whether this version knows the kind.

@@ -126,6 +126,10 @@ func (p *packet) unpack() Message {
 		return &Lookup{ID: p.id, Round: p.serial}
 	case KindFound:
 		return &Found{ID: p.id, Round: p.serial, Known: p.has(foundKnown), Queue: p.name}
+	case KindRenew:
+		return &Renew{ID: p.id, Request: p.number, Token: p.time}
+	case KindRenewed:
+		return &Renewed{ID: p.id, Request: p.number, Retry: p.amount, NoJob: p.has(renewedNoJob), TooLate: p.has(renewedTooLate)}
 	case KindSetAck:
 		if p.holders.Empty() {
 			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep)}

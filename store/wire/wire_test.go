@@ -66,6 +66,7 @@ func examples() []Message {
 		&NeedEarlier{Queue: queue, Count: 29, Priority: 10, Created: 39, Round: 40},
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}}, &Queued{Location: lease, Vouched: true},
 		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Patrol: true}, &Delayed{ID: id},
+		&Renew{ID: id, Request: 39, Token: 40}, &Renewed{ID: id, Request: 39, Retry: 21, NoJob: true}, &Renewed{ID: id, TooLate: true},
 	}
 }
 

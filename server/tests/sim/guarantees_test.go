@@ -20,15 +20,17 @@ type proof struct {
 
 // proofs has the promises of docs/guarantees.md by their titles. TestPlanted runs the proofs.
 var proofs = map[string][]proof{
-	"At least once": {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}},
-	"At most once":  {{"twice", planted.UnloggedOnce}},
-	"Replication":   {{"copies", planted.OneCopyLess}},
-	"Durability":    {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
-	"Repair":        {{"repair", planted.LostForGood}},
-	"Restarts":      {{"hidden", planted.NoSearch}},
-	"Full nodes":    {{"copies", planted.FalseCopy}},
-	"Leases":        {{"duplicate", planted.ForgetWillQueue}, {"duplicate", planted.IgnoredWorking}},
-	"Finished jobs": {{"undone", planted.UnsentAck}, {"drain", planted.NoRetryOfSetAck}, {"revived", planted.Resurrect}},
+	"At least once":   {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoPatrol}},
+	"At most once":    {{"twice", planted.UnloggedOnce}},
+	"Replication":     {{"copies", planted.OneCopyLess}},
+	"Durability":      {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
+	"Repair":          {{"repair", planted.LostForGood}},
+	"Restarts":        {{"hidden", planted.NoSearch}},
+	"Takeover":        {{"takeover", planted.NoTakeover}, {"lease survives", planted.HastyTakeover}, {"lease survives", planted.UntoldDelivery}},
+	"Returning nodes": {{"returned node", planted.NoThaw}},
+	"Full nodes":      {{"copies", planted.FalseCopy}},
+	"Leases":          {{"duplicate", planted.ForgetWillQueue}, {"duplicate", planted.IgnoredWorking}},
+	"Finished jobs":   {{"undone", planted.UnsentAck}, {"drain", planted.NoRetryOfSetAck}, {"revived", planted.Resurrect}},
 	"Tokens": {
 		{"stale token, delivering node", planted.OldToken}, {"stale token, other holder", planted.OldToken},
 		{"token grows", planted.SameToken},

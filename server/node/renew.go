@@ -1,0 +1,98 @@
+package node
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A consumer whose node has died goes on at any other one, which may hold no copy of its job. Such a node asks the others to
+// run WORKING, one after the other, so that only one of them has the lease then.
+
+const (
+	renewWaitOne = time.Second     // for the answer of one node
+	renewWaitAll = 3 * time.Second // no further node is asked after it
+)
+
+// renewals are the requests that wait for an answer. Each waiting client has one.
+type renewals struct {
+	mu      sync.Mutex
+	last    uint32
+	waiting map[uint32]chan wire.Renewed
+}
+
+// WorkingElsewhere is Working for a job that this node does not know. It waits for other nodes, except in a Hold.
+func (n *Node) WorkingElsewhere(id *store.ID, token int64) (retry uint32, err error) {
+	if n.hold != nil || n.Get(id, func(*Job) {}) {
+		return 0, ErrNoJob
+	}
+	began := time.Now()
+	for _, peer := range n.mayRenew(id) {
+		if time.Since(began) > renewWaitAll {
+			break
+		}
+		switch answer := n.renewAt(peer, id, token); {
+		case answer.TooLate:
+			return 0, ErrTooLate
+		case !answer.NoJob:
+			return answer.Retry, nil
+		}
+	}
+	return 0, ErrNoJob
+}
+
+// mayRenew returns the peers that can be asked. The one that made the job comes first, because it is likely to hold it.
+func (n *Node) mayRenew(id *store.ID) (list []uint16) {
+	p, v := &n.peers, n.peers.view.Load()
+	v.Linked.Or(v.Leavers).Or(v.Congested).Each(func(number uint16) bool {
+		switch peer := p.index.ID(number); {
+		case !knows(p.links.State(peer), wire.KindRenewed):
+		case bytes.HasPrefix(peer[:], id.Node()[:]):
+			list = slices.Insert(list, 0, number)
+		default:
+			list = append(list, number)
+		}
+		return true
+	})
+	return list
+}
+
+// renewAt asks one peer. If it does not answer in time, it counts as a node without the job.
+func (n *Node) renewAt(peer uint16, id *store.ID, token int64) wire.Renewed {
+	r, answer := &n.peers.renewals, make(chan wire.Renewed, 1)
+	r.mu.Lock()
+	if r.last++; r.waiting == nil {
+		r.waiting = map[uint32]chan wire.Renewed{}
+	}
+	request := &wire.Renew{ID: *id, Request: r.last, Token: token}
+	r.waiting[request.Request] = answer
+	r.mu.Unlock()
+	defer r.take(request.Request)
+	n.applyUnlogged(n.byHash(id.Hash()), func(s *store.Shard, _ int64, fx *store.Effects) { s.AskToRenew(peer, request, fx) })
+	select {
+	case m := <-answer:
+		return m
+	case <-time.After(renewWaitOne):
+		return wire.Renewed{NoJob: true}
+	}
+}
+
+// take ends a request, and returns the channel for its answer: nil if it had ended before.
+func (r *renewals) take(request uint32) chan<- wire.Renewed {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answer := r.waiting[request]
+	delete(r.waiting, request)
+	return answer
+}
+
+// receive passes an answer to the client that waits for it.
+func (r *renewals) receive(m *wire.Renewed) {
+	if answer := r.take(m.Request); answer != nil {
+		answer <- *m
+	}
+}
