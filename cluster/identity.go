@@ -94,6 +94,7 @@ func (i *Identity) parse(text string) error {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "vars") {
 			i.forgotten = append(i.forgotten, parseForgotten(line)...)
+			parseZone(line, i.peers)
 			continue
 		}
 		m, err := parseMember(line)
@@ -220,6 +221,7 @@ func (i *Identity) text() string {
 	for _, m := range i.peers {
 		b.WriteString(Format(m, 0, 0, false, false) + "\n")
 	}
+	b.WriteString(formatZones(i.peers))
 	for _, f := range i.forgotten {
 		fmt.Fprintf(&b, forgottenLine+"\n", f.id, f.at, f.epoch)
 	}

@@ -27,6 +27,8 @@ type Member struct {
 	BusPort int
 	Version int // of the node protocol; 0 while unknown
 
+	Zone string // "" if it has none
+
 	Self      bool
 	Handshake bool // a MEET is in progress, and ID is temporary
 	NoAddr    bool // its address is not known

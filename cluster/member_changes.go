@@ -81,4 +81,7 @@ func (c *Cluster) logMember(old, m Member, known bool) {
 	case old.Leaving != m.Leaving:
 		c.log.Info("cluster: node is leaving", "node", m.ID, "leaving", m.Leaving)
 	}
+	if known && old.Zone != m.Zone {
+		c.log.Info("cluster: node has another zone", "node", m.ID, "was", old.Zone, "zone", m.Zone)
+	}
 }

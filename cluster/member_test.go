@@ -77,7 +77,7 @@ func TestMetaAndMessages(t *testing.T) {
 	for _, m := range []meta{
 		{low: 1, high: 1},
 		{low: 1, high: 7, leaving: true, isolated: true, met: true, port: 55535, tls: 65535, bus: 65535, epoch: 1 << 50, ip: netip.MustParseAddr("1.2.3.4")},
-		{low: 0, high: 1, ip: netip.MustParseAddr("fe80::1")},
+		{low: 0, high: 1, ip: netip.MustParseAddr("fe80::1"), zone: "eu-west-1a"},
 	} {
 		got, err := decodeMeta(append(m.append(nil), "more of a later version"...))
 		require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestMetaAndMessages(t *testing.T) {
 		back, err := decodeMessage(msg.encode())
 		require.NoError(t, err)
 		require.Equal(t, msg, back)
-		for i := range len(msg.encode()) - len("TP") { // released versions send no TLS port
+		for i := range len(msg.encode()) - len("TPZ"+m.zone) { // version 0.1 sends no TLS port and no zone
 			_, err := decodeMessage(msg.encode()[:i])
 			require.Error(t, err)
 		}
@@ -98,6 +98,20 @@ func TestMetaAndMessages(t *testing.T) {
 	a, b := fakeAddress(strings.Repeat("0f", 20)), fakeAddress(strings.Repeat("f0", 20))
 	require.NotEqual(t, a, b)
 	require.Equal(t, "[fd0f:f0f:f0f:f0f:f0f:f0f:f0f:f0f]:1", a.String())
+}
+
+func TestZoneInMeta(t *testing.T) {
+	t.Parallel()
+	m := meta{low: 1, high: 1, tls: 7}
+	b := m.append(nil)
+	previous := string(b[:len(b)-1])
+	got, err := decodeMeta([]byte(previous))
+	require.NoError(t, err)
+	require.Equal(t, m, got, "version 0.2 has no zone")
+	for _, bad := range []string{"\x02a", "\x03a b", "\x02a\n", "\x40" + strings.Repeat("a", 64)} {
+		_, err := decodeMeta([]byte(previous + bad))
+		require.ErrorIs(t, err, errMeta, "%q", bad)
+	}
 }
 
 func FuzzMeta(f *testing.F) {
@@ -120,7 +134,7 @@ func TestNodesConfWithPeers(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "nodes.conf")
 	i, err := OpenIdentity(path)
 	require.NoError(t, err)
-	peers := []Member{{ID: newID(), Host: "1.2.3.4", Port: 1, BusPort: 10001, Failed: true}, {ID: newID(), Host: "::1", Port: 2, BusPort: 3}}
+	peers := []Member{{ID: newID(), Host: "1.2.3.4", Port: 1, BusPort: 10001, Failed: true}, {ID: newID(), Host: "::1", Port: 2, BusPort: 3, Zone: "b"}}
 	require.NoError(t, i.SetLeaving(true))
 	require.NoError(t, i.saveMembers(Member{ID: newID(), Self: true, Host: "1.2.3.5", Port: 7, BusPort: 8}, peers, []forgottenNode{{newID(), 17, 4}}))
 	require.Contains(t, i.text(), "vars forgotten ")

@@ -22,10 +22,10 @@ const (
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
 //
 //	low u8 | high u8 | flags u8 | client port u16 | bus port u16 | epoch u64 | address length u8 (0, 4, 16) | address |
-//	TLS port u16
+//	TLS port u16 | zone length u8 | zone
 //
 // The address is empty if the node does not know it. Version 0.1 ends with the address, and is recognized by that.
-// Later versions may add bytes at the end, which are ignored.
+// Version 0.2 ends with the TLS port. Later versions may add bytes at the end, which are ignored.
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
@@ -34,13 +34,14 @@ type meta struct {
 	port, bus, tls    int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
 	ip                netip.Addr
+	zone              string
 }
 
 const metaBytesMin = 16
 
 var errMeta = errors.New("what it says of itself cannot be read")
 
-// append appends the encoding, at most 34 bytes.
+// append appends the encoding, at most 98 bytes.
 func (m meta) append(b []byte) []byte {
 	var flags byte
 	if m.leaving {
@@ -57,7 +58,8 @@ func (m meta) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(m.bus))
 	b = binary.BigEndian.AppendUint64(b, uint64(m.epoch))
 	ip := m.ip.AsSlice()
-	return binary.BigEndian.AppendUint16(append(append(b, byte(len(ip))), ip...), uint16(m.tls))
+	b = binary.BigEndian.AppendUint16(append(append(b, byte(len(ip))), ip...), uint16(m.tls))
+	return append(append(b, byte(len(m.zone))), m.zone...)
 }
 
 // decodeMeta reads the encoding. It checks the version first, because only the first two bytes are the same in all
@@ -92,8 +94,14 @@ func decodeMeta(b []byte) (meta, error) {
 		m.outdated = true
 	case 1:
 		return meta{}, errMeta
-	default:
+	case 2:
 		m.tls = int(binary.BigEndian.Uint16(rest))
+	default:
+		zone := rest[3:]
+		if size = int(rest[2]); size > len(zone) || !validZone(string(zone[:size])) {
+			return meta{}, errMeta
+		}
+		m.tls, m.zone = int(binary.BigEndian.Uint16(rest)), string(zone[:size])
 	}
 	return m, nil
 }
@@ -101,7 +109,7 @@ func decodeMeta(b []byte) (meta, error) {
 // member returns the node as a Member.
 func (m meta) member(id string) Member {
 	out := Member{ID: id, Port: m.port, TLSPort: m.tls, BusPort: m.bus, Version: min(m.high, versionHigh), Leaving: m.leaving}
-	out.Outdated = m.outdated
+	out.Outdated, out.Zone = m.outdated, m.zone
 	if m.ip.IsValid() {
 		out.Host = m.ip.String()
 	}

@@ -39,6 +39,7 @@ type Options struct {
 	Secret       string   // encrypts gossip and links; "" = no encryption
 	AlsoSecret   string   // also accepted while the secret is being changed; "" = none
 	Name         string   // of the cluster, at most 200 bytes
+	Zone         string   // of this node: at most 63 letters, digits, dots, hyphens and underscores; "" = none
 	Join         []string // nodes to join: host[:port[@busport]]
 	LoopbackOnly bool     // listen on and talk to loopback addresses only
 

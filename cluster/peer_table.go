@@ -118,7 +118,7 @@ type peerTable map[string]*peer
 // addSaved adds a node from nodes.conf. The node is neither alive nor failed until gossip reports it, or until it was
 // silent for too long.
 func (t peerTable) addSaved(m Member, now time.Time) {
-	p := &peer{meta: meta{high: m.Version, leaving: m.Leaving, port: m.Port, bus: m.BusPort}, stateSince: now, failed: m.Failed}
+	p := &peer{meta: meta{high: m.Version, leaving: m.Leaving, port: m.Port, bus: m.BusPort, zone: m.Zone}, stateSince: now, failed: m.Failed}
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
 		p.meta.ip = ip.Unmap()
 	}

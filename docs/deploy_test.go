@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,10 +39,21 @@ func TestKubernetes(t *testing.T) {
 	require.Equal(t, true, at(t, all["Service/disqo-nodes"], "spec", "publishNotReadyAddresses"))
 
 	c := at(t, pod, "containers", 0).(object)
-	cfg := load(t, at(t, c, "command").([]any), map[string]string{
-		"/etc/disqo/disqo.conf":  at(t, all["ConfigMap/disqo"], "data", "disqo.conf").(string),
-		"/etc/disqo/secret.conf": at(t, all["Secret/disqo"], "stringData", "secret.conf").(string),
-	}, "/data")
+	const zoneLabel = "topology.kubernetes.io/zone"
+	spread := at(t, pod, "topologySpreadConstraints", 0)
+	require.Equal(t, zoneLabel, at(t, spread, "topologyKey"))
+	require.Equal(t, labels, at(t, spread, "labelSelector", "matchLabels"))
+	require.Equal(t, "metadata.labels['"+zoneLabel+"']", at(t, named(t, c, "env", "valueFrom"), "ZONE", "fieldRef", "fieldPath"))
+	var cfg *config.Config
+	for _, zone := range []string{"", "eu-west-1a"} { // the variable is empty if the pod has no such label
+		command := slices.Clone(at(t, c, "command").([]any))
+		command[slices.Index(command, "$(ZONE)")] = zone
+		cfg = load(t, command, map[string]string{
+			"/etc/disqo/disqo.conf":  at(t, all["ConfigMap/disqo"], "data", "disqo.conf").(string),
+			"/etc/disqo/secret.conf": at(t, all["Secret/disqo"], "stringData", "secret.conf").(string),
+		}, "/data")
+		require.Equal(t, zone, cfg.Zone)
+	}
 	require.Equal(t, []string{"disqo-nodes"}, cfg.Join)
 	require.NotEmpty(t, cfg.RequirePass)
 	require.NotEmpty(t, cfg.ClusterSecret)

@@ -158,9 +158,9 @@ func (h httpBroker) Stats() httpapi.Stats {
 	for _, m := range s.Cluster.Members() {
 		switch {
 		case m.Self:
-			out.Address = m.Address()
+			out.Address, out.Zone = m.Address(), m.Zone
 		case !m.Handshake:
-			out.Peers = append(out.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), State: s.Node.PeerState(m.ID), Failed: m.Failed, Leaving: m.Leaving})
+			out.Peers = append(out.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), Zone: m.Zone, State: s.Node.PeerState(m.ID), Failed: m.Failed, Leaving: m.Leaving})
 		}
 	}
 	_, _, out.LinksSent, out.LinksRead = s.Node.LinkStats()

@@ -32,6 +32,7 @@ import (
 //	mesh_search_test.go    nodes that come back find out which jobs no node has
 //	mesh_takeover_test.go  the jobs of a node that is gone; the patrol
 //	mesh_repair_test.go    the copies of a lost node are made again
+//	mesh_zones_test.go     the copies of a job are in different zones
 //	settings_test.go       PAUSE and QPURGE for all nodes
 //	schedules_test.go      which run of a schedule was the last one
 //	mesh_cost_test.go      how many messages a job costs
@@ -126,7 +127,7 @@ func (n *meshNode) start() {
 // updateViews tells each node which others there are, and which of them it can reach.
 func (m *mesh) updateViews() {
 	for _, n := range m.nodes {
-		v := &View{Leaving: n.s.view.Leaving, Ending: n.s.view.Ending, Complete: n.s.view.Complete}
+		v := &View{Leaving: n.s.view.Leaving, Ending: n.s.view.Ending, Complete: n.s.view.Complete, Zones: n.s.view.Zones}
 		for _, o := range m.nodes {
 			if num, _ := (meshIndex{m, n.num}).Number(o.id); o != n {
 				v.Known = v.Known.With(num)

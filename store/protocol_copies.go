@@ -52,10 +52,10 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 		own, wanted = Set{}, wanted+1
 		c.flags |= flagExternal
 	}
-	others := s.pickNodes(now, wanted, Set{})
+	others := s.pickCopies(now, wanted, own, Set{})
 	if own.Len()+others.Len() < int(c.sync) { // ask also those that refused a job lately: the producer needs an answer
 		s.refusers = Set{}
-		others = others.Or(s.pickNodes(now, wanted-others.Len(), others))
+		others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
 	}
 	s.setHolders(h, own.Or(others)) // the others are pending
 	c.actAt = now + copiesFirst
@@ -72,11 +72,18 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 	return false
 }
 
-// pickNodes returns up to n random nodes that can take a copy, without those in not. It prefers nodes whose link
-// answers.
-func (s *protocol) pickNodes(now int64, n int, not Set) Set {
-	var out Set
+// pickNodes returns up to n nodes that can take over this node's copy of a job. It prefers zones in which the other
+// holders are not.
+func (s *protocol) pickNodes(now int64, n int, holders Set) Set {
+	return s.pickCopies(now, n, holders.And(s.view.Reachable), holders)
+}
+
+// pickCopies returns up to n random nodes that can take a copy, without those in not. It prefers zones in which no node of
+// have is, and then nodes whose link answers.
+func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
 	not = not.Or(s.refusing(now)).Or(s.view.Full)
+	out := s.pickZones(n, have, not)
+	n, not = n-out.Len(), not.Or(out)
 	for _, from := range [...]Set{s.view.Linked.And(s.view.Reachable), s.view.Reachable.Minus(s.view.Linked)} {
 		from = from.Minus(not)
 		for ; !from.Empty() && n > 0; n-- {
@@ -320,27 +327,39 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 		}
 		return
 	}
-	n := s.confirmed(h).Len()
-	if n >= int(c.sync) {
+	if s.synced(h) {
 		s.notifyAdder(h, nil, fx)
 		if j.state == WaitRepl {
 			s.endWaitRepl(now, h, j, fx)
 		}
 	}
-	if n >= int(j.repl) && j.state != WaitRepl && c.flags&flagSpreading != 0 { // endWaitRepl may have given it away
-		if c.flags&flagRepairing != 0 {
-			s.repair.repaired++
-			s.repair.tooFew = max(0, s.repair.tooFew-1)
-		}
-		s.reschedule(h, func() {
-			c.flags &^= flagSpreading | flagRepairing
-			c.actAt = 0
-		})
-		if silent := s.pending(h); !silent.Empty() { // the others were told that these nodes would hold a copy
-			s.sendDoubt(h, s.confirmed(h), silent, fx)
-		}
-		s.logStateAndHolders(h, false, fx)
+	spreading := j.state != WaitRepl && c.flags&flagSpreading != 0 // endWaitRepl may have given it away
+	if spreading && s.enough(h, j.repl) && !s.awaitsTrim(h) {
+		s.endCopies(h, c, fx)
 	}
+}
+
+// endCopies is called when a job has all the copies that it can get now.
+func (s *protocol) endCopies(h uint32, c *copies, fx *Effects) {
+	repairing := c.flags&flagRepairing != 0
+	switch {
+	case s.lacksZone(h, s.confirmed(h)):
+		s.repair.checkSoon()
+	case repairing:
+		s.repair.repaired++
+		s.repair.tooFew = max(0, s.repair.tooFew-1)
+	}
+	s.reschedule(h, func() {
+		c.flags &^= flagSpreading | flagRepairing
+		c.actAt = 0
+	})
+	if silent := s.pending(h); !silent.Empty() { // the others were told that these nodes would hold a copy
+		s.sendDoubt(h, s.confirmed(h), silent, fx)
+	}
+	if repairing {
+		s.trimCopies(h, fx)
+	}
+	s.logStateAndHolders(h, false, fx)
 }
 
 // endWaitRepl makes a job deliverable that waited for its copies.
@@ -380,7 +399,7 @@ func (s *protocol) canHandOut(h uint32) bool {
 		return false
 	}
 	s.setPending(h, s.pending(h).Or(s.holders(h).Minus(s.view.Linked)))
-	return s.confirmed(h).Len() >= int(s.slots.copies(h).sync)
+	return s.synced(h)
 }
 
 // handOut answers the producer of such a job, tells one of the holders to queue it, and forgets it.
@@ -391,6 +410,9 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 	s.send(SetOf(to), s.enqueueMessage(h, max(0, j.qtime-now)), fx)
 	if !s.holders(h).In(confirmed) && j.retry == 0 {
 		s.sendAfterLog(s.holders(h).Minus(SetOf(to)), &wire.DelJob{ID: j.id, Deleted: true}, fx)
+	}
+	if silent := s.pending(h); !silent.Empty() && j.retry > 0 { // the others were told that these nodes would hold a copy
+		s.sendDoubt(h, confirmed, silent, fx)
 	}
 	s.sendAfterLog(s.holders(h), &wire.Dropped{ID: j.id}, fx) // they take this node for a holder
 	s.reschedule(h, func() { j.state = Active })              // the producer has its answer
@@ -409,19 +431,15 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 		s.checkCopies(now, h, fx)
 		return
 	}
-	holders, confirmed := s.holders(h), s.confirmed(h)
+	if s.checkCopies(now, h, fx); c.flags&flagSpreading == 0 { // it waited for a zone that takes no copies any more
+		return
+	}
+	confirmed := s.confirmed(h)
 	if j.state != WaitRepl && s.view.Reachable.Or(confirmed).Len() < int(c.sync) { // a new push would not wait either
 		s.notifyAdder(h, ErrRefused, fx)
 	}
 	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
-	more, awaited := 1, s.awaited(h)
-	if !awaited {
-		more = max(0, int(j.repl)-confirmed.Len()-again.Len())
-		if c.tries >= copiesPatient {
-			more = max(more, 1)
-		}
-	}
-	fresh := s.pickNodes(now, more, holders)
+	fresh, awaited := s.pickMore(now, h, again), s.awaited(h)
 	if s.addHolders(h, fresh, fx) {
 		s.send(confirmed, &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	}
@@ -440,6 +458,25 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	})
 }
 
+// pickMore returns further nodes to ask for a copy of a job. The nodes in asked have not answered yet.
+func (s *protocol) pickMore(now int64, h uint32, asked Set) Set {
+	c, holders, have := s.slots.copies(h), s.holders(h), s.confirmed(h)
+	goal, confirmed := int(s.slots.get(h).repl), have.Len()
+	more := max(0, goal-confirmed-asked.Len())
+	switch {
+	case s.awaited(h):
+		goal, more = int(c.sync), 1
+	case c.tries >= copiesPatient:
+		more = max(more, 1)
+	default:
+		have = have.Or(asked.And(s.answering()))
+	}
+	if confirmed >= goal { // only another zone helps
+		more = 0
+	}
+	return s.pickCopies(now, max(more, s.view.Zones.missing(have, goal, s.answering().Minus(holders))), have, holders)
+}
+
 // copyRefused is called when another node does not take a copy of a new job. If its producer waits, another node is
 // asked. If none is left, the job is refused. An element of a list stays, because commands may have seen it.
 func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
@@ -447,18 +484,19 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	if !s.awaited(h) {
 		return // retryCopies goes on
 	}
-	if s.canHandOut(h) {
+	if s.canHandOut(h) || s.synced(h) { // it may have waited for the zone of that node
 		s.checkCopies(now, h, fx)
 		return
 	}
-	if fresh := s.pickNodes(now, 1, s.holders(h)); !fresh.Empty() {
+	expected := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now)).Or(s.confirmed(h))
+	if fresh := s.pickCopies(now, 1, expected, s.holders(h)); !fresh.Empty() {
 		s.addHolders(h, fresh, fx)
 		// Also those whose answer is on its way: if this node keeps no copy, nobody else connects them.
 		s.send(s.others(h).Minus(fresh), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 		s.sendCopy(now, h, fresh, fx)
 		return
 	}
-	if s.pending(h).And(s.view.Reachable).Minus(s.refusing(now)).Or(s.confirmed(h)).Len() < int(c.sync) {
+	if expected.Len() < int(c.sync) {
 		s.notifyAdder(h, ErrRefused, fx)
 		if j.state == WaitRepl {
 			s.discard(now, h, fx)

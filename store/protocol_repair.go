@@ -7,7 +7,8 @@ import (
 
 // A job should have REPLICATE copies as long as it lives. If a holder is lost for good (View.Lost), was forgotten, or
 // came back without its copies, one of the other holders makes a new copy, in the same way as ADDJOB does. If a holder
-// returns late, there is a copy too many, and one holder drops its own.
+// returns late, there is a copy too many, and one holder drops its own. A missing zone counts as a missing copy
+// (protocol_zones.go).
 //
 // A check visits all jobs in rounds. The first one counts. Each further round handles the jobs with a certain number of
 // copies, the fewest first, and spends a limited number of bytes.
@@ -33,13 +34,14 @@ type repair struct {
 	ask      bool              // ask the holders, if some may not have their copies
 	back     Set               // nodes that can be reached again
 	returned Set               // nodes that came back late, with their jobs
+	reported Set               // nodes that the present check has told about a job that lacks a zone
 	tooFew   int               // jobs with too few copies, by the last count
 	repaired uint64            // jobs that have all copies again
 }
 
 // Copies has the statistics of lost copies.
 type Copies struct {
-	TooFew   int    // jobs that have too few copies, and that this node must copy
+	TooFew   int    // jobs that have too few copies or are in too few zones, and that this node must copy
 	Repaired uint64 // jobs that got back the requested number of copies since the node started
 }
 
@@ -51,6 +53,7 @@ func (s *Shard) Copies() Copies { return Copies{s.repair.tooFew, s.repair.repair
 func (s *Shard) CheckCopies(now int64, back, returned Set) {
 	r := &s.repair
 	r.on, r.ask, r.pos, r.level, r.tries, r.nextAt, r.counts = true, true, 0, 0, 0, now, [repairLevels]int{}
+	r.reported = Set{}
 	r.back, r.returned = r.back.Or(back), r.returned.Or(returned)
 }
 
@@ -96,11 +99,11 @@ func (s *protocol) nextRound(now int64) {
 	if r.tries++; r.started {
 		r.tries = 0
 	}
-	r.on = r.tooFew > 0 || r.started || r.skipped || r.again
+	r.on = r.tooFew > 0 || r.started || r.skipped || r.again || !r.reported.Empty()
 	if !r.skipped {
 		r.back, r.returned = Set{}, Set{}
 	}
-	r.level, r.counts, r.started, r.skipped, r.again = 0, [repairLevels]int{}, false, false, false
+	r.level, r.counts, r.started, r.skipped, r.again, r.reported = 0, [repairLevels]int{}, false, false, false, Set{}
 	r.nextAt = now + min(repairMax, int64(repairPause)<<min(r.tries, 10))
 }
 
@@ -132,17 +135,20 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	if r.level == 0 && r.ask {
 		s.askHolding(h, living, fx)
 	}
+	living = s.withoutLate(h, living)
 	have := living.Len()
 	switch level := min(have, repairLevels-1); {
-	case have > int(j.repl):
-		if r.level == 0 && !spreading {
+	case have >= int(j.repl) && !s.lacksZone(h, living):
+		if have > int(j.repl) && r.level == 0 && !spreading {
 			s.dropSurplus(h, living, fx)
 		}
-	case have == int(j.repl):
 	case s.firstOf(h, living) != Self:
 		// The first one makes the new copy, but may not know that one is missing.
 		if missing := s.pending(h); r.level == 0 && !missing.Empty() {
 			s.sendDoubt(h, SetOf(s.firstOf(h, living)), missing, fx)
+		}
+		if have >= int(j.repl) {
+			s.reportZone(h, s.firstOf(h, living), fx)
 		}
 	case r.level == 0:
 		r.counts[level]++
@@ -234,7 +240,7 @@ func (s *protocol) onCheckCopy(now int64, from uint16, id *ID, fx *Effects) {
 	s.onHolders(now, from, id, SetOf(from), fx)
 }
 
-// onDoubtCopies is called when a holder doubts that some nodes have a copy.
+// onDoubtCopies is called when a holder doubts that some nodes have a copy. If it names none, the job lacks a zone.
 //
 // Invariant: only a node's own answer makes its copy count as lost.
 func (s *protocol) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx *Effects) {
@@ -243,6 +249,8 @@ func (s *protocol) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx
 		s.onCheckCopy(now, from, &m.ID, fx)
 	case s.slots.get(h).state == Acked:
 		s.onHolders(now, from, &m.ID, m.Nodes, fx)
+	case m.Nodes.Empty():
+		s.repair.checkSoon()
 	default:
 		s.sendCheck(h, m.Nodes.And(s.confirmed(h)), fx)
 	}
@@ -261,16 +269,23 @@ func (s *protocol) firstOf(h uint32, living Set) (first uint16) {
 
 // replaceCopies makes new copies of a job, if there are nodes that can take them.
 func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (bytes int64) {
-	able := s.view.Linked.Minus(s.view.Full).Minus(living)
-	if able.Empty() {
+	j, able := s.slots.get(h), s.view.Linked.Minus(s.view.Full).Minus(living)
+	copies := min(able.Len(), int(j.repl)-living.Len())
+	zones := s.view.Zones.missing(living, int(j.repl), able.Minus(s.refusing(now)))
+	if copies <= 0 && zones == 0 {
 		return 0
 	}
-	j, c := s.slots.get(h), s.addCopies(h)
+	c := s.addCopies(h)
 	s.setPending(h, s.holders(h).Minus(living))
 	s.reschedule(h, func() { c.flags, c.tries, c.actAt = c.flags|flagSpreading|flagRepairing, 0, now })
 	s.retryCopies(now, h, fx)
-	s.repair.started = true
-	return int64(min(able.Len(), int(j.repl)-living.Len())) * (int64(j.bodyLen) + copyOverhead)
+	if copies > 0 { // a zone that refuses copies is asked less and less often
+		s.repair.started = true
+	}
+	if zones > 0 {
+		copies = s.pending(h).And(s.view.Linked).Len()
+	}
+	return int64(copies) * (int64(j.bodyLen) + copyOverhead)
 }
 
 // dropSurplus asks a node that came back late to drop its copy of a job, because the others have enough.
@@ -298,13 +313,26 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	s.addHolders(h, m.Holders.With(from), fx)
 	c, others := s.slots.copies(h), s.confirmed(h).Without(Self).Minus(s.view.Lost)
 	switch {
+	case len(s.view.Zones) > 0:
+		s.onSurplusInZones(now, h, from, m.Holders, fx)
 	case j.retry == 0 || others.Len() < int(j.repl) || c.flags&flagsUnsettled != 0:
-	case j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, c):
-		s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
-		s.drop(now, h, fx)
+	case s.onlyHolds(h):
+		s.dropCopy(now, h, fx)
 	case j.state != Dead && m.Holders.Has(from): // the sender does not ask a second time
 		s.send(SetOf(from), &wire.Surplus{ID: j.id, Holders: s.holders(h).Without(from)}, fx)
 	}
+}
+
+// onlyHolds reports whether this node has a copy of a job that is queued, delayed or leased elsewhere.
+func (s *protocol) onlyHolds(h uint32) bool {
+	j := s.slots.get(h)
+	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h))
+}
+
+// dropCopy forgets a job that other nodes hold, and tells them.
+func (s *protocol) dropCopy(now int64, h uint32, fx *Effects) {
+	s.sendAfterLog(s.others(h), &wire.Dropped{ID: s.slots.get(h).id, Holders: s.others(h)}, fx)
+	s.drop(now, h, fx)
 }
 
 // onDropped is called when a node holds no copy of a job.
@@ -343,7 +371,9 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	switch c := s.slots.copies(h); {
 	case c == nil:
 	case c.flags&flagSpreading != 0:
-		s.noteRefusal(now, from)
+		if !m.Asked || len(s.view.Zones) == 0 { // a zone that has come back empty answers many questions, but takes copies
+			s.noteRefusal(now, from)
+		}
 		s.copyRefused(now, h, fx)
 	case s.view.Ending && c.flags&flagDraining != 0:
 		s.noteRefusal(now, from)

@@ -14,6 +14,8 @@ type View struct {
 	Complete  bool // this node has all jobs that it ever had
 	Leaving   bool // this node is leaving the cluster
 	Ending    bool // this node is about to stop; see Retire
+
+	Zones Zones // of all known nodes
 }
 
 // greaterFor decides between two nodes that both have a job. It reports whether a wins. All nodes come to the same

@@ -95,6 +95,14 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: disqo}
+      # One pod in each zone. ScheduleAnyway also works on machines without a zone. If
+      # all have one, say DoNotSchedule: a volume keeps its pod in the first zone it got.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: disqo}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30 # preStop, and twice shutdown-timeout
@@ -108,7 +116,13 @@ spec:
       containers:
         - name: disqo
           image: disqo # yours: docker build -t registry.example/disqo .
-          command: ["/disqo", "/etc/disqo/disqo.conf"]
+          command: ["/disqo", "/etc/disqo/disqo.conf", "--zone", "$(ZONE)"]
+          # Since 1.35, Kubernetes copies this label from the machine to the pod. Before
+          # that it is empty, and the node has no zone: see README.md.
+          env:
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           ports:
             - {name: clients, containerPort: 7711}
             - {name: http, containerPort: 8711}

@@ -31,7 +31,7 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 	b.Cluster, err = cluster.New(cluster.Options{
 		Identity: b.Identity, Bind: cfg.Bind, ClientPort: b.Port, TLSPort: b.TLSPort, BusPort: port,
 		Advertise: cfg.AdvertiseAddr, AdvertisePort: cfg.AdvertisePort, AdvertiseBusPort: cfg.AdvertiseBusPort,
-		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Join: cfg.Join,
+		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Zone: cfg.Zone, Join: cfg.Join,
 		LoopbackOnly: cfg.ClusterProtectedMode && cfg.ClusterSecret == "", NodeTimeout: b.nodeTimeout, Log: b.Log,
 		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.AcceptLink(nc) },
 		Renew: func(stale func(net.Conn) bool) { b.Node.RenewLinks(stale) },
@@ -95,6 +95,7 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 func (b *Broker) bus(cfg *config.Config) *node.Bus {
 	return &node.Bus{
 		Name:      cfg.ClusterName,
+		Zone:      cfg.Zone,
 		Dial:      b.dialPeer,
 		Heard:     func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
 		Published: func(channel, message []byte) { b.publishHere(channel, message) },
@@ -117,7 +118,7 @@ func (b *Broker) UpdateMembers() {
 	members := slices.DeleteFunc(b.Cluster.Members(), func(m cluster.Member) bool { return m.Self || m.Handshake })
 	peers := make([]node.Peer, len(members))
 	for i, m := range members {
-		peers[i] = node.Peer{ID: m.ID, Failed: m.Failed, Leaving: m.Leaving}
+		peers[i] = node.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving}
 	}
 	b.Node.SetPeers(peers)
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 
+	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 )
@@ -36,9 +37,27 @@ func infoCluster(s *session.Session, p func(string, any)) {
 	copies := s.Node.Copies()
 	p("jobs_with_too_few_copies", copies.TooFew)
 	p("total_jobs_copied_again", copies.Repaired)
+	infoZones(members, p)
 	for i, m := range members[1:] {
 		st := links[1+i]
-		p(fmt.Sprintf("peer%d", i), fmt.Sprintf("id=%s,address=%s,linked=%d,suspect=%d,failed=%d,leaving=%d,rtt_usec=%d,outbox=%d",
-			m.ID, m.Address(), bit(st.Linked), bit(st.Suspect), bit(m.Failed), bit(m.Leaving), st.RTT.Microseconds(), st.Outbox))
+		p(fmt.Sprintf("peer%d", i), fmt.Sprintf("id=%s,address=%s,linked=%d,suspect=%d,failed=%d,leaving=%d,rtt_usec=%d,outbox=%d,zone=%s",
+			m.ID, m.Address(), bit(st.Linked), bit(st.Suspect), bit(m.Failed), bit(m.Leaving), st.RTT.Microseconds(), st.Outbox, m.Zone))
 	}
+}
+
+// infoZones shows the zone of this node, which is the first member, and counts those of the cluster.
+func infoZones(members []cluster.Member, p func(string, any)) {
+	zones, without := map[string]bool{}, 0
+	for _, m := range members {
+		switch {
+		case m.Handshake:
+		case m.Zone == "":
+			without++
+		default:
+			zones[m.Zone] = true
+		}
+	}
+	p("zone", members[0].Zone)
+	p("cluster_zones", len(zones))
+	p("cluster_nodes_without_zone", without)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ const (
 	joinsMax           = 64    // one DNS name can stand for any number of nodes
 	secretBytesMax     = 512   // as for requirepass
 	clusterNameMax     = 200   // the gossip library allows labels of at most 255 bytes
+	zoneNameMax        = 63    // as for the value of a label in Kubernetes
 	clientPortMax      = 55535 // the port of the cluster bus is 10000 higher
 	portMax            = 65535
 	clusterPortDefault = -1
@@ -122,6 +124,19 @@ func clusterName(field func(*Config) *string) codec {
 	return singleValue(field, "", fmt.Sprintf("at most %d printable characters", clusterNameMax), func(s string) (string, error) {
 		if len(s) > clusterNameMax || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' }) {
 			return "", fmt.Errorf("must be at most %d printable characters without blanks", clusterNameMax)
+		}
+		return s, nil
+	}, unchanged)
+}
+
+var zoneCharacters = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)
+
+// zoneName is the name of a zone, or "". Other nodes refuse a node with any other name.
+func zoneName(field func(*Config) *string) codec {
+	values := fmt.Sprintf("at most %d letters, digits, dots, hyphens and underscores", zoneNameMax)
+	return singleValue(field, "", values, func(s string) (string, error) {
+		if len(s) > zoneNameMax || !zoneCharacters.MatchString(s) {
+			return "", fmt.Errorf("must be %s, such as eu-west-1a", values)
 		}
 		return s, nil
 	}, unchanged)

@@ -61,6 +61,7 @@ func TestValues(t *testing.T) {
 		"advertise-port 65535":        "65535",
 		"advertise-bus-port 19911":    "19911",
 		"cluster-port -1":             "-1",
+		"zone eu-west_1.A":            "eu-west_1.A",
 		"cluster-name prod/eu":        "prod/eu",
 		"default-replicate 65535":     "65535",
 	} {
@@ -134,6 +135,9 @@ func TestInvalidValues(t *testing.T) {
 		"advertise-port -1":                                    "must be 0..65535",
 		"cluster-port -2":                                      "must be -1..65535",
 		"cluster-port 65536":                                   "must be -1..65535",
+		"zone a,b":                                             "letters, digits, dots",
+		"zone $(ZONE)":                                         "letters, digits, dots",
+		"zone " + strings.Repeat("x", 64):                      "at most 63",
 		`cluster-name "a b"`:                                   "without blanks",
 		"cluster-name " + strings.Repeat("x", 201):             "at most 200",
 		"cluster-secret " + strings.Repeat("x", 513):           "not be longer than 512",

@@ -92,6 +92,7 @@ type Config struct {
 	ClusterTLSKeyFile    string   // see Path; PEM
 	ClusterTLSCACertFile string   // see Path; PEM
 	ClusterName          string   // must be the same on all nodes, at most 200 bytes
+	Zone                 string   // shared by nodes that may fail together, at most 63 bytes; "" = none
 	ClusterProtectedMode bool     // without ClusterSecret, use only loopback addresses for the bus
 	DefaultReplicate     int      // copies of a job, 1..65535
 	DefaultSync          int      // copies that exist before ADDJOB is answered, 1..65535

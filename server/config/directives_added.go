@@ -89,6 +89,8 @@ var addedDirectives = []directive{
 		"CA certificates that verify the certificates of the other nodes, PEM"},
 	{"cluster-name", readable, clusterName(func(c *Config) *string { return &c.ClusterName }),
 		"only nodes with the same name talk to each other"},
+	{"zone", readable, zoneName(func(c *Config) *string { return &c.Zone }),
+		"availability zone or rack of this node; the copies of a job go to different zones"},
 	{"cluster-protected-mode", readable, boolean(func(c *Config) *bool { return &c.ClusterProtectedMode }, true),
 		"without cluster-secret, use only loopback addresses for the cluster bus"},
 	{"default-replicate", readable | settable, number(func(c *Config) *int { return &c.DefaultReplicate }, 3, 1, 65535, "nodes"),

@@ -14,7 +14,7 @@ func (g gateway) nodes(w http.ResponseWriter, r *http.Request) {
 	f := g.broker.Stats()
 	writeJSON(w, http.StatusOK, map[string]any{
 		"self": map[string]any{
-			"id": f.ID, "address": f.Address, "version": f.Version, "uptimeSeconds": int64(f.Uptime.Seconds()), "memoryUsedBytes": f.MemoryUsed, "memoryMaxBytes": f.MemoryMax,
+			"id": f.ID, "address": f.Address, "zone": f.Zone, "version": f.Version, "uptimeSeconds": int64(f.Uptime.Seconds()), "memoryUsedBytes": f.MemoryUsed, "memoryMaxBytes": f.MemoryMax,
 			"leaving": f.Leaving, "loading": f.Loading, "jobsWithTooFewCopies": f.LostCopies.TooFew, "jobsCopiedAgain": f.LostCopies.Repaired,
 		},
 		"peers": newPeerFrames(f.Peers),

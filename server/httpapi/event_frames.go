@@ -44,6 +44,7 @@ func (s *series) push(v sample) {
 type nodeFrame struct {
 	ID           string         `json:"id"`
 	Address      string         `json:"address"` // for clients; the host may be missing
+	Zone         string         `json:"zone"`
 	Version      string         `json:"version"`
 	Dashboard    string         `json:"dashboard"` // yes, ro or no; see Broker.Dashboard
 	Uptime       int64          `json:"uptimeSeconds"`
@@ -86,6 +87,7 @@ func newClusterFrame(q *stats.Queue) clusterFrame {
 type peerFrame struct {
 	ID         string  `json:"id"`
 	Address    string  `json:"address"`
+	Zone       string  `json:"zone"`  // "" if it has none
 	State      string  `json:"state"` // up, suspect, unlinked, leaving or failed
 	RoundTrip  float64 `json:"roundTripSeconds"`
 	Outbox     int     `json:"outboxBytes"`
@@ -112,7 +114,7 @@ type queueFrame struct {
 
 func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
-		ID: f.ID, Address: f.Address, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
+		ID: f.ID, Address: f.Address, Zone: f.Zone, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),
 		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired,
 	}
@@ -125,7 +127,7 @@ func newNodeFrame(f *Stats) nodeFrame {
 func newPeerFrames(peers []Peer) []peerFrame {
 	list := make([]peerFrame, 0, len(peers))
 	for _, p := range peers {
-		f := peerFrame{ID: p.ID, Address: p.Address, State: p.state()}
+		f := peerFrame{ID: p.ID, Address: p.Address, Zone: p.Zone, State: p.state()}
 		if p.State.Linked && !p.Failed { // otherwise these numbers are old
 			f.RoundTrip, f.Outbox, f.MemoryUsed, f.MemoryMax = p.State.RTT.Seconds(), p.State.Outbox, p.State.MemoryUsed, p.State.MemoryMax
 		}

@@ -10,6 +10,7 @@ import (
 type Stats struct {
 	ID, Version, Commit string
 	Address             string // host:port for clients
+	Zone                string // "" if the node has none
 	Uptime              time.Duration
 
 	Commands []Command
@@ -52,6 +53,7 @@ type MemoryPart struct {
 type Peer struct {
 	ID      string
 	Address string // host:port for clients
+	Zone    string
 	State   node.PeerState
 	Failed  bool
 	Leaving bool

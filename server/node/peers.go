@@ -20,6 +20,8 @@ import (
 type Bus struct {
 	// Name is the name of the cluster. Nodes of other clusters are refused.
 	Name string
+	// Zone is the zone of this node; "" means none.
+	Zone string
 	// Dial opens a connection to a peer.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Heard is called when a peer says its address. It may be nil.
@@ -50,8 +52,9 @@ type Links interface {
 // Peer is another node of the cluster.
 type Peer struct {
 	ID      string
-	Failed  bool // the cluster says that it is dead
-	Leaving bool // it leaves the cluster and takes no copies
+	Zone    string // "" if it has none
+	Failed  bool   // the cluster says that it is dead
+	Leaving bool   // it leaves the cluster and takes no copies
 }
 
 // peers are the other nodes and the links to them.

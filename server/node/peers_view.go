@@ -97,6 +97,9 @@ func (n *Node) readLinks() {
 	if !v.Linked.Minus(v.Full).In(old.Linked.Minus(old.Full)) {
 		p.resumeNeeded.Store(true)
 	}
+	if v.Zones = p.zones(); !sameZones(v.Zones, old.Zones) {
+		p.checkNeeded.Store(true)
+	}
 	p.view.Store(v)
 	p.takeover.noteView(old, v, timeout)
 	n.lookups.setPeers(asked)

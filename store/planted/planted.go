@@ -27,6 +27,9 @@ const (
 	UntoldDeath          // the other holders of a job that died are not told
 	LostForGood          // the copies of a lost node are not replaced
 	ForgottenNeed        // a node does not say again over a new link what it needs
+	ZoneBlind            // a node takes no notice of zones
+	AnswerInOneZone      // ADDJOB is answered when enough nodes hold the job, in whatever zones
+	NoZoneRepair         // a job that lacks a zone gets no copy there
 	NoSearch             // a node does not search for the jobs that were in its queue before a restart
 	SilentPause          // a node that returns does not hear that a queue is paused
 	OldToken             // a consumer acknowledges a job that another one has got since
@@ -67,7 +70,7 @@ const (
 var names = [numBugs]string{
 	"none", "ack before sync", "unlink early", "skip directory sync", "ignore short write", "stale replay start", "message before log",
 	"lost wake", "double hand-off", "forget WILLQUEUE", "no retry of SETACK", "one copy less", "clock in store", "dropped NACK", "resurrect",
-	"hasty death", "untold death", "lost for good", "forgotten need", "no search", "silent pause",
+	"hasty death", "untold death", "lost for good", "forgotten need", "zone blind", "answer in one zone", "no zone repair", "no search", "silent pause",
 	"old token", "one-sided key", "shared run",
 	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",

@@ -187,7 +187,8 @@ export function job([id]) {
     fill(copies, (j.nodesDelivered ?? []).map((n) => {
       const peer = peers.get(n)
       const where = n === live.node.id ? 'this node' : peer ? `${client(peer.address)} · ${peer.state}` : 'not a member any more'
-      return h('li', null, h('code', { title: n }, shortNode(n)), ' ', where, (j.nodesConfirmed ?? []).includes(n) && [' ', badge('acknowledged there', 'good')])
+      const zone = n === live.node.id ? live.node.zone : peer?.zone
+      return h('li', null, h('code', { title: n }, shortNode(n)), ' ', where, zone ? ` · zone ${zone}` : '', (j.nodesConfirmed ?? []).includes(n) && [' ', badge('acknowledged there', 'good')])
     }))
   }
 

@@ -53,11 +53,13 @@ const queueColumns = [
 const nodeColumns = [
   { name: 'id', label: 'Node', class: 'first' },
   { name: 'address', label: 'Address' },
+  { name: 'zone', label: 'Zone' },
   { name: 'state', label: 'State' },
   { name: 'memory', label: 'Memory' },
   { name: 'rtt', label: 'Round trip', num: true },
   { name: 'outbox', label: 'Outbox', num: true },
 ]
+const zoneColumn = nodeColumns.findIndex((c) => c.name === 'zone')
 
 function queueRow(q) {
   const { el, cells } = row(queueColumns)
@@ -93,6 +95,7 @@ function nodes() {
     text(r.cells.id, `${shortNode(n.id)}${n.self ? ' (this node)' : ''}`)
     attr(r.cells.id, 'title', n.id)
     text(r.cells.address, client(n.address))
+    text(r.cells.zone, n.zone || 'none')
     if (r.cells.state.textContent !== n.state) fill(r.cells.state, badge(n.state, { up: 'good', ready: 'good', failed: 'bad' }[n.state] ?? 'warn'))
     const known = n.self || n.memoryUsedBytes > 0 || n.memoryMaxBytes > 0
     r.used.el.hidden = !known || n.memoryMaxBytes === 0
@@ -105,7 +108,10 @@ function nodes() {
     el: t.el,
     update() {
       const self = { ...live.node, self: true, state: live.node.notReady ? live.node.notReady.replace('not ready: ', '') : 'ready' }
-      keyed(t.body, [self, ...live.node.peers], (n) => n.id, make, update)
+      const all = [self, ...live.node.peers]
+      keyed(t.body, all, (n) => n.id, make, update)
+      const zoned = all.some((n) => n.zone)
+      for (const tr of t.el.rows) tr.cells[zoneColumn].hidden = !zoned
     },
   }
 }

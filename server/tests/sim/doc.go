@@ -51,6 +51,7 @@
 //	probes.go     checks that need an empty cluster
 //	takeover.go   the checks of what becomes of a failed node's jobs
 //	replaced.go   loses all nodes for good, one after the other
+//	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job
 //	starvation.go the check that busy consumers get the older and more urgent jobs of another node

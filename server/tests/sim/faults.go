@@ -80,6 +80,8 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		})
 	case opWipeDisk:
 		n.wipe(p, step.For)
+	case opWipeZone:
+		n.injectOrWait(step, func() { n.wipeZone(p.zone, step.For) })
 	case opFreeze:
 		n.freeze(p, step.For)
 	case opPartition, opOneWayCut, opResetLink, opSlowLink:

@@ -48,6 +48,7 @@ const (
 	opLeave
 	opForget
 	opJoin
+	opWipeZone
 
 	// Consumers run these commands too. They are not steps of a plan.
 	opNack
@@ -62,7 +63,7 @@ var opNames = [numOps]string{
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
-	"leave", "forget", "join", "NACK", "WORKING", "FASTACK",
+	"leave", "forget", "join", "wiped zone", "NACK", "WORKING", "FASTACK",
 }
 
 // faultWeights has the relative frequency of each fault.
@@ -97,6 +98,7 @@ type profile struct {
 	drift        int64 // largest error of a clock's speed, millionths
 	clockJump    int64 // largest error of a clock when its process starts, milliseconds
 	logs         int   // which nodes have a log: 0: none, 1: all, with the policy always, 2: random nodes, with random policies
+	zones        int   // 0: the nodes have none
 
 	queues      int
 	adds        int // per minute
@@ -143,6 +145,10 @@ func drawProfile(r *rand.Rand) profile {
 			w.faults = append(w.faults, op)
 			w.weights = append(w.weights, weight*(1+r.IntN(4)))
 		}
+	}
+	if r.IntN(3) == 0 {
+		w.zones = 2 + r.IntN(2)
+		w.faults, w.weights = append(w.faults, opWipeZone), append(w.weights, 1+r.IntN(4))
 	}
 	return w
 }

@@ -18,6 +18,7 @@ type proc struct {
 	s     *sim
 	num   int
 	id    store.NodeID
+	zone  string
 	disk  *memfs.FS
 	node  *node.Node
 	links *links
@@ -62,6 +63,7 @@ func (p *proc) configure() {
 	s := p.s
 	p.disk, p.published = memfs.New(), map[int]int64{}
 	p.logged, p.policy = s.profile.drawLog(s.rng)
+	p.zone = s.smallestZone()
 	p.segment = s.profile.segment
 	p.diskLag = s.rng.Int64N(s.profile.diskLag + 1)
 	p.clockOffset = s.profile.drawClockJump(s.rng)
@@ -104,6 +106,7 @@ func (p *proc) start() {
 		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor,
 		Bus: &node.Bus{
 			Name:      "sim",
+			Zone:      p.zone,
 			Published: p.receivePublished,
 			Address:   func() (string, int, int) { return "", 0, 0 },
 			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },

@@ -139,6 +139,7 @@ func (c *clients) checkCopies(j *job) {
 	if s.violates("copies", j, n < j.sync, copyLost.when(j.lostAt > 0)) {
 		s.fail("copies", j, "ADDJOB of %v has a reply, but only %d nodes have the job", j, n)
 	}
+	c.checkZonesAtAnswer(j)
 }
 
 const copyLost excuse = "copy lost"

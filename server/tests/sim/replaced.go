@@ -23,21 +23,31 @@ func (s *sim) replaceAll() {
 	for _, old := range slices.Clone(s.procs) {
 		s.waitForCopies()
 		s.clients.checkNotLast(old)
-		s.net.resetLinks(old)
-		old.faults.begin(nodeDown)
-		old.faults.note(dataLoss, s.now+recoveryTime)
-		old.end(old.disk.Kill())
+		s.loseForGood(old)
 		s.addNode()
 		s.advance(s.now + lostTime + settleTime)
 		s.waitForCopies()
-		s.procs = slices.DeleteFunc(s.procs, func(p *proc) bool { return p == old }) // CLUSTER FORGET
-		old.faults.end(nodeDown, s.now)
-		s.net.changed = true
+		s.forgetForGood(old)
 		s.advance(s.now + 2*second)
 	}
 }
 
-// waitForCopies waits until all jobs have their copies.
+// loseForGood ends a process that never starts again.
+func (s *sim) loseForGood(p *proc) {
+	s.net.resetLinks(p)
+	p.faults.begin(nodeDown)
+	p.faults.note(dataLoss, s.now+recoveryTime)
+	p.end(p.disk.Kill())
+}
+
+// forgetForGood is CLUSTER FORGET for such a process.
+func (s *sim) forgetForGood(old *proc) {
+	s.procs = slices.DeleteFunc(s.procs, func(p *proc) bool { return p == old })
+	old.faults.end(nodeDown, s.now)
+	s.net.changed = true
+}
+
+// waitForCopies waits until all jobs have their copies, in as many zones as possible.
 func (s *sim) waitForCopies() {
 	c := &s.clients
 	for until := s.now + repairTime; ; s.advance(s.now + second) {
@@ -47,7 +57,8 @@ func (s *sim) waitForCopies() {
 				expected = append(expected, j)
 			}
 		})
-		lacks := func(j *job) bool { return c.copiesElsewhere(j, nil) < min(j.repl, s.alive()) }
+		tooFew := func(j *job) bool { return c.copiesElsewhere(j, nil) < min(j.repl, s.alive()) }
+		lacks := func(j *job) bool { return tooFew(j) || s.lacksZone(j, j.repl) }
 		why := func(j *job) excuse { return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost()) }
 		if s.now <= until && slices.ContainsFunc(expected, func(j *job) bool { return why(j) == "" && lacks(j) }) {
 			continue
@@ -55,8 +66,11 @@ func (s *sim) waitForCopies() {
 		for _, j := range expected {
 			unnoticed := lacks(j) && j.checkLostAt > j.lostAt
 			j.unrepaired = j.unrepaired || unnoticed
-			if s.violates("repair", j, lacks(j), why(j), checkLost.when(unnoticed)) {
+			if s.violates("repair", j, tooFew(j), why(j), checkLost.when(unnoticed)) {
 				s.fail("repair", j, "%v has too few copies, %d ms after its nodes could make them: %s", j, repairTime, s.describeCopies(j))
+			}
+			if s.profile.zones > 0 && s.violates("zones", j, s.lacksZone(j, j.repl), why(j), checkLost.when(unnoticed)) {
+				s.fail("zones", j, "%v is in too few zones, %d ms after its nodes could spread it: %s", j, repairTime, s.describeCopies(j))
 			}
 		}
 		return

@@ -189,6 +189,7 @@ func (s *sim) run() {
 	s.faults.heal()
 	s.checkQueued()
 	s.restartAll()
+	s.loseZone()
 	s.replaceAll()
 	s.drain()
 	s.result.Simulated = s.elapsed()
