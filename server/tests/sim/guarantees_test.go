@@ -28,6 +28,7 @@ var proofs = map[string][]proof{
 	"Restarts":        {{"hidden", planted.NoSearch}},
 	"Takeover":        {{"takeover", planted.NoTakeover}, {"lease survives", planted.HastyTakeover}, {"lease survives", planted.UntoldDelivery}},
 	"Returning nodes": {{"returned node", planted.NoThaw}},
+	"Zones":           {{"zones at answer", planted.AnswerInOneZone}, {"zones", planted.NoZoneRepair}, {"zone loss", planted.ZoneBlind}},
 	"Full nodes":      {{"copies", planted.FalseCopy}},
 	"Leases":          {{"duplicate", planted.ForgetWillQueue}, {"duplicate", planted.IgnoredWorking}},
 	"Finished jobs":   {{"undone", planted.UnsentAck}, {"drain", planted.NoRetryOfSetAck}, {"revived", planted.Resurrect}},
