@@ -87,12 +87,19 @@ func (t *clusterTorture) round(ctx context.Context, number int) error {
 	name := fmt.Sprintf("round %d: %s %s", number, t.run.Name, s.text)
 	r := TortureRound{Number: number, Nodes: s.text}
 	_, faultTime, healTime := t.o.schedule(t.run.Name)
+	waiting, err := addBacklog(ctx, t.nodes, &s, number)
+	if err != nil {
+		return err
+	}
 	begun := time.Now()
 	adds, acks := t.check.Counts()
+	t.load.pauses.restart()
 	if err := t.nodes.causeFault(ctx, &s); err != nil {
 		return err
 	}
-	err := t.wait(ctx, name, faultTime)
+	stopWorkers := waiting.work(ctx, &s)
+	defer stopWorkers()
+	err = t.wait(ctx, name, faultTime)
 	nowAdds, nowAcks := t.check.Counts()
 	r.Load, r.Due = time.Since(begun), t.check.Due()
 	r.Added, r.Acked = nowAdds-adds, nowAcks-acks
@@ -104,8 +111,11 @@ func (t *clusterTorture) round(ctx context.Context, number int) error {
 	}
 	ended, _ := t.check.Counts()
 	r.Healed = ended - nowAdds
+	stopWorkers()
+	r.Pause, r.Hidden = waiting.result()
+	r.Pause = max(r.Pause, t.load.pauses.endPause())
 	t.run.add(r)
-	return nil
+	return waiting.remove(ctx, &s)
 }
 
 // progressEvery is the time between two progress lines of the same phase.

@@ -63,6 +63,7 @@ type clusterLoad struct {
 	noRepl    atomic.Int64 // ADDJOBs that returned NOREPL
 	late      atomic.Int64 // GETJOBs whose last ACKJOB was sent less than lateAck before the end of RETRY
 	slowest   atomic.Int64 // the slowest ADDJOB, in nanoseconds
+	pauses    pauseMeter   // between deliveries
 	behavior  behavior
 	producers []*clusterProducer
 	consumers []*clusterConsumer
@@ -245,6 +246,9 @@ func (k *clusterConsumer) serve(ctx context.Context, c *conn, get []string) erro
 	k.from, k.since = c, time.Now()
 	if err := k.get(c, get, false); err != nil {
 		return err
+	}
+	if len(k.held) > 0 {
+		k.of.pauses.endPause()
 	}
 	if work := k.of.behavior.work; work > 0 && len(k.held) > 0 && k.rng.IntN(workShare) == 0 {
 		select {

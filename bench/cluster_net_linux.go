@@ -110,6 +110,25 @@ func (f *network) cut(links []link) error {
 	return nil
 }
 
+// block stops or allows TCP packets to the cluster bus on these links. Replies in connections that were opened the
+// other way still pass.
+func (f *network) block(links []link, on bool) error {
+	verb := "del"
+	if on {
+		verb = "add"
+	}
+	for _, l := range links {
+		rule := fmt.Sprintf("rule %s to %s ipproto tcp dport %d blackhole", verb, f.addr(l.to), clusterBusPort)
+		if err := f.nodes[l.from].ip([]string{rule}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// clusterBusPort is the port on which the nodes talk to each other.
+const clusterBusPort = clusterPort + 10000
+
 // dial connects from the hub.
 func (f *network) dial(ctx context.Context, addr string, timeout time.Duration) (c *conn, err error) {
 	err = f.hub.do(func() error {

@@ -15,6 +15,7 @@ type nodeNetwork interface {
 	port() int32                                                                 // a port for clients of the next node that starts for the first time
 	start(i int, cmd *exec.Cmd) error                                            // starts a process of node i
 	cut(links []link) error                                                      // cuts these links and restores all others
+	block(links []link, on bool) error                                           // stops or allows TCP connections to the cluster bus
 	dial(ctx context.Context, addr string, timeout time.Duration) (*conn, error) // connects a client
 	close()
 }
@@ -31,6 +32,8 @@ func (loopback) start(_ int, cmd *exec.Cmd) error { return cmd.Start() }
 func (loopback) cut([]link) error {
 	return errors.New("bench: links of the loopback network cannot be cut")
 }
+
+func (l loopback) block(links []link, _ bool) error { return l.cut(links) }
 
 func (loopback) dial(ctx context.Context, addr string, timeout time.Duration) (*conn, error) {
 	return dial(ctx, addr, timeout)

@@ -24,6 +24,8 @@ func (f *network) port() int32 { return clusterPort }
 
 func (f *network) cut([]link) error { return errNoNetwork }
 
+func (f *network) block([]link, bool) error { return errNoNetwork }
+
 func (f *network) dial(context.Context, string, time.Duration) (*conn, error) {
 	return nil, errNoNetwork
 }

@@ -193,6 +193,9 @@ func (ns *nodes) causeFault(ctx context.Context, s *faultPlan) error {
 	if len(s.cut) > 0 {
 		errs = append(errs, ns.net.cut(s.cut))
 	}
+	if len(s.block) > 0 {
+		errs = append(errs, ns.net.block(s.block, true))
+	}
 	for _, i := range s.kill {
 		ns.kill(i)
 	}
@@ -210,6 +213,9 @@ func (ns *nodes) heal(ctx context.Context, s *faultPlan) error {
 	var errs []error
 	if len(s.cut) > 0 {
 		errs = append(errs, ns.net.cut(nil))
+	}
+	if len(s.block) > 0 {
+		errs = append(errs, ns.net.block(s.block, false))
 	}
 	for _, i := range slices.Concat(s.kill, s.replace) {
 		errs = append(errs, ns.start(ctx, i))

@@ -23,7 +23,7 @@ func TestClusterPlan(t *testing.T) {
 				s := planFault(fault, nodes, round, rng)
 				require.Equal(t, s, planFault(fault, nodes, round, same))
 				checkStrike(t, fault, nodes, s)
-				for _, l := range s.cut {
+				for _, l := range slices.Concat(s.cut, s.block) {
 					hit[l.from]++
 				}
 				for _, i := range append(s.down(), s.restart...) {
@@ -56,6 +56,7 @@ func checkStrike(t *testing.T, fault string, nodes int, s faultPlan) {
 		"halves":   {2 * half * (nodes - half), nodes, 1},
 		"isolate":  {2 * (nodes - 1), nodes, 1},
 		"one-way":  {nodes - 1, 1, 0},
+		"firewall": {0, 0, 1},
 		"kill-one": {0, 0, 1, 1},
 		"kill-two": {0, 0, 1, 2},
 		"freeze":   {0, 0, 1, 0, 1},
@@ -69,6 +70,11 @@ func checkStrike(t *testing.T, fault string, nodes int, s faultPlan) {
 	}
 	require.Equal(t, want, [7]int{len(s.cut), len(from), b, len(s.kill), len(s.freeze), len(s.restart), len(s.replace)}, "%s %v", fault, s)
 	require.NotEmpty(t, s.text)
+	require.Subset(t, s.hit, s.down())
+	require.Less(t, len(s.hit), nodes)
+	if fault == "firewall" {
+		require.Len(t, s.block, nodes-1)
+	}
 	if len(s.kill) == 2 {
 		require.NotEqual(t, s.kill[0], s.kill[1])
 	}

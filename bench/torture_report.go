@@ -43,6 +43,8 @@ type TortureRound struct {
 	Restart time.Duration `json:"restart_ns,omitempty"` // time from the start of the broker until it served clients
 	Nodes   string        `json:"nodes,omitempty"`      // affected nodes of a cluster, as numbers from 1
 	Healed  int           `json:"healed,omitempty"`     // jobs added to a cluster after the fault
+	Pause   time.Duration `json:"pause_ns,omitempty"`   // the longest pause in the deliveries of a cluster; see cluster_pause.go
+	Hidden  int           `json:"hidden,omitempty"`     // jobs of the backlog that had not come when the round ended: Pause is a lower bound
 }
 
 // ClusterRun has the results that only clusters have.
@@ -125,13 +127,25 @@ func (r *TortureRun) extraColumns() (titles, figures string) {
 		for _, n := range c.Left {
 			left += n
 		}
-		return "norepl\tslowest ms\trest s\tleft\t", fmt.Sprintf("%d\t%.1f\t%.1f\t%d\t", c.NoRepl, milliseconds(c.Slowest), c.Rest.Seconds(), left)
+		return "norepl\tslowest ms\trest s\tleft\tpause s\t",
+			fmt.Sprintf("%d\t%.1f\t%.1f\t%d\t%s\t", c.NoRepl, milliseconds(c.Slowest), c.Rest.Seconds(), left, r.longestPause())
 	}
 	most := time.Duration(0)
 	for _, round := range r.Rounds {
 		most = max(most, round.Restart)
 	}
 	return "restart ms\t", fmt.Sprintf("%.1f\t", milliseconds(most))
+}
+
+// longestPause returns the longest pause of all rounds in seconds. It begins with ">" if a round ended before its pause.
+func (r *TortureRun) longestPause() string {
+	sign, longest := "", time.Duration(0)
+	for _, round := range r.Rounds {
+		if longest = max(longest, round.Pause); round.Hidden > 0 {
+			sign = ">"
+		}
+	}
+	return fmt.Sprintf("%s%.1f", sign, longest.Seconds())
 }
 
 // milliseconds returns d in milliseconds for a report.

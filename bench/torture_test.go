@@ -80,6 +80,6 @@ func TestTortureReport(t *testing.T) {
 	kill, cluster := TortureReport{Runs: []TortureRun{goodRun("")}}, TortureReport{Runs: []TortureRun{goodRun("freeze"), goodRun("halves")}}
 	columns, _, _ := strings.Cut(kill.String(), "restart ms")
 	_, columns, _ = strings.Cut(columns, "rounds")
-	require.Contains(t, cluster.String(), columns+"norepl  slowest ms  rest s  left\n")
+	require.Contains(t, cluster.String(), columns+"norepl  slowest ms  rest s  left  pause s\n")
 	require.Equal(t, 4, strings.Count(cluster.String(), "\n"))
 }

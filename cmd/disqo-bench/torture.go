@@ -45,6 +45,9 @@ func tortureCluster(ctx context.Context, args []string, stdout, stderr io.Writer
 heals it by turns, leaves it in calm, drains it, and judges; one such run for each fault.
 With the fault replace, nodes are killed for good, and new ones join until none of the first
 is left. They listen on 127.0.0.x, which needs no root.
+The column "pause s" is the longest time in which jobs waited for workers and none of them was
+delivered: of the load, or of a backlog that each node had before the fault. The workers for that
+backlog use only nodes that the fault does not hit. ">" means that a round ended before all of it came.
 Fails if a job was lost or unexpected, if one came twice though there was no fault, if nodes
 still hold jobs after the drain, or if too little was added for the run to show anything.`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "the broker's binary")
