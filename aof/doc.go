@@ -19,6 +19,7 @@
 //	spares.go           the goroutine that makes segments ahead (segment.go makes one)
 //	reserve.go          who may append when space is short (capacity.go has the sizes)
 //	nospace.go          what happens if a write finds the disk full
+//	stall.go            finding out that the disk does not respond
 //	open.go, resume.go  opening a log and continuing it
 //	stop.go             closing, switching off, abandoning
 //	scan.go             reading a log

@@ -96,6 +96,12 @@ type Log struct {
 
 	backingUp atomic.Bool // a backup is running
 
+	// What the disk is doing; see stall.go.
+
+	writing    activity // of the goroutine with the token
+	syncing    activity // of the syncer, without the token
+	allocating activity // under allocMu
+
 	dropMu  sync.Mutex // held by Drop, Image, Backup and by stopping
 	allocMu sync.Mutex // held while segments are made
 	syncMu  sync.Mutex // held while the head is synced or replaced

@@ -27,6 +27,7 @@ func (l *Log) rotate(size int64, wait bool) error {
 		return err
 	}
 	l.mu.Unlock()
+	l.writing.begin()
 	l.syncMu.Lock() // the syncer may still use the file that is closed here
 	l.mu.Lock()
 	old := l.head
@@ -41,6 +42,7 @@ func (l *Log) rotate(size int64, wait bool) error {
 	// it, because the segment was synced.
 	cut, closed := old.file.Truncate(used), old.file.Close()
 	l.syncMu.Unlock()
+	l.writing.end()
 	wake(l.wakeAllocator)
 	l.mu.Lock()
 	l.callOnSpace()

@@ -41,6 +41,8 @@ func (l *Log) hasEnded() bool {
 func (l *Log) makeSpares() {
 	l.allocMu.Lock()
 	defer l.allocMu.Unlock()
+	l.allocating.begin()
+	defer l.allocating.end()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.writeBlocked != nil {

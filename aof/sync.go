@@ -11,10 +11,12 @@ import (
 // sync syncs the head. If there is no disk space, it waits and tries again. It needs the token and mu.
 func (l *Log) sync() error {
 	for {
+		l.writing.begin()
 		err := l.rewriteUnsynced()
 		if err == nil {
 			err = l.syncHead()
 		}
+		l.writing.end()
 		if err == nil || l.err != nil {
 			return err
 		}

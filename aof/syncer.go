@@ -57,7 +57,9 @@ func (l *Log) syncerTick(last *time.Time) bool {
 	if unsynced := l.headUsed - l.headSynced; Policy(l.policy.Load()) != No && unsynced > 0 {
 		if unsynced >= maxUnsynced || time.Since(*last) >= syncPeriod {
 			*last = time.Now()
+			l.syncing.begin()
 			_ = l.syncHead() // if it fails, the log has ended
+			l.syncing.end()
 		}
 		return true
 	}

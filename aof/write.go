@@ -128,7 +128,9 @@ func (l *Log) writeWithRetry(batch []byte) error {
 	head, off := l.head, l.headUsed
 	for {
 		l.mu.Unlock()
+		l.writing.begin()
 		n, err := head.file.WriteAt(batch, off)
+		l.writing.end()
 		if err == nil && n != len(batch) && !planted.Is(planted.IgnoreShortWrite) {
 			err = io.ErrShortWrite
 		}

@@ -74,6 +74,8 @@ type bus struct {
 
 	ignoreGossip atomic.Bool // after RESET: drop all gossip for this node
 
+	twin atomic.Pointer[netip.AddrPort] // not nil: send and accept nothing; see Withdraw
+
 	pending *admission.ConnLimit
 	inbound *admission.ConnLimit // gossip connections that other nodes opened
 
@@ -128,7 +130,7 @@ func (b *bus) accept(l net.Listener) {
 			continue
 		}
 		pause = acceptBackOffMin
-		if !b.addPending(nc) {
+		if b.withdrawn() || !b.addPending(nc) {
 			_ = nc.Close()
 			continue
 		}
@@ -202,7 +204,7 @@ func (b *bus) receive(udp packets) {
 		}
 		transport := b.transport.Load()
 		if n <= addressedBytes || buf[0] != byteAddressed || transport == nil || !transport.isFor(buf[1:addressedBytes]) ||
-			b.ignoreGossip.Load() || b.checkAddress(from.Addr().Unmap()) != nil {
+			b.ignoreGossip.Load() || b.withdrawn() || b.checkAddress(from.Addr().Unmap()) != nil {
 			continue
 		}
 		b.received.Add(1)
@@ -215,6 +217,9 @@ func (b *bus) receive(udp packets) {
 
 // send sends a gossip packet.
 func (b *bus) send(packet []byte, to netip.AddrPort) error {
+	if b.withdrawn() {
+		return &net.OpError{Op: "write", Net: "udp", Err: errWithdrawn}
+	}
 	if err := b.checkAddress(to.Addr()); err != nil {
 		return err
 	}
@@ -230,6 +235,9 @@ func (b *bus) send(packet []byte, to netip.AddrPort) error {
 
 // dial connects to another node's bus, from the address that this bus is bound to.
 func (b *bus) dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if b.withdrawn() {
+		return nil, errWithdrawn
+	}
 	if err := b.checkAddress(to.Addr()); err != nil {
 		return nil, err
 	}

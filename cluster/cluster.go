@@ -39,6 +39,9 @@ type Cluster struct {
 	saveNow     chan struct{} // wakes saveLoop
 	inbox       chan message
 
+	savedAddress netip.AddrPort      // this node's bus in nodes.conf at the start; may be invalid
+	twinHints    chan netip.AddrPort // see TwinHints
+
 	replies atomic.Int32 // replies to MEET being sent
 
 	// Locks are taken in this order: restartMu, announceMu, memberlist's own lock, mu. Nothing blocks while mu is
@@ -73,6 +76,7 @@ func New(o Options) (*Cluster, error) {
 		o: o, log: o.Log, lines: admission.NewLines(o.Log), id: o.Identity.ID(), leaving: o.Identity.Leaving(), epoch: time.Now().UnixMilli(),
 		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), inbox: make(chan message, inboxMax),
 		peers: peerTable{}, handshakes: map[string]*handshake{}, encrypted: map[*encryptedLink]struct{}{},
+		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	endpoints, port, err := c.openSockets()

@@ -15,6 +15,7 @@
 //   - meet.go, meet_reply.go, message.go: CLUSTER MEET
 //   - join.go, target.go: the nodes that the configuration names
 //   - outdated.go: nodes of version 0.1, which are refused
+//   - twin.go: another process with this node's id
 //   - reset.go: CLUSTER FORGET and CLUSTER RESET
 //   - bus.go, bus_endpoints.go, stream.go, transport.go: sockets, and how memberlist uses them
 //   - own_address.go, peer_address.go: where this node and the others can be reached

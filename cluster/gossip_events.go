@@ -84,7 +84,7 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	defer c.mu.Unlock()
 	switch {
 	case n.Name == g.id:
-		if m.epoch > c.epoch {
+		if c.hintAtTwin(m); m.epoch > c.epoch {
 			c.warn("", "cluster: another node has this node's id; was nodes.conf copied?", "node", g.id, "address", m.member(g.id).Address())
 		}
 	case c.isolated:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -122,6 +123,13 @@ func (i *Identity) ID() string {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.self.ID
+}
+
+// bus returns the address of the node's bus when the file was last written. It is not valid if it was unknown.
+func (i *Identity) bus() netip.AddrPort {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.self.bus()
 }
 
 // Leaving reports whether the node is leaving the cluster.

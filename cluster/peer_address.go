@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"time"
-
-	"github.com/disqo/disqo/cluster/socket"
 )
 
 // addressOf returns the address of a node's bus. It is not valid if it is unknown.
@@ -73,9 +71,5 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 	if !to.IsValid() {
 		return nil, ErrUnknown
 	}
-	nc, err := c.bus.dial(ctx, to)
-	if err != nil {
-		return nil, err
-	}
-	return c.encryptDialled(ctx, socket.Wrap(nc))
+	return c.dialLink(ctx, to)
 }

@@ -64,6 +64,7 @@ func (c *Cluster) Reset(hard bool) error {
 	}
 	if c.id != id {
 		c.formerIDs = append(c.formerIDs, c.id)
+		c.bus.twin.Store(nil)
 	}
 	c.id = id
 	c.beginEpoch(false)

@@ -29,8 +29,11 @@ func (c *Cluster) trySave() bool {
 	return err == nil
 }
 
-// Save writes nodes.conf.
+// Save writes nodes.conf. A node that has withdrawn writes nothing: its next start needs the address of its twin.
 func (c *Cluster) Save() error {
+	if c.bus.withdrawn() {
+		return nil
+	}
 	c.mu.Lock()
 	self, peers, hidden := c.self(), c.peers.members(c.now()), c.peers.forgottenNodes(c.now())
 	c.mu.Unlock()

@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "Its jobs are delivered by the nodes that have copies; jobs with REPLICATE 1 wait for it."
+      - alert: DisqoSick
+        expr: disqo_sick == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot work"
+          description: "Its disk hangs, a firewall blocks it, or it is a clone. /readyz has the reason."
       - alert: DisqoRefusesJobs
         expr: disqo_aof_disk_full == 1 or disqo_aof_failed == 1 or (disqo_memory_max_bytes > 0 and disqo_memory_used_bytes > 0.75 * disqo_memory_max_bytes)
         for: 1m

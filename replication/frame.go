@@ -26,7 +26,7 @@ const FirstType = 10
 // Frame types of the links. The payloads of typeHello and typeClose are readable in every version.
 const (
 	typeHello byte = 1 + iota // introduces a node: the first frame in each direction
-	typePing                  // number u64; from the dialling node also: used memory u64, its limit u64, in bytes. The pong repeats the payload
+	typePing                  // number u64; from the dialling node also: used memory u64, its limit u64, in bytes, optional flags u8. The pong repeats the payload
 	typePong
 	typeClose // reason for closing the link: text
 	typeRenew // to the dialling node: continue over a new connection

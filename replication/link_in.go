@@ -31,6 +31,7 @@ const (
 var (
 	errTooMany      = errors.New("too many links from this node at once")
 	errLinksMax     = fmt.Errorf("more than %d links to this node", maxInbound)
+	errAsksForTwin  = errors.New("the hello only asks who has an id")
 	errPreviousLink = errors.New("the link before this one does not end")
 )
 
@@ -62,6 +63,10 @@ func (l *Links) serveInbound(nc net.Conn) {
 	if !l.pending.Remove(nc) {
 		return // it was closed to admit another connection
 	}
+	if errors.Is(err, errAsksForTwin) {
+		l.sendCloseReason(nc, l.answerForTwin(&in.hello, nc.RemoteAddr()))
+		return
+	}
 	outdated := errors.Is(err, admission.ErrOutdated)
 	if (err == nil || outdated) && l.peer(in.hello.ID) != nil {
 		about = logSource(in.hello.ID)
@@ -74,7 +79,7 @@ func (l *Links) serveInbound(nc net.Conn) {
 	switch {
 	case outdated:
 		l.lines.SayOutdated(about, hexID(in.hello.ID), nc.RemoteAddr().String())
-	case l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF):
+	case l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) && !errors.Is(err, errSuspended):
 		l.lines.Say(slog.LevelWarn, about, "link from a node dropped", "node", hexID(in.hello.ID), "address", nc.RemoteAddr().String(), "error", err)
 	}
 }
@@ -100,7 +105,9 @@ func (in *inboundLink) readHello() error {
 	if err != nil {
 		return err
 	}
-	in.hello = h
+	if in.hello = h; h.asksForTwin() {
+		return errAsksForTwin
+	}
 	self := in.links.hello(h.Session)
 	return self.checkPeer(&h)
 }
@@ -132,6 +139,9 @@ func (in *inboundLink) register() error {
 	l := in.links
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if err := l.refusal(); err != nil {
+		return err
+	}
 	n := l.inbound[in.hello.ID]
 	switch {
 	case n == nil:
@@ -178,7 +188,15 @@ func (in *inboundLink) receive() error {
 		return err
 	}
 	for {
-		if err := in.deliverFrames(); err != nil {
+		p := l.peer(in.hello.ID)
+		if p != nil {
+			p.recordInbound(receiving)
+		}
+		err := in.deliverFrames()
+		if p != nil {
+			p.recordInbound(l.o.Now())
+		}
+		if err != nil {
 			l.sendCloseReason(in.nc, err)
 			return err
 		}
@@ -220,7 +238,7 @@ func (in *inboundLink) deliverFrames() (err error) {
 			in.links.o.Receive(in.hello.ID, in.hello.Session, f.typ, f.payload)
 		case f.typ == typePing:
 			if p := in.links.peer(in.hello.ID); p != nil {
-				p.readMemory(f.payload)
+				p.readPing(f.payload)
 			}
 			in.pong = AppendFrame(in.pong[:0], typePong, func(dst []byte) []byte { return append(dst, f.payload...) })
 			err = in.write(in.pong)

@@ -95,7 +95,7 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 		return nil, err
 	}
 	k.boot, k.kinds = other.Boot, other.Kinds
-	p.recordAnswer(time.Since(began))
+	p.recordReply(time.Since(began))
 	return k, nil
 }
 
@@ -140,6 +140,9 @@ func (k *link) serve() error {
 	var wg sync.WaitGroup
 	k.out.startConn()
 	k.peer.link.Store(k)
+	if k.peer.links.suspended.Load() != nil { // Suspend came during the dial
+		k.out.fail(errSuspended)
+	}
 	wg.Go(k.write)
 	wg.Go(func() { k.out.connEnded(k.readReplies()) })
 	k.peer.links.o.Changed()

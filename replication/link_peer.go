@@ -35,9 +35,12 @@ type peer struct {
 	dialRequests chan struct{}        // capacity 1; asks run to dial now
 	link         atomic.Pointer[link] // nil if there is no established link
 	refused      atomic.Bool          // see LinkState.Refused
+	inboundAt    atomic.Int64         // ms: when the peer's own link last brought something
+	uncounted    atomic.Bool          // the last reply is no answer yet; changed under mu
 
 	mu              sync.Mutex
 	unansweredSince int64     // ms: oldest ping or dial without an answer, 0 if there is none
+	lastReply       int64     // ms: last pong or hello; see recordReply
 	lastPong        int64     // ms: last answer, 0 if there was none
 	lastHeard       int64     // ms: last answer, or when the peer was added
 	silent          bool      // Changed was told that the peer is silent
@@ -47,11 +50,15 @@ type peer struct {
 	dialStarted     time.Time          // when the current dial began
 	cancelDial      context.CancelFunc // cancels the current dial; nil if there is none
 
+	noInbound streak // of replies that did not count
+	unheard   streak // of pings in which the peer says the same about this node
+
 	memoryUsed, memoryMax int64 // bytes, from the peer's last ping
 }
 
 func newPeer(l *Links, id store.NodeID) *peer {
 	p := &peer{links: l, id: id, dialRequests: make(chan struct{}, 1), lastHeard: l.o.Now()}
+	p.inboundAt.Store(p.lastHeard) // it may have opened its link before it became a peer
 	p.ctx, p.stop = context.WithCancel(l.ctx)
 	return p
 }
@@ -101,12 +108,16 @@ func (p *peer) dialNow(moved bool) {
 
 // connect dials the peer and serves the link. It returns how long the link lasted.
 func (p *peer) connect() time.Duration {
+	if p.links.suspended.Load() != nil {
+		return 0
+	}
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
 	out := newOutbox(int64(p.links.o.OutboxBytes), p.links.o.Now)
 	out.onFail = cancel // if the outbox has failed, a dial for it is useless
 	k, err := p.dial(ctx, out, handshakeTime)
 	p.recordDial(err)
+	p.recordSuspension(err)
 	if err != nil {
 		if p.ctx.Err() == nil && !errors.Is(err, admission.ErrOutdated) { // that has its own line
 			p.links.lines.Say(slog.LevelInfo, logSource(p.id), "cannot link to a node", "node", hexID(p.id), "error", err)

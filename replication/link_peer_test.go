@@ -38,9 +38,7 @@ func TestHalfOpenPeerIsDropped(t *testing.T) {
 				require.NotZero(t, s.PingSent)
 				time.Sleep(c.until - max(c.timeout, minSilence) + 100*time.Millisecond)
 				synctest.Wait()
-				s = a.links.State(b.id)
-				require.True(t, s.Up)
-				require.NotEqual(t, session, s.Session)
+				require.NotEqual(t, session, a.links.link(b.id).session)
 				require.Equal(t, 2, n.dialled())
 			})
 		})
@@ -65,7 +63,7 @@ func TestChangedTellsOfSilence(t *testing.T) {
 		require.NotZero(t, a.links.State(nodeID(9)).PingSent)
 		time.Sleep(600 * time.Millisecond)
 		synctest.Wait()
-		require.Equal(t, 6, a.changed()) // link down, node 2 answers, link up
+		require.Equal(t, 5, a.changed()) // link down, link up; node 2 stays silent, as it has no link of its own
 	})
 }
 
@@ -182,6 +180,7 @@ func TestStoppedProcessDropsNobody(t *testing.T) {
 			o.Now = func() int64 { return now() + leap.Load() }
 		})
 		a.links.SetPeers([]store.NodeID{b.id})
+		b.links.SetPeers([]store.NodeID{a.id})
 		synctest.Wait()
 		session := a.links.State(b.id).Session
 		time.Sleep(100 * time.Millisecond)

@@ -3,6 +3,7 @@ package replication
 import (
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 	"time"
 )
 
@@ -44,19 +45,6 @@ func (l *Links) checkPeers() {
 	}
 }
 
-// recordAnswer notes that the peer has answered.
-func (p *peer) recordAnswer(rtt time.Duration) {
-	now := p.links.o.Now()
-	p.mu.Lock()
-	p.unansweredSince, p.lastPong, p.lastHeard, p.rtt, p.pingTime = 0, now, now, rtt, time.Time{}
-	changed := p.silent
-	p.silent = false
-	p.mu.Unlock()
-	if changed {
-		p.links.o.Changed()
-	}
-}
-
 // recordRequest notes that the peer was asked something.
 func (p *peer) recordRequest(now int64) {
 	p.mu.Lock()
@@ -66,11 +54,15 @@ func (p *peer) recordRequest(now int64) {
 	}
 }
 
-// Sizes of the parts of a ping, in bytes: its number, and the node's memory.
+// Sizes of the parts of a ping, in bytes: its number, the node's memory, and flags.
 const (
 	pingSize   = 8
 	pingMemory = 16
+	pingFlags  = 1
 )
+
+// pingUnheard is the flag of a ping which says that the receiver's link to the sender does not work.
+const pingUnheard = 1
 
 // ping sends a ping, unless the last one is still unanswered.
 func (p *peer) ping(now int64) {
@@ -84,12 +76,16 @@ func (p *peer) ping(now int64) {
 		return
 	}
 	p.pingNumber++
-	var b [FrameOverhead + pingSize + pingMemory]byte
+	var b [FrameOverhead + pingSize + pingMemory + pingFlags]byte
 	ping := AppendFrame(b[:0], typePing, func(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint64(dst, p.pingNumber)
+		var used, most int64
 		if p.links.o.Memory != nil {
-			used, most := p.links.o.Memory()
-			dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, uint64(used)), uint64(most))
+			used, most = p.links.o.Memory()
+		}
+		dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, uint64(used)), uint64(most))
+		if p.uncounted.Load() {
+			dst = append(dst, pingUnheard)
 		}
 		return dst
 	})
@@ -102,8 +98,8 @@ func (p *peer) ping(now int64) {
 	}
 }
 
-// readMemory reads the peer's memory from a ping.
-func (p *peer) readMemory(ping []byte) {
+// readPing reads what a ping says about the peer.
+func (p *peer) readPing(ping []byte) {
 	if len(ping) < pingSize+pingMemory {
 		return // the peer does not report its memory
 	}
@@ -111,6 +107,11 @@ func (p *peer) readMemory(ping []byte) {
 	defer p.mu.Unlock()
 	p.memoryUsed = max(0, int64(binary.LittleEndian.Uint64(ping[pingSize:])))
 	p.memoryMax = max(0, int64(binary.LittleEndian.Uint64(ping[pingSize+8:])))
+	if flags := ping[pingSize+pingMemory:]; len(flags) > 0 && flags[0]&pingUnheard != 0 {
+		p.unheard.note(p.links.o.Now())
+	} else {
+		p.unheard = streak{}
+	}
 }
 
 // readPong reads the answer to a ping.
@@ -123,7 +124,7 @@ func (p *peer) readPong(payload []byte) error {
 	current := binary.LittleEndian.Uint64(payload) == p.pingNumber && !pinged.IsZero()
 	p.mu.Unlock()
 	if current {
-		p.recordAnswer(time.Since(pinged))
+		p.recordReply(time.Since(pinged))
 	}
 	return nil
 }
@@ -132,10 +133,13 @@ func (p *peer) readPong(payload []byte) error {
 // more because the timeout was changed. All times are milliseconds.
 func (p *peer) check(now, timeout, maxSilence int64) (changed bool) {
 	p.mu.Lock()
-	silence := now - p.lastHeard
-	changed = p.silent != (silence >= timeout)
-	p.silent = silence >= timeout
+	silent, silence := now-p.lastHeard >= timeout, now-p.lastReply
+	changed, p.silent = p.silent != silent, silent
+	oneWay := silent && p.noInbound.lasted(now, inboundFresh)
 	p.mu.Unlock()
+	if oneWay {
+		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "a node answers, but does not connect to this one; it counts as silent", "node", hexID(p.id))
+	}
 	k := p.link.Load()
 	switch {
 	case k == nil:

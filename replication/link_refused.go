@@ -35,8 +35,15 @@ func (p *peer) recordDial(err error) {
 	if errors.Is(err, ErrNoAddress) || errors.Is(err, context.Canceled) {
 		return
 	}
-	refused := isRefusal(err)
+	refused := isRefusal(err) && !p.links.hearsFrom(p)    // a firewall may refuse connections, too
 	if p.refused.Swap(refused) != refused && err != nil { // a new link calls Changed itself
 		p.links.o.Changed()
 	}
+}
+
+// hearsFrom reports whether the peer has a link to this node on which its pings arrive.
+func (l *Links) hearsFrom(p *peer) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inbound[p.id] != nil && l.o.Now()-p.inboundAt.Load() <= 2*inboundFresh
 }

@@ -8,9 +8,9 @@ import (
 
 // LinkState describes the outbound link to a peer.
 type LinkState struct {
-	Up       bool          // there is an established link
+	Up       bool          // there is an established link, and the peer is not silent for lack of its own
 	PingSent int64         // ms: oldest ping or dial that is still unanswered, 0 if there is none
-	Pong     int64         // ms: last answer of the peer, 0 if there was none
+	Pong     int64         // ms: last answer of the peer (see link_oneway.go), 0 if there was none
 	RTT      time.Duration // of the last answer
 	Outbox   int           // bytes that wait to be sent
 	Session  uint64        // identifies the link; the peer's Receive gets the same number. 0 without a link
@@ -18,7 +18,7 @@ type LinkState struct {
 	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
 
 	// Refused says that the peer's process is gone: the latest dial was refused, or another node answered. It is
-	// false while a link is up, and after a dial that failed in another way.
+	// false while a link works in either direction, and after a dial that failed in another way.
 	Refused bool
 
 	MemoryUsed, MemoryMax int64 // bytes, from the peer's last ping; MemoryMax is 0 if there is no limit or the peer has not reported it
@@ -32,8 +32,9 @@ func (l *Links) State(id store.NodeID) LinkState {
 	}
 	p.mu.Lock()
 	s := LinkState{PingSent: p.unansweredSince, Pong: p.lastPong, RTT: p.rtt, MemoryUsed: p.memoryUsed, MemoryMax: p.memoryMax}
+	oneWay := p.silent && p.uncounted.Load()
 	p.mu.Unlock()
-	if k := p.link.Load(); k != nil {
+	if k := p.link.Load(); k != nil && !oneWay {
 		s.Up, s.Session, s.Outbox, s.Boot, s.Kinds = true, k.session, int(k.out.size()), k.boot, k.kinds
 	} else {
 		s.Refused = p.refused.Load()

@@ -50,7 +50,7 @@ type Options struct {
 	// Timeout returns how long a peer may be silent.
 	Timeout func() time.Duration
 	// Memory returns what peers are told about the node's memory: used bytes and their limit, or 0 if there is no
-	// limit. If Memory is nil, peers are told nothing.
+	// limit. If Memory is nil, both are 0.
 	Memory func() (used, most int64)
 
 	OutboxBytes int           // most bytes that wait for a peer; 0 = 64 MiB
@@ -69,6 +69,9 @@ type Links struct {
 	stop  context.CancelFunc
 
 	peers atomic.Pointer[map[store.NodeID]*peer] // the map never changes; it is replaced while mu is held
+
+	started   int64                      // Unix nanoseconds; see AskForTwin
+	suspended atomic.Pointer[suspension] // nil, except between Suspend and Resume; set while mu is held
 
 	framesSent, framesReceived atomic.Int64
 	bytesSent, bytesReceived   atomic.Int64
@@ -94,6 +97,7 @@ func NewLinks(o Options) *Links {
 		o.MaxFrame = defaultMaxFrame
 	}
 	l := &Links{o: o, lines: admission.NewLines(o.Log), inbound: map[store.NodeID]*inboundNode{}, pending: admission.NewConnLimit(maxPendingPerHost, maxPending)}
+	l.started = time.Now().UnixNano()
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.peers.Store(&map[store.NodeID]*peer{})
 	l.wg.Go(l.checkPeers)

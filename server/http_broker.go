@@ -23,11 +23,13 @@ type httpBroker struct{ s *Server }
 // Ready implements httpapi.Broker.
 func (h httpBroker) Ready() error {
 	s := h.s
-	switch {
+	switch sick := s.Sickness(); {
 	case s.Stopping() || s.delaying.Load():
 		return httpapi.NotReady("it is stopping")
 	case s.Loading():
 		return httpapi.NotReady("the append-only file is being loaded")
+	case sick != nil:
+		return httpapi.NotReady(sick.Reason)
 	case s.Node.Leaving():
 		return httpapi.NotReady("it is leaving the cluster")
 	case s.Cluster.CheckVersions() != nil:
@@ -142,7 +144,7 @@ func (h httpBroker) Stats() httpapi.Stats {
 		Channels: subscriptions.Channels, Patterns: subscriptions.Patterns, Subscribers: subscriptions.Clients, Unpublished: s.Node.Unpublished(),
 		Jobs: s.Node.Counts(), QueueCount: s.Node.Queues(),
 		MemoryUsed: s.Node.Used(), MemoryMax: s.Config.Get().MaxMemory,
-		Log: s.Node.LogInfo(), Loading: s.Loading(),
+		Log: s.Node.LogInfo(), Loading: s.Loading(), Sick: s.Sickness() != nil,
 		Known: s.Node.Size(), Reachable: s.Node.Reachable(), LostCopies: s.Node.Copies(), Leaving: s.Node.Leaving(),
 		Copies: histogram(&st.Copies),
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/httpapi"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -86,7 +87,42 @@ func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 			}
 		}
 	}
-	return c.s.WaitLogged()
+	return c.waitLogged()
+}
+
+// errUnsettled ends a request that waits for the log or for copies when the node cannot work.
+var errUnsettled = errors.New("this node cannot work, and the request may or may not take effect; use another node")
+
+// waitLogged is Session.WaitLogged, but gives up if the disk hangs. A write cannot be interrupted, so another goroutine
+// waits. It ends when the disk responds.
+func (c *caller) waitLogged() error {
+	logged := c.s.Logged
+	if logged == (node.LogPos{}) {
+		return nil
+	}
+	c.s.Logged = node.LogPos{}
+	done := make(chan error, 1)
+	go func() { done <- logged.Wait() }()
+	c.client.AwaitsLog.Store(true)
+	defer c.client.AwaitsLog.Store(false)
+	c.s.Waiting.Add(&c.client)
+	defer c.s.Waiting.Remove(&c.client)
+	for !c.client.Killed.Load() {
+		select {
+		case err := <-done:
+			return err
+		case <-c.wakeup:
+		}
+	}
+	return c.whyKilled()
+}
+
+// whyKilled returns the error for a request that another goroutine has ended.
+func (c *caller) whyKilled() error {
+	if c.s.Sickness() != nil {
+		return errUnsettled
+	}
+	return httpapi.Fault(session.ErrRightsLost)
 }
 
 // errClientMemory ends a request for which clients do not have the memory.
@@ -183,12 +219,12 @@ func (c *caller) wait(ctx context.Context) error {
 	if c.s.Stopped() {
 		quit = nil
 	}
-	if c.s.Waits() {
+	if c.s.Waits() || c.s.WaitsForCopies() {
 		c.s.Waiting.Add(&c.client)
 		defer c.s.Waiting.Remove(&c.client)
-		if c.s.RightsLost() {
-			return httpapi.Fault(session.ErrRightsLost)
-		}
+	}
+	if c.s.Waits() && c.s.RightsLost() {
+		return httpapi.Fault(session.ErrRightsLost)
 	}
 	select {
 	case <-ctx.Done():
@@ -199,7 +235,7 @@ func (c *caller) wait(ctx context.Context) error {
 	case <-after:
 	}
 	if c.client.Killed.Load() {
-		return httpapi.Fault(session.ErrRightsLost)
+		return c.whyKilled()
 	}
 	if c.clientLeft() {
 		return errHungUp

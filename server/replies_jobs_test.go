@@ -294,7 +294,7 @@ func TestInfoFieldsAreNumbers(t *testing.T) {
 // infoFields are the fields of INFO in Disque and those that Disqo adds, by section.
 var infoFields = map[string]string{
 	"Server": "disque_version disque_git_sha1 disque_git_dirty disque_build_id os arch_bits multiplexing_api gcc_version process_id " +
-		"run_id tcp_port uptime_in_seconds uptime_in_days hz executable config_file",
+		"run_id tcp_port uptime_in_seconds uptime_in_days hz executable config_file health",
 	"Clients": "connected_clients client_longest_output_list client_biggest_input_buf blocked_clients",
 	"Memory":  "used_memory used_memory_human used_memory_rss used_memory_peak used_memory_peak_human mem_fragmentation_ratio mem_allocator",
 	"Jobs":    "registered_jobs", "Queues": "registered_queues",

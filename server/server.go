@@ -181,6 +181,8 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.loaded != nil {
 		s.loaded()
 	}
+	s.FindTwin(ctx)
+	s.WatchHealth()
 	s.Node.Start()
 	if err := s.Cluster.Start(); err != nil {
 		loadingTimer.Stop()

@@ -49,7 +49,7 @@ type Broker struct {
 	Cluster  *cluster.Cluster // set by OpenBus
 
 	Clients  Clients
-	Waiting  Waiting // requests of HTTP clients that wait in GETJOB
+	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the log
 	Stats    Stats
 	Slowlog  Slowlog
 	Latency  Latency
@@ -83,7 +83,8 @@ type Broker struct {
 	tasks          sync.WaitGroup
 	pausedTo       atomic.Int64 // the end of CLIENT PAUSE, milliseconds of the node's clock
 	stopping       atomic.Bool
-	ending         context.Context // ends when the broker must stop
+	sickness       atomic.Pointer[Sickness] // nil while the node can work
+	ending         context.Context          // ends when the broker must stop
 	endBroker      context.CancelFunc
 }
 

@@ -28,18 +28,19 @@ type Client struct {
 	wake       func()
 	disconnect func()
 
-	Login    atomic.Pointer[Login] // never nil after the session has begun
-	Name     atomic.Pointer[string]
-	Command  atomic.Pointer[string] // the name of the last command
-	Blocked  atomic.Bool            // waits in GETJOB
-	Monitor  atomic.Bool
-	Closing  atomic.Bool
-	Killed   atomic.Bool  // the client gets no more jobs
-	Active   atomic.Int64 // the time of the last batch, Unix milliseconds
-	InBuf    atomic.Int64 // bytes received and not executed
-	OutBuf   atomic.Int64 // bytes of replies not sent
-	RESP     atomic.Int32
-	Database atomic.Int32 // the number of its database
+	Login     atomic.Pointer[Login] // never nil after the session has begun
+	Name      atomic.Pointer[string]
+	Command   atomic.Pointer[string] // the name of the last command
+	Blocked   atomic.Bool            // waits in GETJOB
+	AwaitsLog atomic.Bool            // its replies wait for the append-only file
+	Monitor   atomic.Bool
+	Closing   atomic.Bool
+	Killed    atomic.Bool  // the client gets no more jobs
+	Active    atomic.Int64 // the time of the last batch, Unix milliseconds
+	InBuf     atomic.Int64 // bytes received and not executed
+	OutBuf    atomic.Int64 // bytes of replies not sent
+	RESP      atomic.Int32
+	Database  atomic.Int32 // the number of its database
 
 	Subscriber atomic.Pointer[pubsub.Subscriber] // nil if the client never subscribed to a channel
 }

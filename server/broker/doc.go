@@ -8,6 +8,7 @@
 //	aof.go, aof_once.go     the append-only file
 //	settings.go             what happens when a directive changes
 //	cluster.go              the other nodes
+//	health.go, twin.go      a node that cannot work, or has the id of another one
 //	memory.go               limits of the garbage collector
 //	client_memory.go, account.go, transfers.go    what clients hold, and maxmemory-clients
 //	waited_queues.go        the limit for queues that have only consumers

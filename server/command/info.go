@@ -93,6 +93,11 @@ func infoServer(s *session.Session, p func(string, any)) {
 	p("hz", s.Config.Get().HZ)
 	p("executable", executable)
 	p("config_file", s.Config.File())
+	health := "ok"
+	if sick := s.Sickness(); sick != nil {
+		health = sick.Name
+	}
+	p("health", health)
 }
 
 func infoClients(s *session.Session, p func(string, any)) {

@@ -86,6 +86,7 @@ var metrics = []metric{
 	logGauge("aof_disk_full", "1 while no job is added, as the disk is full.", func(l *node.LogInfo) float64 { return oneIf(l.Full != nil) }),
 	logGauge("aof_failed", "1 if the append-only file cannot be written any more.", func(l *node.LogInfo) float64 { return oneIf(l.Err != nil) }),
 
+	gauge("sick", "1 while this node cannot work: its disk hangs, a firewall blocks it, or it is a clone.", func(s *scrape) float64 { return oneIf(s.Sick) }),
 	gauge("cluster_nodes", "Nodes of the cluster, this one included, dead ones too.", func(s *scrape) float64 { return float64(s.Known) }),
 	gauge("cluster_reachable_peers", "Peers that could take a copy.", func(s *scrape) float64 { return float64(s.Reachable) }),
 	gauge("cluster_leaving", "1 if this node is leaving the cluster.", func(s *scrape) float64 { return oneIf(s.Leaving) }),

@@ -37,6 +37,7 @@ type Stats struct {
 	Peers                []Peer
 	Known, Reachable     int // nodes of the cluster, including this one; peers that can take copies
 	Leaving              bool
+	Sick                 bool  // the node cannot work
 	LinksSent, LinksRead int64 // bytes
 	BadMessages          int64
 	Copies               Histogram // how long ADDJOBs waited for copies

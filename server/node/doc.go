@@ -36,6 +36,7 @@
 //	peers_repair.go     replace the copies of lost peers
 //	peers_drain.go      hand jobs over when the node leaves the cluster
 //	peers_retire.go     hand jobs over before the process ends
+//	health.go           what the owner needs to find out and to act if the node cannot work
 //	publish.go          pass published messages on to the other nodes
 //	publish_confirm.go  check dead-letter notices of nodes that let clients forge them
 //	lookup.go           ask the other nodes which queue has a job

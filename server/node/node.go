@@ -41,6 +41,8 @@ type state struct {
 	timers    timers
 	scheduler *schedule.Scheduler
 
+	schedulesSuspended atomic.Bool
+
 	journal       atomic.Pointer[journal] // nil while there is no log
 	onLogFailure  func(error)
 	onEnd         func(*store.Ended)

@@ -40,7 +40,7 @@ type scheduleNode struct {
 
 func (n scheduleNode) SystemTime() int64 { return n.clock.System() }
 func (n scheduleNode) WakeAt(due int64)  { n.timers.reschedule(due) }
-func (n scheduleNode) Ending() bool      { return n.ending.Load() }
+func (n scheduleNode) Suspended() bool   { return n.ending.Load() || n.schedulesSuspended.Load() }
 
 func (n scheduleNode) Stored(name string) (sc store.Schedule) {
 	n.byQueue([]byte(name)).read(func(s *store.Shard) { sc = s.ScheduleOf(name) })

@@ -109,7 +109,7 @@ func (n *fakeNode) Now() int64                        { return n.now }
 func (n *fakeNode) SystemTime() int64                 { return n.now + n.ahead }
 func (n *fakeNode) WakeAt(due int64)                  { require.Equal(n.t, n.Due(), due) }
 func (n *fakeNode) Rank(string) int                   { return n.rank }
-func (n *fakeNode) Ending() bool                      { return n.ending }
+func (n *fakeNode) Suspended() bool                   { return n.ending }
 func (n *fakeNode) Stored(name string) store.Schedule { return n.ScheduleOf(name) }
 
 func (n *fakeNode) Update(name string, _ int, _ bool, change func(Table, int64, *store.Effects)) error {

@@ -81,7 +81,7 @@ func (s *Scheduler) takeDueRun() *run {
 	delay := int64(s.node.Rank(e.Name)) * failoverStep
 	turn := max(e.next, s.notBefore-now+wall) + delay
 	switch {
-	case s.node.Ending(): // the job might be left half added
+	case s.node.Suspended(): // the job might be left half added
 		s.queue.put(e, wall+failoverStep)
 		return nil
 	case turn > wall:

@@ -45,8 +45,8 @@ type Node interface {
 	WakeAt(due int64)
 	// Rank returns how many reachable nodes come before this one in the order for a schedule.
 	Rank(name string) int
-	// Ending reports whether the process is about to end.
-	Ending() bool
+	// Suspended reports whether the node must start no run: its process is about to end, or it cannot work.
+	Suspended() bool
 	// AddJob adds a job. If waits is true, the spec's Adder gets the result later.
 	AddJob(spec *store.Spec) (id store.ID, waits bool, err error)
 	// AbandonJob ends the wait of a new job for its key or its copies, and removes it. ok is false if it does not wait. An

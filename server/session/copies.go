@@ -157,6 +157,9 @@ func (s *Session) settlePendingAdds() bool {
 		case addRefused:
 			text = "NOREPL no other node can hold a copy now: they have no memory or disk space left, or have paused the queue"
 		default:
+			if s.Sickness() != nil && !s.Client.Killed.Load() {
+				s.Client.Kill() // no copy will be confirmed, and the log may be unable to take the job back
+			}
 			if now == 0 {
 				now = s.Node.Now()
 			}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
@@ -36,6 +37,11 @@ const (
 	errTimeoutValue Fault = "ERR timeout is not an integer or out of range"
 	errTimeoutSign  Fault = "ERR timeout is negative"
 )
+
+// sickError is the error of a node that cannot work. It has the code for which clients go to another node.
+func sickError(sick *broker.Sickness) string {
+	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason
+}
 
 // nodeErrors maps errors of the node to error replies.
 var nodeErrors = []struct{ err, fault error }{

@@ -68,6 +68,9 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 	if cmd.Flags&catalog.Loading == 0 && s.Loading() {
 		return cmd, nil, "LOADING Disqo is loading the dataset in memory"
 	}
+	if sick := s.Sickness(); sick != nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
+		return cmd, nil, sickError(sick)
+	}
 	if s.tx != nil && cmd.Flags&catalog.NotInMulti != 0 {
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
 	}

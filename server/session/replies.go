@@ -1,5 +1,7 @@
 package session
 
+import "github.com/disqo/disqo/server/node"
+
 // replyMode is the mode that the client has set with CLIENT REPLY.
 type replyMode uint8
 
@@ -19,7 +21,15 @@ func (s *Session) Ready() []byte {
 }
 
 // WaitLogged waits until everything that the replies confirm is safe in the log. After an error, no reply may be sent.
-func (s *Session) WaitLogged() error { return s.Logged.Wait() }
+func (s *Session) WaitLogged() error {
+	if s.Logged == (node.LogPos{}) {
+		return nil
+	}
+	s.Client.AwaitsLog.Store(true)
+	err := s.Logged.Wait()
+	s.Client.AwaitsLog.Store(false)
+	return err
+}
 
 // Sent records that the first n bytes of the replies were sent. If no replies are left and the buffer is larger than
 // keep, the buffer is freed.

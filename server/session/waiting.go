@@ -260,14 +260,16 @@ func (s *Session) endWait() {
 }
 
 // settleWaiter replies to the waiting GETJOB if its wait is over. The reason may be a job, a timeout, the removal of
-// the queues, or a node that leaves the cluster.
+// the queues, or a node that leaves the cluster or cannot work.
 func (s *Session) settleWaiter() bool {
 	w := s.waiter
-	switch {
+	switch sick := s.Sickness(); {
 	case w.done.Load():
 		s.replyToWaiter(w, "")
 	case w.until != 0 && s.Node.Now() >= w.until && w.takeClaim():
 		s.replyToWaiter(w, "")
+	case sick != nil && w.takeClaim():
+		s.replyToWaiter(w, sickError(sick))
 	case s.Node.Leaving() && w.takeClaim():
 		s.replyToWaiter(w, string(ErrLeaving))
 	default:

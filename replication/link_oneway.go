@@ -1,0 +1,120 @@
+package replication
+
+import (
+	"math"
+	"time"
+)
+
+// A peer sends its messages over its own link. If a firewall blocks that link, the peer still answers pings, but no
+// message. So a reply to a ping or hello counts as an answer only while the peer's link to this node works too.
+// Otherwise the peer is as silent as a dead one.
+
+const (
+	// inboundFresh is how long something from the peer's own link proves that this link works, in milliseconds. If
+	// the peer's next ping is late, the reply counts when it comes.
+	inboundFresh = int64(maxPingEvery / time.Millisecond)
+
+	// streakGap is the longest pause within a streak, in milliseconds.
+	streakGap = 3 * inboundFresh
+
+	// receiving is the value of peer.inboundAt while this node handles the peer's frames. If that takes long, it is
+	// not the peer's fault.
+	receiving = math.MaxInt64
+)
+
+// streak is a time in which something was seen again and again. Times are milliseconds; 0 means never.
+type streak struct{ first, last int64 }
+
+func (s *streak) note(now int64) {
+	if !s.goesOn(now) {
+		s.first = now
+	}
+	s.last = now
+}
+
+func (s *streak) goesOn(now int64) bool { return s.last != 0 && now-s.last <= streakGap }
+
+func (s *streak) lasted(now, ms int64) bool { return s.goesOn(now) && s.last-s.first >= ms }
+
+// hasInbound reports whether the peer's link to this node works.
+func (p *peer) hasInbound(now int64) bool { return now-p.inboundAt.Load() <= inboundFresh }
+
+// recordReply notes that the peer has replied to a ping or a hello.
+func (p *peer) recordReply(rtt time.Duration) {
+	now := p.links.o.Now()
+	p.mu.Lock()
+	p.lastReply, p.rtt, p.pingTime = now, rtt, time.Time{}
+	p.noInbound.note(now)
+	p.uncounted.Store(true)
+	p.mu.Unlock()
+	if p.hasInbound(now) {
+		p.countReply()
+	}
+}
+
+// recordInbound notes that the peer's own link has brought something. at is a time, or receiving.
+func (p *peer) recordInbound(at int64) {
+	p.inboundAt.Store(at)
+	if p.uncounted.Load() {
+		p.countReply()
+	}
+}
+
+// countReply makes the last reply an answer.
+func (p *peer) countReply() {
+	p.mu.Lock()
+	if !p.uncounted.Swap(false) {
+		p.mu.Unlock()
+		return
+	}
+	p.unansweredSince, p.lastPong, p.lastHeard, p.noInbound = 0, p.lastReply, p.lastReply, streak{}
+	if !p.pingTime.IsZero() { // the next ping is on its way
+		p.unansweredSince = p.links.o.Now() - time.Since(p.pingTime).Milliseconds()
+	}
+	changed := p.silent
+	p.silent = false
+	p.mu.Unlock()
+	if changed {
+		p.links.o.Changed()
+	}
+}
+
+// Direction is a direction of connections, as this node sees it.
+type Direction uint8
+
+// The directions.
+const (
+	Neither  Direction = iota
+	Inbound            // from the peers to this node
+	Outbound           // from this node to the peers
+)
+
+// Blocked returns the direction in which this node has had no links for at least d, although the other direction works.
+//
+// If only one peer has this problem, nobody knows which of the two nodes causes it. And silent peers may be dead. So
+// Blocked returns Neither unless two peers have the same problem, and no peer is linked both ways.
+func (l *Links) Blocked(d time.Duration) Direction {
+	now, ms := l.o.Now(), d.Milliseconds()
+	inbound, outbound := 0, 0
+	for _, p := range *l.peers.Load() {
+		p.mu.Lock()
+		answers := p.lastPong != 0 && now-p.lastPong < ms
+		noInbound, unheard := p.noInbound.lasted(now, ms), p.unheard.lasted(now, ms)
+		p.mu.Unlock()
+		switch {
+		case answers:
+			return Neither
+		case noInbound:
+			inbound++
+		case unheard:
+			outbound++
+		}
+	}
+	switch {
+	case inbound >= 2:
+		return Inbound
+	case outbound >= 2:
+		return Outbound
+	}
+	return Neither
+}

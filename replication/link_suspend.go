@@ -1,0 +1,69 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+)
+
+// suspension says why a node has no links.
+type suspension struct {
+	reason string
+	since  int64 // ms: when the node stopped working
+}
+
+// suspendedFormat is the reason with which a suspended node refuses a link. The dialling node reads the time from it.
+const suspendedFormat = "it has not worked for %d ms"
+
+var errSuspended = errors.New("this node cannot work")
+
+// Suspend closes all links, and neither opens nor accepts one until Resume. So the peers see a silent node, whatever
+// their version. They log the reason. The node has not worked for the last ms milliseconds: peers count that time as
+// silence too.
+func (l *Links) Suspend(reason string, ms int64) {
+	l.mu.Lock()
+	l.suspended.Store(&suspension{reason, l.o.Now() - ms})
+	for _, n := range l.inbound {
+		if n.newest != nil {
+			n.newest.nc.Close()
+		}
+	}
+	l.mu.Unlock()
+	for _, p := range *l.peers.Load() {
+		if k := p.link.Load(); k != nil {
+			k.out.fail(errSuspended)
+		}
+	}
+}
+
+// Resume undoes Suspend.
+func (l *Links) Resume() {
+	l.suspended.Store(nil)
+	for _, p := range *l.peers.Load() {
+		p.dialNow(false)
+	}
+}
+
+// refusal returns the error with which a suspended node refuses a link, or nil.
+func (l *Links) refusal() error {
+	s := l.suspended.Load()
+	if s == nil {
+		return nil
+	}
+	return fmt.Errorf(suspendedFormat+": %w: %s", l.o.Now()-s.since, errSuspended, s.reason)
+}
+
+// recordSuspension takes back the answers that a peer gave when it did not work any more. err is that of a dial.
+func (p *peer) recordSuspension(err error) {
+	var reason closeError
+	if !errors.As(err, &reason) {
+		return
+	}
+	var ms uint32
+	if _, err := fmt.Sscanf(string(reason), suspendedFormat, &ms); err != nil {
+		return
+	}
+	since := max(1, p.links.o.Now()-int64(ms))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lastPong, p.lastHeard = min(p.lastPong, since), min(p.lastHeard, since)
+}

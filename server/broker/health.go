@@ -1,0 +1,155 @@
+package broker
+
+import (
+	"time"
+
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node"
+)
+
+// A node that cannot do its work is sick. Its peers see it as silent, and take over its jobs and schedules. So it must
+// not deliver or change jobs itself: it refuses such commands, and says that it is not ready.
+
+// Sickness says why a node cannot work.
+type Sickness struct {
+	Name   string // one word, for INFO
+	Reason string // for people
+}
+
+var (
+	diskHangs       = &Sickness{"disk-hangs", "the disk of its append-only file does not respond"}
+	inboundBlocked  = &Sickness{"inbound-blocked", "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
+	outboundBlocked = &Sickness{"outbound-blocked", "it cannot connect to the other nodes, although they connect to it"}
+	recovering      = &Sickness{"recovering", "it is learning what the other nodes have done meanwhile"}
+)
+
+const (
+	cloneName = "clone"
+
+	// checkEvery is the time between two checks. Stalls are counted in checks, so a process that was stopped does not
+	// blame its disk.
+	checkEvery = 100 * time.Millisecond
+
+	// A node is sick if a fault has lasted for a third of cluster-node-timeout, but at least for minPatience.
+	minPatience = 2 * time.Second
+
+	// recoveryTime is how long a node stays sick after its fault has ended. Meanwhile its links come back, and it hears
+	// which jobs the others have taken over.
+	recoveryTime = 2 * time.Second
+)
+
+// Sickness returns why the node cannot work, or nil if it can.
+func (b *Broker) Sickness() *Sickness { return b.sickness.Load() }
+
+// doctor has the state of the health checks. Only one goroutine at a time uses it.
+type doctor struct {
+	b         *Broker
+	stalls    node.StallWatch
+	sickSince time.Time
+	faultSeen time.Time // at the last check that found a fault
+	suspended bool      // the links are
+}
+
+// WatchHealth checks whether the node can work, until the broker ends. The first check is done when it returns.
+func (b *Broker) WatchHealth() {
+	d := &doctor{b: b}
+	d.check()
+	b.Go(b.followTwinHints)
+	b.Go(func() {
+		tick := time.NewTicker(checkEvery)
+		defer tick.Stop()
+		for {
+			select {
+			case <-b.ending.Done():
+				return
+			case <-tick.C:
+				d.check()
+			}
+		}
+	})
+}
+
+// check looks for a fault, and makes the node sick or healthy. It never waits for the disk.
+func (d *doctor) check() {
+	b, now := d.b, time.Now()
+	fault, lasted := d.findFault()
+	next, old := fault, b.Sickness()
+	switch {
+	case fault != nil:
+		d.faultSeen = now
+	case old != nil && now.Sub(d.faultSeen) < recoveryTime:
+		next = recovering
+	}
+	if changed := (next == nil) != (old == nil) || next != nil && *next != *old; changed {
+		d.become(next, now)
+	}
+	// Blocked links stay open, or the node could not see that they work again.
+	suspend := fault != nil && fault != inboundBlocked && fault != outboundBlocked
+	switch {
+	case suspend && !d.suspended:
+		b.Node.SuspendLinks(fault.Reason, lasted)
+	case !suspend && d.suspended:
+		b.Node.ResumeLinks()
+	}
+	d.suspended = suspend
+	if fault == diskHangs {
+		b.eachClient(killIfAwaitsLog)
+	}
+}
+
+// findFault returns what keeps the node from working now, or nil. lasted is for how long its disk has not responded.
+func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
+	b := d.b
+	if twin, ok := b.Cluster.Twin(); ok {
+		return &Sickness{cloneName, "it has the id of the running node at " + twin.String() +
+			"; stop it and empty its dir, or send it CLUSTER RESET HARD"}, 0
+	}
+	timeout := b.nodeTimeout()
+	patience := max(timeout/3, minPatience)
+	blocking, background := b.Node.LogStall(&d.stalls, checkEvery)
+	if blocking >= patience || background >= max(timeout, patience) {
+		return diskHangs, max(blocking, background)
+	}
+	switch b.Node.BlockedLinks(patience) {
+	case replication.Inbound:
+		return inboundBlocked, 0
+	case replication.Outbound:
+		return outboundBlocked, 0
+	}
+	return nil, 0
+}
+
+// become changes the health of the node. next is nil if it can work.
+func (d *doctor) become(next *Sickness, now time.Time) {
+	b := d.b
+	old := b.sickness.Swap(next)
+	if old == nil {
+		d.sickSince = now
+		b.Node.SuspendSchedules()
+		b.eachClient((*Client).Wake) // waiting commands end
+	}
+	switch next {
+	case nil:
+		b.Node.ResumeSchedules(now.Sub(d.sickSince))
+		b.Log.Info("this node works again", "after", now.Sub(d.sickSince).Round(checkEvery))
+	case recovering:
+	default:
+		b.Log.Error("this node cannot work, and leaves its jobs to the other nodes", "reason", next.Reason)
+	}
+}
+
+// eachClient calls do for each connection, and for each HTTP request that waits.
+func (b *Broker) eachClient(do func(*Client)) {
+	for _, c := range b.Clients.All() {
+		do(c)
+	}
+	b.Waiting.each(do)
+}
+
+// killIfAwaitsLog closes a connection whose replies wait for the disk. No reply would be true: the commands may still
+// take effect.
+func killIfAwaitsLog(c *Client) {
+	if c.AwaitsLog.Load() && !c.Killed.Load() {
+		c.Kill()
+	}
+}
