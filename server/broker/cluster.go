@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster"
-	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
@@ -139,7 +138,7 @@ func (b *Broker) SetLeaving(on bool) error {
 func (b *Broker) dialPeer(ctx context.Context, id string) (net.Conn, error) {
 	nc, err := b.Cluster.Dial(ctx, id)
 	if errors.Is(err, cluster.ErrUnknown) {
-		err = replication.ErrNoAddress
+		err = node.ErrNoAddress
 	}
 	return nc, err
 }

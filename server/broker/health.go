@@ -3,7 +3,6 @@ package broker
 import (
 	"time"
 
-	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node"
 )
 
@@ -111,9 +110,9 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 		return diskHangs, max(blocking, background)
 	}
 	switch b.Node.BlockedLinks(patience) {
-	case replication.Inbound:
+	case node.Inbound:
 		return inboundBlocked, 0
-	case replication.Outbound:
+	case node.Outbound:
 		return outboundBlocked, 0
 	}
 	return nil, 0

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node"
 )
 
 // If two processes have the same id, the one that started later is the clone, and withdraws. It needs proof: the other
@@ -66,7 +66,7 @@ func (b *Broker) followTwinHints() {
 }
 
 // askForTwin asks the node at an address about the id of this node. Without an answer, it returns the zero value.
-func (b *Broker) askForTwin(ctx context.Context, at netip.AddrPort) (answer replication.TwinAnswer) {
+func (b *Broker) askForTwin(ctx context.Context, at netip.AddrPort) (answer node.TwinAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, twinProofTime)
 	defer cancel()
 	nc, err := b.Cluster.DialAddress(ctx, at)

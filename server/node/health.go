@@ -12,8 +12,18 @@ import (
 
 // The owner of a node decides whether it is sick. These methods give it the facts, and carry out its decision.
 
-// StallWatch is the state of LogStall.
-type StallWatch = aof.StallWatch
+type (
+	// StallWatch is the state of LogStall.
+	StallWatch = aof.StallWatch
+	// TwinAnswer is the result of AskForTwin.
+	TwinAnswer = replication.TwinAnswer
+)
+
+// Results of BlockedLinks.
+const (
+	Inbound  = replication.Inbound
+	Outbound = replication.Outbound
+)
 
 // LogStall is [aof.StallWatch.Look] for the node's log. It never waits for the disk.
 func (n *Node) LogStall(w *StallWatch, elapsed time.Duration) (blocking, background time.Duration) {

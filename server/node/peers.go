@@ -38,6 +38,9 @@ type Bus struct {
 	Links func(replication.Options) Links
 }
 
+// ErrNoAddress is the error of Bus.Dial if it did not try to connect.
+var ErrNoAddress = replication.ErrNoAddress
+
 // Links carry messages between a node and its peers. *replication.Links implements them and documents the methods.
 type Links interface {
 	SetPeers(ids []store.NodeID)
