@@ -125,6 +125,9 @@ const progressEvery = 5 * time.Second
 // few seconds.
 func (t *clusterTorture) wait(ctx context.Context, phase string, d time.Duration) error {
 	return t.nodes.wait(ctx, d, func() {
+		if t.check.Due() == 0 {
+			t.load.pauses.idle()
+		}
 		if phase != t.phase || time.Since(t.printed) > progressEvery {
 			t.printProgress(phase)
 		}

@@ -33,6 +33,13 @@ func (m *pauseMeter) restart() {
 	m.last, m.longest = time.Now(), 0
 }
 
+// idle says that no job waits now, so the time since the last delivery is no pause.
+func (m *pauseMeter) idle() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.last = time.Now()
+}
+
 // endPause ends the current pause, and returns the longest one.
 func (m *pauseMeter) endPause() time.Duration {
 	m.mu.Lock()

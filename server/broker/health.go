@@ -44,7 +44,7 @@ func (b *Broker) Sickness() *Sickness { return b.sickness.Load() }
 type doctor struct {
 	b         *Broker
 	stalls    node.StallWatch
-	sickSince time.Time
+	faultFrom time.Time // when the first fault of this sickness began
 	faultSeen time.Time // at the last check that found a fault
 	suspended bool      // the links are
 }
@@ -80,15 +80,15 @@ func (d *doctor) check() {
 		next = recovering
 	}
 	if changed := (next == nil) != (old == nil) || next != nil && *next != *old; changed {
-		d.become(next, now)
+		d.become(next, now, lasted)
 	}
-	// Blocked links stay open, or the node could not see that they work again.
+	// Blocked links stay open, or the node could not see that they work again. They heal like a partition.
 	suspend := fault != nil && fault != inboundBlocked && fault != outboundBlocked
 	switch {
 	case suspend && !d.suspended:
 		b.Node.SuspendLinks(fault.Reason, lasted)
 	case !suspend && d.suspended:
-		b.Node.ResumeLinks()
+		b.Node.ResumeLinks(now.Sub(d.faultFrom))
 	}
 	d.suspended = suspend
 	if fault == diskHangs {
@@ -96,7 +96,7 @@ func (d *doctor) check() {
 	}
 }
 
-// findFault returns what keeps the node from working now, or nil. lasted is for how long its disk has not responded.
+// findFault returns what keeps the node from working now, or nil. lasted is how long that has gone on, at least.
 func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 	b := d.b
 	if twin, ok := b.Cluster.Twin(); ok {
@@ -111,26 +111,26 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 	}
 	switch b.Node.BlockedLinks(patience) {
 	case node.Inbound:
-		return inboundBlocked, 0
+		return inboundBlocked, patience
 	case node.Outbound:
-		return outboundBlocked, 0
+		return outboundBlocked, patience
 	}
 	return nil, 0
 }
 
 // become changes the health of the node. next is nil if it can work.
-func (d *doctor) become(next *Sickness, now time.Time) {
+func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 	b := d.b
 	old := b.sickness.Swap(next)
 	if old == nil {
-		d.sickSince = now
+		d.faultFrom = now.Add(-lasted)
 		b.Node.SuspendSchedules()
 		b.eachClient((*Client).Wake) // waiting commands end
 	}
 	switch next {
 	case nil:
-		b.Node.ResumeSchedules(now.Sub(d.sickSince))
-		b.Log.Info("this node works again", "after", now.Sub(d.sickSince).Round(checkEvery))
+		b.Node.ResumeSchedules(now.Sub(d.faultFrom))
+		b.Log.Info("this node works again", "after", now.Sub(d.faultFrom).Round(checkEvery))
 	case recovering:
 	default:
 		b.Log.Error("this node cannot work, and leaves its jobs to the other nodes", "reason", next.Reason)

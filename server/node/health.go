@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/store"
 )
 
 // The owner of a node decides whether it is sick. These methods give it the facts, and carry out its decision.
@@ -48,8 +49,15 @@ func (n *Node) SuspendLinks(reason string, since time.Duration) {
 	}
 }
 
-// ResumeLinks is [replication.Links.Resume].
-func (n *Node) ResumeLinks() {
+// ResumeLinks undoes SuspendLinks, when the node has been silent for some time. If the peers may have taken over its jobs,
+// it searches for them as after a freeze. That must begin before it announces any job: otherwise a peer could give the
+// job up while this node does the same.
+func (n *Node) ResumeLinks(silence time.Duration) {
+	t := &n.peers.takeover
+	if limit := t.freezeLimit.Load(); limit != 0 && silence.Milliseconds() > limit {
+		n.onEachShard(func(s *store.Shard, now int64, _ *store.Effects) { s.Thaw(now) })
+		t.needed.Store(true)
+	}
 	if links, ok := n.peers.links.(*replication.Links); ok {
 		links.Resume()
 	}

@@ -55,6 +55,15 @@ func requireSick(t *testing.T, c *servertest.Client, name, reason string) {
 	require.Equal(t, "+PONG\r\n", c.Do("PING"))
 }
 
+// addBacklog adds jobs that wait at node 2.
+func (s *testCluster) addBacklog() {
+	for range backlogJobs {
+		jobID(s.t, s.c[2].Do("ADDJOB", "backlog", "b", "20000", "REPLICATE", "3"))
+	}
+}
+
+const backlogJobs = 20
+
 // requireOthersGoOn checks that the nodes 0 and 1 work without node 2.
 func (s *testCluster) requireOthersGoOn() {
 	t := s.t
@@ -63,6 +72,9 @@ func (s *testCluster) requireOthersGoOn() {
 		s.eventually("node 2 counts as down", func() bool { return c.ClusterInfo("cluster_reachable_nodes") == "1" })
 		jobID(t, c.Do("ADDJOB", "unique", "b", "5000", "UNIQUE", strconv.Itoa(i)))
 		require.Regexp(t, "^200 ", web(t, c, "GET", "/readyz"))
+	}
+	for range backlogJobs {
+		getOne(t, s.c[0], "backlog")
 	}
 	own := s.c[2].Do("QLEN", "ticks")
 	for range 3 {
@@ -73,10 +85,11 @@ func (s *testCluster) requireOthersGoOn() {
 	require.Equal(t, own, s.c[2].Do("QLEN", "ticks"), "the sick node runs no schedule")
 }
 
-// requireRecovery checks that node 2 works again.
+// requireRecovery checks that node 2 works again, and does not deliver what the others have taken over.
 func (s *testCluster) requireRecovery() {
 	s.t.Helper()
 	awaitHealth(s.t, s.c[2], "ok")
+	getNone(s.t, s.c[2], "backlog")
 	servertest.Whole(s.t, s.c...)
 	jobID(s.t, s.c[2].Do("ADDJOB", "q", "b", "5000", "REPLICATE", "3", "UNIQUE", "back"))
 }
@@ -100,6 +113,7 @@ func TestHungDisk(t *testing.T) {
 			servertest.Join(t, nodes...)
 			s, worker, producer := connect(t, nodes), nodes[2].Dial(t), nodes[2].Dial(t)
 			worker.Send(string(servertest.Command("GETJOB", "FROM", "empty")))
+			s.addBacklog()
 			var hung atomic.Bool
 			disk.OnOp(func(op memfs.Op) error {
 				if op.Kind == c.hangs {
@@ -138,6 +152,7 @@ func TestFirewallInOneDirection(t *testing.T) {
 			t.Parallel()
 			s, proxies := proxiedCluster(t, 3, "--http-port", "0", "--cluster-node-timeout", "3000")
 			s.c[0].Do("SCHEDULE", "s", "@every 1s", "ticks", "b", "0")
+			s.addBacklog()
 			block(proxies, true)
 			producer := s.nodes[2].Dial(t)
 			producer.Send(string(servertest.Command("ADDJOB", "q", "b", "0", "REPLICATE", "3")))
