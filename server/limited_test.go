@@ -84,6 +84,12 @@ func (l *limited) state() (state []any) {
 	return append(state, l.root[0].Job("billing", "again", "UNIQUE", "secret-key"))
 }
 
+// mayKnow reports whether a request names the job that is done. The second node may keep its key, and then refuses the
+// request as the first one does.
+func (l *limited) mayKnow(request string) bool {
+	return strings.Contains(request, l.jobs["$done"]) || strings.Contains(request, url.PathEscape(l.jobs["$done"]))
+}
+
 // requireNoSecret checks that an answer has nothing of the queue billing that the request did not have.
 func (l *limited) requireNoSecret(request, answer string) {
 	l.t.Helper()
@@ -191,7 +197,8 @@ func (l *limited) try(node int, name, line, want string) {
 			reply = strings.TrimPrefix(c.Do("EXEC"), "*1\r\n")
 		}
 		notInMulti := strings.HasSuffix(reply, "is not allowed in MULTI\r\n")
-		require.True(l.t, strings.HasPrefix(reply, want) || notInMulti, "%s at node %d, in MULTI %v: %q", line, node, inMulti, reply)
+		keepsKey := node == 1 && l.mayKnow(line) && strings.HasPrefix(reply, "-NOPERM")
+		require.True(l.t, strings.HasPrefix(reply, want) || notInMulti || keepsKey, "%s at node %d, in MULTI %v: %q", line, node, inMulti, reply)
 		l.requireNoSecret(line, reply)
 		require.NoError(l.t, c.Conn.Close())
 		if name == "addjob" {
@@ -284,6 +291,9 @@ func TestLimitedUserWithEachRoute(t *testing.T) {
 				for _, body := range l.expand(r.body, func(id string) string { return id }) {
 					for node, want := range []int{r.here, r.other} {
 						status, answer := l.request(node, method, path, body)
+						if l.mayKnow(path+body) && status == r.here {
+							want = status
+						}
 						require.Equal(t, want, status, "%s %s %s at node %d: %s", method, path, body, node, answer)
 						l.requireNoSecret(path+body, answer)
 					}

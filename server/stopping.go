@@ -33,18 +33,29 @@ func (s *Server) waitForStop(ctx context.Context) error {
 	}
 }
 
-// logStopped logs the end of the server, and first how many jobs are lost. In a cluster, handOver has already logged
-// lost jobs, unless shutdown-timeout is 0.
+// logStopped logs the end of the server, and first how many jobs are lost. kept says that the log has them.
 func (s *Server) logStopped(kept bool) {
 	jobs := s.Node.Jobs() - s.Node.Counts().Jobs[node.ClassAcked]
 	switch {
-	case kept || jobs == 0:
-	case s.Node.Size() == 1:
+	case jobs == 0:
+	case s.Node.Size() > 1:
+		s.logJobsOnlyHere(kept)
+	case !kept:
 		s.Log.Warn("all jobs are lost, as they were kept in memory only; appendonly yes keeps them on disk", "jobs", jobs)
-	case s.Config.Get().ShutdownTimeout == 0:
-		s.Log.Warn("jobs that no other node holds are lost, as they were kept in memory only; appendonly yes keeps them on disk", "jobs", jobs)
 	}
 	s.Log.Info("stopped", "jobs", s.Node.Jobs())
+}
+
+// logJobsOnlyHere logs how many jobs a node of a cluster takes along.
+func (s *Server) logJobsOnlyHere(kept bool) {
+	switch jobs := s.Node.JobsOnlyHere(); {
+	case jobs == 0:
+	case kept:
+		s.Log.Warn("no running node holds these jobs, so they wait in the log until this node is back; "+
+			"to remove it for good, start it again, send CLUSTER LEAVING yes, and stop it when it has no jobs", "jobs", jobs)
+	default:
+		s.Log.Warn("jobs that no other node holds are lost, as they were kept in memory only; appendonly yes keeps them on disk", "jobs", jobs)
+	}
 }
 
 // abortMax is how long an aborted server waits for its connections to end.

@@ -31,6 +31,12 @@ type keyOwner struct {
 	next       *keyOwner // another job with the same key
 
 	older, newer *keyOwner // its neighbours in keys.records
+
+	// See protocol_kept_keys.go.
+	ended     bool  // the job has ended at all nodes: it was not only given away
+	copies    uint8 // how many nodes should keep the key then
+	atKeepers bool  // it was sent to them
+	attempt   uint8 // in which this node has last sent it while it stops
 }
 
 // keys has the jobs with a key.
@@ -127,7 +133,7 @@ func (s *jobTable) setKey(id *ID, name keyName, added, until int64, fx *Effects)
 	}
 	if o.over {
 		s.keys.release(o)
-		o.over = false
+		o.over, o.ended = false, false
 	}
 	if o.handedOver {
 		o.until, o.handedOver = 0, false
@@ -149,6 +155,21 @@ func (s *jobTable) newOwner(id *ID, name keyName) *keyOwner {
 func (s *jobTable) handOverKey(now int64, id *ID) {
 	if o := s.keys.byID[*id]; o != nil && o.until < now+keyHandover {
 		o.until, o.handedOver = now+keyHandover, true
+	}
+}
+
+// markEnded notes that the job has ended. It had so many copies.
+func (o *keyOwner) markEnded(copies uint16) {
+	o.ended, o.copies = true, uint8(min(max(1, copies), keepersMax))
+}
+
+// noteKeyEnded is called when a job will never be delivered again, by any node.
+func (s *jobTable) noteKeyEnded(j *slot) {
+	if len(s.keys.byID) == 0 {
+		return
+	}
+	if o := s.keys.byID[j.id]; o != nil {
+		o.markEnded(j.repl)
 	}
 }
 
@@ -303,6 +324,7 @@ func (s *jobTable) settleKeys(now int64) {
 			o.added = min(max(1, o.added+s.shift), maxTime-1)
 		}
 		if !s.lives(&o.id) {
+			o.markEnded(keepersMax) // the log does not say how the job went, nor how many copies it had
 			s.endKey(&o.id, s.index.Find(&o.id) == 0)
 		}
 	}

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"slices"
+
+	"github.com/disqo/disqo/store/planted"
+)
 
 // The node calls these methods when the members of the cluster change, and while it leaves or stops. All but
 // RequestForWaiters visit up to n jobs from position pos on (0 at first), and return the position to continue from, -1
@@ -48,8 +52,11 @@ func (s *Shard) ServeNodes(now int64, n int, fx *Effects) (more bool) {
 	return false
 }
 
-// NewLink is called when a node has opened a new link to this one. It says anew what it needs.
-func (s *Shard) NewLink(from uint16) { s.dropDemandOf(from) }
+// NewLink forgets which jobs a node has asked for. It has opened a new link to this one and says that anew, or it stops.
+func (s *Shard) NewLink(from uint16) {
+	s.dropDemandOf(from)
+	s.fairness.requests = slices.DeleteFunc(s.fairness.requests, func(r earlierRequest) bool { return r.node == from })
+}
 
 // Sweep checks the next n queues in turn. It drops those that have no queued or dead job, no consumer and no pause, and
 // were idle for longer than limit milliseconds.
@@ -154,9 +161,15 @@ func (s *Shard) Retire(now, pos int64, n int, keeps, first bool, fx *Effects) (n
 
 // TakeBack ends Retire. Jobs that were given to nodes that have not answered are put back into their queues. If no node
 // has them because all stop at the same time, this one finds them in its log after its start, and searches for them.
+//
+// A confirmation that comes later must not make this node drop a copy: it could not tell the receiver to queue the job.
 func (s *Shard) TakeBack(now, pos int64, n int, fx *Effects) (next int64) {
 	return s.walk(pos, n, func(h uint32) {
-		if c := s.slots.copies(h); c != nil && c.flags&flagHandingOver != 0 {
+		c := s.slots.copies(h)
+		if c == nil {
+			return
+		}
+		if c.flags &^= flagDraining; c.flags&flagHandingOver != 0 {
 			s.cancelHandover(now, h, fx)
 		}
 	})

@@ -39,6 +39,8 @@ import (
 //	settings.go           the replicated table of pauses, purges and schedules
 //	protocol_catchup.go   what is sent over a new link
 //	protocol_leave.go     a node leaves the cluster or stops
+//	protocol_stopping.go  it leaves copies at nodes that stay
+//	protocol_kept_keys.go the keys of finished jobs outlast restarts
 type protocol struct {
 	jobTable
 	view          *View             // what is known of the other nodes

@@ -6,6 +6,7 @@ import (
 
 // A node that leaves the cluster hands all its jobs over (Drain). A node that stops does the same if it keeps no log
 // (Retire). With a log, its jobs come back with it, so it gives away only what others could deliver meanwhile.
+// protocol_stopping.go has what it does in case it does not come back.
 
 // drainWait is how long a node has to take a copy, in milliseconds.
 const drainWait = 2000
@@ -19,6 +20,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	case s.handedOver(h): // the answer may say that the job is this node's
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0:
+		s.noteKeyEnded(j)
 		s.drop(now, h, fx)
 		return
 	}
@@ -68,6 +70,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
 		s.sendAfterLog(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
+		s.noteKeyEnded(j)
 		s.drop(now, h, fx)
 		return
 	}
@@ -131,7 +134,7 @@ func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) boo
 // retireUpdate tells the holders that can be reached that a job died or came back, if they do not know. It reports
 // whether some have not confirmed that.
 func (s *protocol) retireUpdate(now int64, h uint32, first bool, fx *Effects) bool {
-	if _, informing := s.informed[h]; informing && first {
+	if _, informing := s.informed[h]; informing && (first || s.slots.attributes(h).informed == 0) { // 0: a holder is new
 		s.informNext(now, h, s.slots.attributes(h), fx)
 	}
 	know, informing := s.informed[h]
@@ -179,9 +182,10 @@ func (s *protocol) handOverToAny(now int64, h uint32, fx *Effects) bool {
 		return true
 	}
 	if holders := to.And(s.others(h)); !holders.Empty() {
-		to = holders
+		s.handOver(now, h, s.anyOf(holders), fx)
+	} else {
+		s.handOver(now, h, s.chooseByID(&s.slots.get(h).id, to), fx)
 	}
-	s.handOver(now, h, s.anyOf(to), fx)
 	return true
 }
 

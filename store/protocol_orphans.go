@@ -51,7 +51,7 @@ const (
 func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) error {
 	fresh := s.orphanAcks[*id] == nil && !s.view.Known.Empty()
 	if fresh && !s.mayGrow(s.usage.Other) {
-		return ErrTooManyAcks
+		return s.sendAckOnce(now, id, token, fx)
 	}
 	counted := fresh && s.limits.OrphanAcks != nil
 	if counted && !s.limits.OrphanAcks.Take() {
@@ -60,6 +60,17 @@ func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) err
 	if s.keepOrphanAck(now, id, ack{token: token}, fx); counted {
 		s.orphanAcks[*id].counted = true
 	}
+	return nil
+}
+
+// sendAckOnce is addOrphanAck for a node above maxmemory. Such a node evicts at-most-once jobs as soon as it has delivered
+// them, so their consumers would all be refused. No node delivers them again, so it is enough to tell all nodes once.
+func (s *protocol) sendAckOnce(now int64, id *ID, token int64, fx *Effects) error {
+	if !id.AtMostOnce() || !s.view.Known.In(s.claimable()) {
+		return ErrTooManyAcks
+	}
+	s.noteEndWithUnknownKey(now)
+	s.sendAfterLog(s.view.Known, &wire.OrphanAck{ID: *id, Token: token}, fx)
 	return nil
 }
 

@@ -233,6 +233,9 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 // end tells those who wait for the end of a job. A dead job is always reported.
 func (s *protocol) end(h uint32, outcome Outcome, here bool, fx *Effects) {
 	j := s.slots.get(h)
+	if outcome != Died {
+		s.noteKeyEnded(j)
+	}
 	w := s.watches.of(&j.id)
 	if w == nil && !here {
 		return

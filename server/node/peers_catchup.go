@@ -22,11 +22,14 @@ type catchUp struct {
 
 	askAt, askPause int64 // see askAgain; askAt is 0 while nothing is missed
 	askedAt         int64
+
+	keys keyRefill // has a lock of its own for what messages change
 }
 
 // catchUpPeers goes on with telling peers with a new link. The shards take turns. If other messages keep the outboxes
 // busy, it still takes one step.
 func (n *Node) catchUpPeers() {
+	n.refillKeys()
 	c := &n.peers.catchUp
 	for steps, idle := 0, 0; c.pending && steps < catchUpSteps; {
 		if backlog, capacity := n.outboxes(); !capacity || steps > 0 && backlog > catchUpBacklog {

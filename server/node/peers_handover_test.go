@@ -92,3 +92,19 @@ func TestNodeWithAFullDiskServesItsConsumers(t *testing.T) {
 		require.Equal(t, 20, full.poll(5*time.Second, true), "%d copies", copies)
 	}
 }
+
+// A node above maxmemory evicts at-most-once jobs that it has delivered. Their consumers can still acknowledge them.
+func TestEvictedJobsAreAcknowledged(t *testing.T) {
+	t.Parallel()
+	const count = 1000
+	c := newTestCluster(t, 2)
+	full := c.nodes[0]
+	full.addBacklog(count, 1, 1, 0)
+	full.SetMaxMemory(1)
+	ids := full.fetch("q", count)
+	full.EvictDelivered()
+	for _, id := range ids {
+		_, err := full.Ack(&id, 0, &LogPos{})
+		require.NoError(t, err)
+	}
+}

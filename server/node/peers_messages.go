@@ -112,6 +112,16 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.peers.renewals.receive(m)
 	case *wire.Found:
 		n.receiveFound(from, m)
+	case *wire.Stopping:
+		n.answerRollCall(from, m)
+	case *wire.Staying:
+		n.handOver.roll.note(from, m)
+	case *wire.KeptKey:
+		n.receiveKey(sh, m)
+	case *wire.NeedKeys:
+		n.peers.catchUp.keys.noteWanted(from)
+	case *wire.SentKeys:
+		n.peers.catchUp.keys.noteReceived(from)
 	case *wire.Ended:
 		n.receiveOutcome(from, m)
 		n.applyMessage(sh, from, e)

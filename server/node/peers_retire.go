@@ -19,10 +19,23 @@ const (
 
 // handOver says how far HandOver is. It visits all jobs in rounds, until a round finds nothing left to do.
 type handOver struct {
-	laterRound bool // the first round is complete
-	shard      int  // next shard and position to visit
-	pos        int64
-	remaining  int // jobs of this round that are not handed over yet
+	round      handOverRound
+	laterRound bool      // the first round is complete
+	stay       store.Set // the peers that stay, as known when the latest round began
+	roll       rollCall  // the only part that other goroutines use
+	askedAgain bool      // the roll call was repeated after a round without remaining jobs
+	copies     store.LastCopies
+	keys       store.KeyRound
+}
+
+// handOverRound says how far a round is.
+type handOverRound struct {
+	begun     bool
+	rollOver  bool // when it began, the peers had said whether they stay
+	shard     int  // next shard and position to visit
+	pos       int64
+	keyShard  int // next shard whose keys are sent
+	remaining int // jobs that are not handed over yet
 }
 
 // Retire announces that the node's process is about to end. From now on, the node takes no jobs from its peers and lets
@@ -42,6 +55,7 @@ func (n *Node) HandOver(ctx context.Context) (remaining int) {
 	if n.peers.links == nil {
 		return 0
 	}
+	n.awaitRollCall()
 	tick := time.NewTicker(handOverPause)
 	defer tick.Stop()
 	for least, progressAt := math.MaxInt, time.Now(); ctx.Err() == nil; {
@@ -66,37 +80,110 @@ func (n *Node) HandOver(ctx context.Context) (remaining int) {
 
 // HandOverSome does one round of HandOver. It stops earlier if the outbox of a peer is half full. The next call then
 // continues the round. It returns how many jobs of the round are not handed over yet, and whether the round is
-// complete. The owner of a Manual node calls it until a complete round has no remaining jobs.
+// complete. It is not while the node waits to hear which peers stay. The owner of a Manual node calls it until a complete
+// round has no remaining jobs.
 func (n *Node) HandOverSome() (remaining int, complete bool) {
-	h, keeps := &n.handOver, n.KeepsJobs()
+	h, r, keeps := &n.handOver, &n.handOver.round, n.KeepsJobs()
 	if n.runPeerPurges() { // the peers have purged already, and would keep these jobs
-		return h.remaining, false
+		return r.remaining, false
 	}
-	for h.shard < len(n.shards) {
+	if !r.begun {
+		r.begun = true
+		h.stay, r.rollOver = n.callRoll()
+	}
+	keysReturn := keeps && n.drain.since.Load() == 0 // a node that leaves the cluster does not come back
+	if !n.handOverJobs(keeps) || r.rollOver && !keysReturn && !n.handOverKeys() {
+		return r.remaining, false
+	}
+	remaining, complete = r.remaining, r.rollOver
+	if complete && n.mustAskAgain(keeps) {
+		h.roll.repeat()
+		h.askedAgain, complete = h.askedAgain || remaining == 0, false
+	}
+	h.round, h.laterRound, h.keys.Sent = handOverRound{}, true, 0
+	return remaining, complete
+}
+
+// mustAskAgain reports whether what a round has done is certain only after another roll call. A keeper of keys may have
+// begun to stop before they came. And other nodes that stop name holders that may not have their copy: this node has
+// asked those, and their answers come before that to the roll call.
+func (n *Node) mustAskAgain(keeps bool) bool {
+	h := &n.handOver
+	if h.keys.Sent > 0 {
+		return true
+	}
+	onlySomeStay := !h.stay.Empty() && !n.peers.view.Load().Known.In(h.stay)
+	return keeps && onlySomeStay && h.round.remaining == 0 && !h.askedAgain
+}
+
+// handOverJobs goes on with the jobs of a round, and reports whether it has visited all.
+func (n *Node) handOverJobs(keeps bool) bool {
+	h, r := &n.handOver, &n.handOver.round
+	for r.shard < len(n.shards) {
 		n.updateView()
 		anyPeer, capacity := n.peerCapacity(!h.laterRound)
 		switch {
 		case !anyPeer:
-			h.remaining, h.shard = 0, len(n.shards) // no peer can take the jobs: end the round
+			r.remaining, r.shard = 0, len(n.shards) // no peer can take the jobs: end the round
 			continue
 		case !capacity:
-			return h.remaining, false
+			return false
 		}
-		sh := &n.shards[h.shard]
-		err := n.apply(sh, forJobs(drainBatch), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-			next, left := s.Retire(now, h.pos, drainBatch, keeps, !h.laterRound, fx)
-			h.pos, h.remaining = next, h.remaining+left
+		err := n.apply(&n.shards[r.shard], forJobs(drainBatch), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			next, left := s.Retire(now, r.pos, drainBatch, keeps, !h.laterRound, fx)
+			if keeps && r.rollOver {
+				left = max(left, s.LeaveCopies(now, r.pos, drainBatch, h.stay, &h.copies, fx)) // a job may wait for both
+			}
+			r.pos, r.remaining = next, r.remaining+left
 		})
 		switch {
 		case err != nil: // the log has no space: end the round, and try again in the next one
-			h.remaining, h.shard = h.remaining+1, len(n.shards)
-		case h.pos < 0:
-			h.pos, h.shard = 0, h.shard+1
+			r.remaining, r.shard = r.remaining+1, len(n.shards)
+		case r.pos < 0:
+			r.pos, r.shard = 0, r.shard+1
 		}
 	}
-	remaining = h.remaining
-	*h = handOver{laterRound: true}
-	return remaining, true
+	return true
+}
+
+// handOverKeys goes on with sending the keys that FOR keeps to peers that stay. It reports whether it has visited all.
+func (n *Node) handOverKeys() bool {
+	h, r := &n.handOver, &n.handOver.round
+	keepers := n.keyKeepers(h.stay)
+	if keepers.Empty() {
+		return true
+	}
+	if h.keys.Attempt == 0 || !h.keys.Nodes.In(h.stay) {
+		h.keys.NextAttempt(keepers)
+		r.keyShard = 0
+	}
+	for r.keyShard < len(n.shards) {
+		if _, capacity := n.peerCapacity(false); !capacity {
+			return false
+		}
+		if n.sendKeys(r.keyShard, &h.keys) {
+			r.keyShard++
+		}
+	}
+	return true
+}
+
+// onlyHereBatch is how many jobs JobsOnlyHere visits before it releases the shard's lock for a moment.
+const onlyHereBatch = 4096
+
+// JobsOnlyHere returns how many jobs a node takes along when it stops: no peer that stays holds them. Call it after
+// HandOver, or in its place.
+func (n *Node) JobsOnlyHere() (sum int) {
+	stay := n.handOver.stay
+	if !n.ending.Load() {
+		stay = n.peers.view.Load().Reachable
+	}
+	for i := range n.shards {
+		for pos, jobs := int64(0), 0; pos >= 0; sum += jobs {
+			n.shards[i].read(func(s *store.Shard) { pos, jobs = s.OnlyHere(pos, onlyHereBatch, stay) })
+		}
+	}
+	return sum
 }
 
 // TakeBack keeps the jobs that were given to nodes that have not answered. It is the end of HandOver.

@@ -64,6 +64,8 @@ const (
 	UntoldDelivery       // the other holders do not hear of a delivery
 	NoThaw               // a node delivers its jobs after a freeze without asking
 	NoPatrol             // nobody asks about a job that seems to wait at another node
+	NoLastCopy           // a node that stops with a log copies no job
+	UnsentKey            // no node passes on the keys that FOR keeps
 	numBugs
 )
 
@@ -77,6 +79,7 @@ var names = [numBugs]string{
 	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "half move", "no requeue", "unsent ack",
 	"own jobs first",
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
+	"no last copy", "unsent key",
 }
 
 // String returns the fault in a few words.

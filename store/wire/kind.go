@@ -40,6 +40,8 @@ const (
 	KindBundle // see Bundle
 	KindRenew
 	KindRenewed
+	KindStop
+	KindKey
 	endOfKinds
 )
 
@@ -86,6 +88,8 @@ var kinds = [endOfKinds]struct {
 	KindBundle:      {"BUNDLE", 0},
 	KindRenew:       {"RENEW", partTime | partNumber},
 	KindRenewed:     {"RENEWED", partNumber | partName},
+	KindStop:        {"STOP", 0},
+	KindKey:         {"KEY", partTime | partName},
 }
 
 // Known reports whether this version knows the kind.

@@ -43,7 +43,9 @@ func (p *packet) aboutJob() bool {
 }
 
 // carriesToken reports whether the packet may have the latest token of its job. An acknowledged job has none.
-func (p *packet) carriesToken() bool { return p.aboutJob() && p.kind != KindSetAck }
+func (p *packet) carriesToken() bool {
+	return p.aboutJob() && p.kind != KindSetAck && p.id != jobid.ID{}
+}
 
 // Sender has what the encoding needs to know from the node that sends a message.
 type Sender interface {
@@ -160,6 +162,10 @@ func (p *packet) unpack() Message {
 		return &Claim{ID: p.id, Round: p.serial, Queue: p.name, Key: p.text, Owner: p.otherID}
 	case KindClaimed:
 		return p.claimed()
+	case KindStop:
+		return p.stop()
+	case KindKey:
+		return p.key()
 	}
 	return nil
 }

@@ -155,7 +155,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 	if len(r.rest) >= 8 {
 		p.readTail(&r, nodes)
 	}
-	if p.kind == KindClaim && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name)) {
+	if p.needsKey() && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name)) {
 		r.fail(errors.New("it has no key, or a job of another queue"))
 	}
 	return r.err

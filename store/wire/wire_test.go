@@ -67,6 +67,8 @@ func examples() []Message {
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}}, &Queued{Location: lease, Vouched: true},
 		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Patrol: true}, &Delayed{ID: id},
 		&Renew{ID: id, Request: 39, Token: 40}, &Renewed{ID: id, Request: 39, Retry: 21, NoJob: true}, &Renewed{ID: id, TooLate: true},
+		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
+		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
 	}
 }
 

@@ -65,12 +65,7 @@ func (s *sim) restartAll() {
 			s.faults.kill(p, down)
 		}
 	}
-	for until := s.now + stopTimeout + settleTime; !s.faults.allConnected(); {
-		if s.advance(s.now + 10); s.now > until {
-			s.fail("links", nil, "the nodes have no links to each other %d ms after they were stopped", stopTimeout+settleTime)
-		}
-	}
-	s.advance(s.now + searchTime)
+	s.waitForLinks()
 	for _, j := range queued {
 		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
 		if s.now < j.expires && !j.deleted && s.violates("hidden", j, !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j)) {

@@ -51,6 +51,9 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	if kind == wire.KindDropped {
 		c.noteHandOver(from, frame)
 	}
+	if kind == wire.KindKey {
+		c.noteKeeper(to, frame)
+	}
 	if !bringsCopy(kind) && kind != wire.KindSetAck {
 		return
 	}

@@ -21,6 +21,10 @@ func (s *sim) runProbes() {
 	if chance(20, s.o.Seed, 91) {
 		s.probeSchedules(p)
 	}
+	if len(s.procs) > 1 && chance(30, s.o.Seed, 95) {
+		s.probeScaleDown(p)
+		s.probeKeptKeys(p)
+	}
 }
 
 func probeSpec(body string) *store.Spec {

@@ -71,6 +71,13 @@ func (c *clients) checkTaken(j *job, err error) {
 	}
 }
 
+// noteKeeper is called when a node is sent the key of a finished job. Its faults concern that key from now on.
+func (c *clients) noteKeeper(p *proc, frame []byte) {
+	if m, err := decodeFrame(frame); err == nil && c.byID[m.ID] != nil {
+		c.byID[m.ID].holder(p)
+	}
+}
+
 // nodesOf returns the holders of some jobs.
 func nodesOf(jobs ...*job) (procs []*proc) {
 	for _, j := range jobs {

@@ -1,0 +1,102 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A node that stops asks its peers whether they stay (STOP). Gossip is too slow for that: nodes that stop at the same
+// time would each count on the other. A node asks only after it has begun to leave, so of two such nodes at least one
+// hears that the other does not stay.
+//
+// The answer also comes after all jobs that the peer has given to this node, and the peer gives no further ones. So the
+// node refuses or passes on each of them before it ends, and no at-most-once job is lost between the two.
+
+const (
+	rollCallAgain = 200                   // milliseconds until a silent peer is asked again
+	rollCallWait  = 2000                  // milliseconds after which the node goes on without an answer
+	rollCallHead  = 50 * time.Millisecond // see awaitRollCall
+)
+
+// rollCall has the answers of the peers.
+type rollCall struct {
+	mu       sync.Mutex
+	round    uint8
+	beganAt  int64     // of the round, ms; 0: it has not begun
+	askedAt  int64     // ms
+	answered store.Set // in this round
+	stay     store.Set // by their latest answers
+}
+
+// callRoll asks the peers that have not answered. It returns those that stay, and whether it has waited long enough for
+// the rest. A linked peer of version 0.2 cannot answer, and stays as far as gossip knows.
+func (n *Node) callRoll() (stay store.Set, over bool) {
+	n.updateView()
+	r, v, now := &n.handOver.roll, n.peers.view.Load(), n.clock.Now()
+	asked := n.knowing(v.Linked.Or(v.Leavers).Or(v.Congested), wire.KindStop)
+	r.mu.Lock()
+	if r.beganAt == 0 {
+		r.beganAt = now
+	}
+	round, silent := r.round, asked.Minus(r.answered)
+	due := !silent.Empty() && now-r.askedAt >= rollCallAgain
+	if due {
+		r.askedAt = now
+	}
+	stay, over = r.stay.Or(v.Linked.Minus(asked)).And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
+	r.mu.Unlock()
+	if due {
+		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
+		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskWhoStays(silent, round, fx) })
+	}
+	return stay, over
+}
+
+// awaitRollCall gives the peers a moment to answer. That saves HandOver a round over all jobs.
+func (n *Node) awaitRollCall() {
+	for end := time.Now().Add(rollCallHead); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		if _, over := n.callRoll(); over {
+			return
+		}
+	}
+}
+
+// repeat makes callRoll ask all peers again. Those that stay then have read everything that was sent before.
+func (r *rollCall) repeat() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.round, r.beganAt, r.askedAt, r.answered = r.round+1, 0, 0, store.Set{}
+}
+
+// answerRollCall forgets that a peer which stops needs jobs, and tells it whether this node stays.
+func (n *Node) answerRollCall(from uint16, m *wire.Stopping) {
+	n.onEachShard(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(from) })
+	n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AnswerStopping(from, m, fx) })
+}
+
+// note takes an answer.
+func (r *rollCall) note(from uint16, m *wire.Staying) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.beganAt == 0 || m.Round != r.round {
+		return
+	}
+	if r.answered, r.stay = r.answered.With(from), r.stay.Without(from); m.Stays {
+		r.stay = r.stay.With(from)
+	}
+}
+
+// knowing returns those of some peers that understand a kind of message.
+func (n *Node) knowing(peers store.Set, kind wire.Kind) (know store.Set) {
+	p := &n.peers
+	peers.Each(func(number uint16) bool {
+		if knows(p.links.State(p.index.ID(number)), kind) {
+			know = know.With(number)
+		}
+		return true
+	})
+	return know
+}

@@ -1,0 +1,121 @@
+package store
+
+import (
+	"math"
+
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The key of a live job travels with its copies. When the job has ended, FOR keeps the key at the nodes that held it,
+// and these may restart without a log. So such a key has keepers: as many nodes as the job had copies, but at most three.
+// The id of the job chooses them, so restarts do not spread a key to ever more nodes. A node sends its keys to their
+// keepers (KEY) when it stops without a log, and when another node has started empty.
+//
+// A key is sent only after its job has ended. Before, deleting the job frees the key, and only holders hear of that.
+
+const keepersMax = 3
+
+// KeyRound is one walk through the kept keys of a shard.
+type KeyRound struct {
+	Nodes Set // the nodes that can keep keys; with this one, unless it stops
+	// Empty has the nodes that have started empty, if that is why the keys are sent. The other keepers get a key only once.
+	Empty Set
+	// Attempt is above 0 if this node stops. All keepers get each key, once in an attempt.
+	Attempt uint8
+	Sent    int // keys so far
+
+	after keyOwner // the last key that was visited
+}
+
+// SendKeys goes on with a round for up to n keys. When it reports that the round is done, r is ready for the next shard.
+func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
+	done = true
+	s.keys.kept.Ascend(&r.after, func(o *keyOwner) bool {
+		if n--; n < 0 {
+			done = false
+			return false
+		}
+		if o.id != r.after.id && o.ended && !o.handedOver && o.until > now {
+			s.sendKey(now, o, r, fx)
+		}
+		r.after.queue, r.after.id = o.queue, o.id
+		return true
+	})
+	if done {
+		r.after = keyOwner{}
+	}
+	return done
+}
+
+func (s *protocol) sendKey(now int64, o *keyOwner, r *KeyRound, fx *Effects) {
+	if r.Attempt > 0 && o.attempt == r.Attempt {
+		return
+	}
+	to := s.keepersOf(o, r.Nodes).Without(Self)
+	if r.Attempt == 0 && o.atKeepers {
+		to = to.And(r.Empty)
+	}
+	o.atKeepers, o.attempt = true, max(o.attempt, r.Attempt)
+	if !to.Empty() && !planted.Is(planted.UnsentKey) {
+		r.Sent++
+		s.send(to, &wire.KeptKey{ID: o.id, Queue: []byte(o.queue), Key: o.key, Added: o.added, Left: o.until - now, Copies: o.copies}, fx)
+	}
+}
+
+// keepersOf returns which of some nodes should keep a key.
+func (s *protocol) keepersOf(o *keyOwner, nodes Set) (keepers Set) {
+	for keepers.Len() < int(o.copies) && !nodes.Empty() {
+		next := s.chooseByID(&o.id, nodes)
+		keepers, nodes = keepers.With(next), nodes.Without(next)
+	}
+	return keepers
+}
+
+// NextAttempt makes a node that stops send all its keys again, to the keepers among other nodes.
+func (r *KeyRound) NextAttempt(nodes Set) {
+	*r = KeyRound{Nodes: nodes, Attempt: min(r.Attempt, math.MaxUint8-1) + 1}
+}
+
+// KeptKeySize returns the size of the record that ReceiveKey writes.
+func KeptKeySize(m *wire.KeptKey) int { return keySize(m.Queue, len(m.Key)) }
+
+// ReceiveKey keeps the key of a finished job for another node.
+//
+// Invariant: what this node knows about the job or its key stays as it is, and a purged key does not come back.
+func (s *Shard) ReceiveKey(now int64, m *wire.KeptKey, fx *Effects) {
+	o := s.keys.byID[m.ID]
+	switch {
+	case m.Left == 0, s.lives(&m.ID), s.deleted(&m.ID), s.purgedKey(string(m.Queue), m.Added):
+		return
+	case o != nil && (o.handedOver || o.until == 0):
+		s.dropKey(o)
+		fallthrough
+	case o == nil:
+		o = s.newOwner(&m.ID, keyName{string(m.Queue), m.Key})
+		o.added, o.until, o.over = m.Added, min(now+m.Left, maxTime-1), true
+		s.keys.keep(o)
+		s.logKey(o, fx)
+	}
+	o.markEnded(uint16(m.Copies))
+	o.atKeepers = true
+}
+
+// purgedKey reports whether a QPURGE for all nodes frees, or has freed, a key that was taken at a time.
+func (s *protocol) purgedKey(queue string, added int64) bool {
+	if Classes(s.settings.QueueOf(queue).PurgedBefore(max(1, added)))&PurgeKeys == 0 {
+		return true
+	}
+	for _, p := range s.purges.Scan {
+		if p.Queue == queue && p.Classes&PurgeKeys != 0 && p.ToldAt >= added {
+			return true
+		}
+	}
+	return false
+}
+
+// AskForKeys tells nodes that this one has started empty.
+func (s *Shard) AskForKeys(to Set, fx *Effects) { s.send(to, &wire.NeedKeys{}, fx) }
+
+// ConfirmKeys tells nodes that they have been sent all keys that they asked for.
+func (s *Shard) ConfirmKeys(to Set, fx *Effects) { s.send(to, &wire.SentKeys{}, fx) }

@@ -1,0 +1,119 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A node that stops does not know whether it will return. Its log keeps its jobs, so it copies only those of which no
+// node that stays holds a copy. It learns which nodes stay by asking them (STOP); see peers_rollcall.go in package node.
+//
+// A job with REPLICATE 1 is not copied: its producer has chosen one node, and each restart would copy all such jobs.
+
+// AskWhoStays tells nodes that this one stops. The question comes after all messages that wait for the log.
+func (s *Shard) AskWhoStays(to Set, round uint8, fx *Effects) {
+	s.sendAfterLog(to, &wire.Stopping{Round: round}, fx)
+}
+
+// AnswerStopping tells a node that stops whether this one stays. The answer comes after all messages that wait for the log.
+func (s *Shard) AnswerStopping(to uint16, m *wire.Stopping, fx *Effects) {
+	s.sendAfterLog(SetOf(to), &wire.Staying{Round: m.Round, Stays: !s.view.Leaving}, fx)
+}
+
+// LastCopies has the copies that a node makes while it stops. The zero value is ready for use.
+type LastCopies struct {
+	unconfirmed map[ID]lastCopy
+}
+
+// lastCopy is the state of a job that needs a copy at a node that stays.
+type lastCopy struct {
+	tried Set    // nodes that were asked to hold it
+	node  uint16 // the latest of them
+	at    int64  // when that one was asked, in milliseconds
+}
+
+// LeaveCopies copies the jobs that none of the nodes in stay holds to one of them. It visits up to n jobs from position
+// pos on, as Retire does, and returns how many of them wait for a confirmation. The caller repeats it in rounds.
+func (s *Shard) LeaveCopies(now, pos int64, n int, stay Set, last *LastCopies, fx *Effects) (waiting int) {
+	if stay.Empty() || planted.Is(planted.NoLastCopy) {
+		return 0
+	}
+	s.walk(pos, n, func(h uint32) {
+		if j := s.slots.get(h); j.repl > 1 && j.retry > 0 && s.leavesWithNode(h, stay) && s.leaveCopy(now, h, stay, last, fx) {
+			waiting++
+		}
+	})
+	return waiting
+}
+
+// leavesWithNode reports whether a job may still be delivered, and none of the nodes in stay is known to hold it.
+func (s *protocol) leavesWithNode(h uint32, stay Set) bool {
+	switch j := s.slots.get(h); {
+	case j.state == Acked, j.state == WaitRepl:
+		return false
+	case j.retry == 0:
+		return j.flags&flagDelivered == 0
+	}
+	return s.confirmed(h).And(stay).Empty()
+}
+
+// leaveCopy asks a node that stays to hold a job, or the next one if that has refused or is silent. It returns false if
+// no node is left to ask.
+func (s *protocol) leaveCopy(now int64, h uint32, stay Set, last *LastCopies, fx *Effects) bool {
+	j := s.slots.get(h)
+	asked := last.unconfirmed[j.id]
+	if s.pending(h).And(stay).Has(asked.node) && now-asked.at < drainWait {
+		return true
+	}
+	able := stay.And(s.view.Linked.Or(s.view.Congested)).Minus(s.view.Full).Minus(asked.tried)
+	if able.Empty() {
+		return false
+	}
+	if len(fx.Outbox.Buf) >= maxOutbox {
+		return true
+	}
+	chosen := s.chooseByID(&j.id, able)
+	if last.unconfirmed == nil {
+		last.unconfirmed = map[ID]lastCopy{}
+	}
+	last.unconfirmed[j.id] = lastCopy{tried: asked.tried.With(chosen), node: chosen, at: now}
+
+	c, to := s.addCopies(h), SetOf(chosen)
+	s.addHolders(h, to, fx)
+	s.setPending(h, s.pending(h).With(chosen))
+	c.noteGiven(chosen)
+	s.send(s.others(h).Without(chosen), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
+	s.sendCopy(now, h, to, fx)
+	s.informAgain(now, h, to)
+	switch {
+	case c.leased(j, now):
+		s.sendLeased(now, h, to, false, fx)
+	case j.state == Active && c.location != locationUnknown && c.node != Self && c.until > now:
+		s.forwardLocation(now, h, c, to.Without(c.node), fx)
+	}
+	return true
+}
+
+// chooseByID returns which of some nodes gets a job or key from nodes that stop. The id decides, so that holders that stop at
+// the same time choose the same one. Two receivers would not know each other, and both would deliver the job.
+func (s *protocol) chooseByID(id *ID, among Set) uint16 {
+	chosen := among.At(0)
+	among.Each(func(n uint16) bool {
+		if s.winsTie(n, chosen, id) {
+			chosen = n
+		}
+		return true
+	})
+	return chosen
+}
+
+// OnlyHere counts the jobs that may still be delivered, and that none of the nodes in stay holds. It visits up to n jobs
+// from position pos on (0 at first), and returns the position to continue from, -1 at the end.
+func (s *Shard) OnlyHere(pos int64, n int, stay Set) (next int64, jobs int) {
+	next = s.walk(pos, n, func(h uint32) {
+		if s.leavesWithNode(h, stay) {
+			jobs++
+		}
+	})
+	return next, jobs
+}
