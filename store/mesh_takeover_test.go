@@ -251,3 +251,19 @@ func TestThawedNodeAsksFirst(t *testing.T) {
 		require.Equal(t, takenOver, m.states(shared)[0] != "queued")
 	}
 }
+
+// A node that stops with a log does not send a long backlog to nodes that hold it anyway.
+func TestLongBacklogIsLeftToTheTakeover(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	for range handOverMax + 2 {
+		m.nodes[0].add(m.spec("q", "b", 2, 1, 300))
+	}
+	m.nodes[0].add(m.spec("q", "alone", 1, 1, 300))
+	m.pass(10)
+	m.nodes[0].retire(true)
+	require.Equal(t, 1, m.sent[wire.KindYourJob])
+	m.kill(0)
+	m.pass(2000)
+	require.Equal(t, handOverMax+3, m.nodes[1].s.Counts().Jobs[ClassQueued])
+}

@@ -11,6 +11,10 @@ import (
 // drainWait is how long a node has to take a copy, in milliseconds.
 const drainWait = 2000
 
+// handOverMax is up to how many queued jobs a shard hands over when its node stops with a log. A longer backlog is left to the
+// takeover, which sends no bodies, and ends if the node returns.
+const handOverMax = 10_000
+
 // drainJob asks another node to take over this node's copy of a job. The job stays here until that node confirms.
 func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
@@ -148,6 +152,9 @@ func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first boo
 		if j.retry == 0 { // a YOURJOB to a node that stops too would get no answer, and then no node may deliver the job
 			s.drainJob(now, h, fx)
 			return !s.view.Linked.Empty()
+		}
+		if s.counts.Jobs[ClassQueued] > handOverMax && !s.confirmed(h).And(s.view.Linked).Empty() {
+			return false
 		}
 		return s.handOverToAny(now, h, fx)
 	case j.state != Active || c == nil:

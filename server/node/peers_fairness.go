@@ -28,7 +28,7 @@ func (n *Node) keepOrder() {
 	if len(busy) == 0 {
 		return
 	}
-	peers := n.linkedThatKnow(wire.KindNeedEarlier)
+	peers := n.knowing(n.peers.view.Load().Linked, wire.KindNeedEarlier)
 	for _, sh := range busy {
 		n.applyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) {
 			s.RequestEarlier(now, peers, max(1, earlierMessages/len(busy)), fx)
@@ -42,18 +42,6 @@ func (n *Node) keepOrder() {
 			}
 		}
 	}
-}
-
-// linkedThatKnow returns the linked peers that understand a kind of message.
-func (n *Node) linkedThatKnow(kind wire.Kind) (peers store.Set) {
-	p := &n.peers
-	p.view.Load().Linked.Each(func(number uint16) bool {
-		if knows(p.links.State(p.index.ID(number)), kind) {
-			peers = peers.With(number)
-		}
-		return true
-	})
-	return peers
 }
 
 // hasRoomForJobs reports whether few enough bytes wait for a peer.

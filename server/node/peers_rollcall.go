@@ -88,15 +88,3 @@ func (r *rollCall) note(from uint16, m *wire.Staying) {
 		r.stay = r.stay.With(from)
 	}
 }
-
-// knowing returns those of some peers that understand a kind of message.
-func (n *Node) knowing(peers store.Set, kind wire.Kind) (know store.Set) {
-	p := &n.peers
-	peers.Each(func(number uint16) bool {
-		if knows(p.links.State(p.index.ID(number)), kind) {
-			know = know.With(number)
-		}
-		return true
-	})
-	return know
-}

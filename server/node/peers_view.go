@@ -201,3 +201,15 @@ func (n *Node) SettleLinks() {
 
 // knows reports whether the peer of a link understands messages of a kind. Every peer knows those of the previous release.
 func knows(peer replication.LinkState, kind wire.Kind) bool { return peer.Kinds >= uint8(kind) }
+
+// knowing returns those of some peers that understand a kind of message.
+func (n *Node) knowing(peers store.Set, kind wire.Kind) (know store.Set) {
+	p := &n.peers
+	peers.Each(func(number uint16) bool {
+		if knows(p.links.State(p.index.ID(number)), kind) {
+			know = know.With(number)
+		}
+		return true
+	})
+	return know
+}

@@ -47,15 +47,13 @@ func (n *Node) WorkingElsewhere(id *store.ID, token int64) (retry uint32, err er
 
 // mayRenew returns the peers that can be asked. The one that made the job comes first, because it is likely to hold it.
 func (n *Node) mayRenew(id *store.ID) (list []uint16) {
-	p, v := &n.peers, n.peers.view.Load()
-	v.Linked.Or(v.Leavers).Or(v.Congested).Each(func(number uint16) bool {
-		switch peer := p.index.ID(number); {
-		case !knows(p.links.State(peer), wire.KindRenewed):
-		case bytes.HasPrefix(peer[:], id.Node()[:]):
-			list = slices.Insert(list, 0, number)
-		default:
-			list = append(list, number)
+	v := n.peers.view.Load()
+	n.knowing(v.Linked.Or(v.Leavers).Or(v.Congested), wire.KindRenewed).Each(func(number uint16) bool {
+		at := len(list)
+		if peer := n.peers.index.ID(number); bytes.HasPrefix(peer[:], id.Node()[:]) {
+			at = 0
 		}
+		list = slices.Insert(list, at, number)
 		return true
 	})
 	return list

@@ -32,11 +32,11 @@ func (s *Session) Working(id *node.ID, token int64) (retry uint32, err error) {
 			return retry, err
 		}
 	}
-	if !s.User().Every() {
-		switch found, err := s.checkJobs([]node.ID{*id}, false); {
+	if u := s.User(); !u.Every() {
+		switch found, err := s.Node.FindQueues([]node.ID{*id}, false); {
 		case err != nil:
-			return 0, err
-		case found[0].Open || len(found[0].Queues) == 0:
+			return 0, lookupFault(err)
+		case found[0].Open || len(found[0].Queues) == 0 || !u.Queues(found[0].Queues):
 			return 0, node.ErrNoJob
 		}
 	}
