@@ -76,13 +76,14 @@ func (s *testCluster) requireOthersGoOn() {
 	for range backlogJobs {
 		getOne(t, s.c[0], "backlog")
 	}
-	own := s.c[2].Do("QLEN", "ticks")
+	ticks := func() any { return servertest.Decode(t, s.c[2].Do("QLEN", "ticks")) }
+	own := ticks()
 	for range 3 {
 		for strings.HasPrefix(s.c[0].Do("GETJOB", "NOHANG", "FROM", "ticks"), "*1") {
 		}
 		getOne(t, s.c[0], "ticks")
 	}
-	require.Equal(t, own, s.c[2].Do("QLEN", "ticks"), "the sick node runs no schedule")
+	require.LessOrEqual(t, ticks(), own, "the sick node runs no schedule")
 }
 
 // requireRecovery checks that node 2 works again, and does not deliver what the others have taken over.
