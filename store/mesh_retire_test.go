@@ -14,7 +14,7 @@ func (n *meshNode) retire(keeps bool) {
 	n.s.view.Leaving, n.s.view.Ending = true, true
 	n.mesh.updateViews()
 	for first, left := true, 1; left > 0; first = false {
-		n.apply(func(s *Shard) { _, left = s.Retire(n.mesh.now, 0, 1000, keeps, first, &n.fx) })
+		n.apply(func(s *Shard) { _, left = s.Retire(n.mesh.now, 0, 1<<20, keeps, first, &n.fx) })
 		n.mesh.pass(10)
 	}
 	n.alive = false
