@@ -35,8 +35,9 @@ func (p *peer) recordDial(err error) {
 	if errors.Is(err, ErrNoAddress) || errors.Is(err, context.Canceled) {
 		return
 	}
-	refused := isRefusal(err) && !p.links.hearsFrom(p)    // a firewall may refuse connections, too
-	if p.refused.Swap(refused) != refused && err != nil { // a new link calls Changed itself
+	gone := isRefusal(err) || err != nil && p.refused.Load() // the address of a container vanishes soon after its process
+	refused := gone && !p.links.hearsFrom(p)                 // a firewall may refuse connections, too
+	if p.refused.Swap(refused) != refused && err != nil {    // a new link calls Changed itself
 		p.links.o.Changed()
 	}
 }

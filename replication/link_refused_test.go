@@ -16,7 +16,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-func TestRefusedFollowsTheLatestDial(t *testing.T) {
+func TestRefusedLastsUntilTheNextLink(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := &testNet{}
@@ -48,8 +48,7 @@ func TestRefusedFollowsTheLatestDial(t *testing.T) {
 			refused bool
 			changes int
 		}{
-			{refused, true, 0}, {ErrNoAddress, true, 0}, {context.DeadlineExceeded, false, 1}, {ErrNoAddress, false, 0},
-			{refused, true, 1}, {syscall.EHOSTUNREACH, false, 1}, {refused, true, 1},
+			{refused, true, 0}, {ErrNoAddress, true, 0}, {context.DeadlineExceeded, true, 0}, {syscall.EHOSTUNREACH, true, 0},
 		} {
 			before := a.changed()
 			failure.Store(&step.err)

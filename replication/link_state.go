@@ -17,8 +17,8 @@ type LinkState struct {
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
 	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
 
-	// Refused says that the peer's process is gone: the latest dial was refused, or another node answered. It is
-	// false while a link works in either direction, and after a dial that failed in another way.
+	// Refused says that the peer's process is gone: a dial was refused, or another node answered. It stays true until
+	// a link works in either direction.
 	Refused bool
 
 	MemoryUsed, MemoryMax int64 // bytes, from the peer's last ping; MemoryMax is 0 if there is no limit or the peer has not reported it

@@ -267,3 +267,16 @@ func TestLongBacklogIsLeftToTheTakeover(t *testing.T) {
 	m.pass(2000)
 	require.Equal(t, handOverMax+3, m.nodes[1].s.Counts().Jobs[ClassQueued])
 }
+
+// Two nodes have a job in their queues, and their announcements cross. The one that wins is thawed meanwhile.
+func TestThawedNodeDoesNotGiveWayToOlderAnnouncement(t *testing.T) {
+	t.Parallel()
+	for thawed := range 2 {
+		m, id := queuedOnBothSides(t)
+		m.heal()
+		m.connect(1)
+		m.nodes[thawed].apply(func(s *Shard) { s.Thaw(m.now) })
+		m.run(1000)
+		require.Equal(t, 1, m.countInState(id, "queued"), "node %d", thawed)
+	}
+}

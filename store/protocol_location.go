@@ -367,6 +367,8 @@ func (s *protocol) isNewer(h uint32, a *announcement) bool {
 	c := s.slots.copies(h)
 	asking := c.node != Self && c.waitsForAnswer()
 	switch {
+	case c.flags&flagWasQueued != 0 && a.kind == locationQueued && !asking:
+		return later(a.Number, c.number) // otherwise that node may give way to what this one said before its freeze
 	case a.firstHand() && (c.location == locationUnknown || asking):
 		return true
 	case a.Number != c.number:

@@ -16,7 +16,7 @@ const patrolSteps = 512
 
 // mayRest reports whether a copy can do without asking at the end of its retry clock.
 func (s *protocol) mayRest(h uint32, c *copies) bool {
-	if c == nil || c.asked != askedNobody || c.flags&flagUnclaimed == 0 || planted.Is(planted.ForgetWillQueue) {
+	if c == nil || c.asked != askedNobody || c.flags&flagUnclaimed == 0 || !s.isStandby(h) || planted.Is(planted.ForgetWillQueue) {
 		return false
 	}
 	if c.node == Self { // after a start, the node that has the job will say so

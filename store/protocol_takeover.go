@@ -158,7 +158,7 @@ func (s *protocol) isHeir(h uint32) bool {
 		return mix(binary.LittleEndian.Uint64(id[:]) ^ binary.LittleEndian.Uint64(id[12:]) + hash)
 	}
 	own, first := rank(Self), true
-	rivals := s.others(h).And(s.view.Linked.Or(s.view.Congested)).Without(s.slots.copies(h).node)
+	rivals := s.confirmed(h).And(s.view.Linked.Or(s.view.Congested)).Without(s.slots.copies(h).node)
 	rivals.Each(func(node uint16) bool {
 		first = !s.view.Leaving && own > rank(node)
 		return first

@@ -60,7 +60,7 @@ func (b *Bundle) Reset() { *b = Bundle{Buf: b.Buf[:0]} }
 func DecodeBundle(src []byte, nodes nodeset.Index) (messages []Envelope, err error) {
 	var kind Kind
 	var packet []byte
-	for r := (reader{rest: src}); len(r.rest) > 0; {
+	for r := (reader{rest: src}); len(r.rest) > 0 || len(messages) == 0; {
 		if next := Kind(r.uint8()); next != 0 {
 			kind, packet = next, r.bytes(uint32(r.uint16()))
 		} else if id := r.id(); packet != nil {

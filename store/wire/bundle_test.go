@@ -46,6 +46,7 @@ func TestBundleHasOnlyIDsOfSimilarMessages(t *testing.T) {
 	ack, _ := Append(nil, &GotAck{}, node{})
 	for name, bad := range map[string][]byte{
 		"too many":         append(b.Buf, repeat...),
+		"empty":            nil,
 		"cut off":          b.Buf[:len(b.Buf)-1],
 		"repeats nothing":  repeat,
 		"a kind that acts": append([]byte{byte(KindGotAck), byte(len(ack)), 0}, ack...),

@@ -17,7 +17,10 @@ func (l *link) dial(after int64) {
 		}
 		took := l.latency() + l.latency()
 		if s.net.unreachableSince(l.from, l.to) <= s.now {
-			l.noteRefused(s.net.refuses(l.from, l.to))
+			if !l.refused && s.net.refuses(l.from, l.to) {
+				l.refused = true
+				l.links.options.Changed()
+			}
 			l.failedDials++
 			l.dial(took + min(second, int64(50)<<min(l.failedDials, 5)) + s.rng.Int64N(50))
 			return
@@ -44,14 +47,6 @@ func (l *link) dial(after int64) {
 			})
 		})
 	})
-}
-
-// noteRefused notes how an attempt to connect has failed.
-func (l *link) noteRefused(refused bool) {
-	if refused != l.refused {
-		l.refused = refused
-		l.links.options.Changed()
-	}
 }
 
 // dialBack makes the peer connect at once in the other direction too, if it was waiting before its next attempt.

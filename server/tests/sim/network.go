@@ -200,7 +200,7 @@ type link struct {
 	session      uint64 // number of the current or last connection
 	toBoot       int    // which process of the peer has accepted it
 	up           bool
-	refused      bool                // the last attempt to connect was refused
+	refused      bool                // an attempt to connect was refused since the last connection
 	removed      bool                // the peer has left the cluster
 	failedDials  uint                // since the last connection
 	dials        int                 // number of the last attempt to connect

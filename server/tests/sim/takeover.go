@@ -37,8 +37,11 @@ func (s *sim) checkTakeover() {
 	f := &failover{s: s, victim: s.procs[at], others: slices.Delete(slices.Clone(s.procs), at, at+1)}
 	s.advance(s.now + recoveryTime)
 	copies, began := min(len(s.procs), 2+draw(1, 3)), s.now
+	loss := s.profile.loss
+	s.profile.loss = 0 // a late copy would be a second fault: then the holders may disagree on who they are
 	f.delayed = f.add(copies, store.DefaultPriority, strandedDelay)
 	f.fill(copies)
+	s.profile.loss = loss
 	limit := int64(nodeTimeout + takeoverTime)
 	switch fault := draw(2, 3); {
 	case fault == 0:
