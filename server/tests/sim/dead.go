@@ -104,7 +104,7 @@ func (c *clients) failed(j *job) (n int) {
 }
 
 // checkDead reports whether a job is dead, and checks that all its holders agree. A node that has forgotten the others
-// is not a holder for them.
+// is not a holder for them, nor is one that got its copy from such a node.
 func (c *clients) checkDead(j *job) (isDead bool) {
 	for _, p := range c.s.procs {
 		if !p.alive {
@@ -117,9 +117,11 @@ func (c *clients) checkDead(j *job) (isDead bool) {
 		p.get(j, func(v *store.Job) { id, dead, holders = v.ID, v.State == store.Dead, p.node.Names(v.Holders) })
 		for _, o := range c.s.procs {
 			if dead && o.alive && slices.Contains(holders, o.node.ID()) {
-				lives := false
-				o.node.Get(&id, func(v *store.Job) { lives = v.State != store.Dead })
-				if c.s.violates("disagree", j, lives) {
+				lives, stranger := false, false
+				o.node.Get(&id, func(v *store.Job) {
+					lives, stranger = v.State != store.Dead, !slices.Contains(o.node.Names(v.Holders), p.node.ID())
+				})
+				if c.s.violates("disagree", j, lives, c.s.faultAtHolder(j, forgotten, j.added).when(stranger)) {
 					c.s.fail("disagree", j, "%v is dead at node %d, but not at node %d: %s", j, p.num, o.num, c.s.describeCopies(j))
 				}
 			}
