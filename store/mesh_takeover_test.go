@@ -280,3 +280,18 @@ func TestThawedNodeDoesNotGiveWayToOlderAnnouncement(t *testing.T) {
 		require.Equal(t, 1, m.countInState(id, "queued"), "node %d", thawed)
 	}
 }
+
+// The heir dies before it has taken over. The next holder counts the job at once, and does not wait for it.
+func TestHeirDiesToo(t *testing.T) {
+	t.Parallel()
+	for _, next := range []int{1, 2} {
+		m := newMesh(t, 3)
+		id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 300))
+		m.pass(10)
+		m.kill(0)
+		m.kill(next)
+		require.Equal(t, Inherited{Queued: 1}, m.clusterCounts("q"))
+		m.pass(500)
+		require.Equal(t, 1, m.countInState(id, "queued"))
+	}
+}

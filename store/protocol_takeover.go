@@ -22,7 +22,8 @@ const (
 	backupWait = 1000
 	backupStep = 40
 
-	skipMax = 64 // for each job that may be asked about, so many that have left their line are passed over
+	skipMax   = 16 // for each job that may be asked about, so many that have left their line are passed over
+	turnLeast = 16 // jobs of a queue that are asked about in its turn, however many queues there are
 )
 
 // takeover has the stranded jobs of a shard that this node may have to queue.
@@ -103,7 +104,7 @@ func (s *Shard) FindStranded(now, pos int64, n int, restarted Set) int64 {
 			return
 		}
 		switch c := s.slots.copies(h); {
-		case c.asked == inLine, planted.Is(planted.NoTakeover):
+		case c.asked == inLine && c.flags&flagInherited != 0, planted.Is(planted.NoTakeover):
 		case c.node != Self && !present.Has(c.node), !s.knowsWhere(h, c) && !s.others(h).In(present):
 			s.strand(now, h)
 		}
@@ -125,6 +126,9 @@ func (s *protocol) strand(now int64, h uint32) {
 		return
 	}
 	c, heir := s.slots.copies(h), s.isHeir(h)
+	if c.asked == inLine && !heir {
+		return
+	}
 	leased := c.mayBeLeased(s.slots.get(h)) && !planted.Is(planted.HastyTakeover)
 	s.reschedule(h, func() {
 		if heir && c.node != Self {
@@ -202,13 +206,13 @@ func (s *Shard) AskStranded(now int64, n int, fx *Effects) (asked int, more bool
 	if now < s.rejoinedAt || s.view.Ending {
 		return 0, false
 	}
-	share, skips := max(1, n/max(1, len(t.lines))), n*skipMax
+	share, skips := max(turnLeast, n/max(1, len(t.lines))), n*skipMax
 	for left := len(t.lines); left > 0; left-- {
 		if asked >= n || skips <= 0 {
 			return asked, true
 		}
 		line, before := t.lines[0], asked
-		for asked < before+share {
+		for asked < min(n, before+share) {
 			job, ok := s.nextInLine(now, line, &skips)
 			if !ok {
 				break

@@ -116,6 +116,9 @@ func (n *Node) askStranded(shards []*shard) {
 			if left, idle = left-asked, idle+1; more {
 				idle = 0
 			}
+			if more && asked == 0 { // it has only passed over jobs, which takes time too
+				left -= takeoverBatch
+			}
 		})
 	}
 }
