@@ -53,10 +53,9 @@ func (n *Node) SuspendLinks(reason string, since time.Duration) {
 // it searches for them as after a freeze. That must begin before it announces any job: otherwise a peer could give the
 // job up while this node does the same.
 func (n *Node) ResumeLinks(silence time.Duration) {
-	t := &n.peers.takeover
-	if limit := t.freezeLimit.Load(); limit != 0 && silence.Milliseconds() > limit {
+	if n.mayBeTakenOver(silence.Milliseconds()) {
 		n.onEachShard(func(s *store.Shard, now int64, _ *store.Effects) { s.Thaw(now) })
-		t.needed.Store(true)
+		n.peers.takeover.needed.Store(true)
 	}
 	if links, ok := n.peers.links.(*replication.Links); ok {
 		links.Resume()

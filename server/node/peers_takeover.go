@@ -26,34 +26,31 @@ const (
 
 // takeover says how far the node is with the jobs of peers that are gone.
 type takeover struct {
-	needed      atomic.Bool  // upkeep must look for stranded jobs
-	freezeLimit atomic.Int64 // see thawIfFrozen, in milliseconds; 0: there are no peers
-	shard       int          // the next one to ask about its stranded jobs
+	needed      atomic.Bool // upkeep must look for stranded jobs
+	shard       int         // the next one to ask about its stranded jobs
 	patrolShard int
 }
 
-// noteView is called with each new view. timeout is in milliseconds.
-func (t *takeover) noteView(old, v *store.View, timeout int64) {
+// noteView is called with each new view.
+func (t *takeover) noteView(old, v *store.View) {
 	if !v.Gone.In(old.Gone) || !old.Known.In(v.Known) {
 		t.needed.Store(true)
 	}
-	limit := max(timeout*3/4, minFreeze) // the peers count from the last answer to a ping
-	if v.Known.Empty() {
-		limit = 0
-	}
-	t.freezeLimit.Store(limit)
+}
+
+// mayBeTakenOver reports whether peers may have taken over the jobs of a node that was silent for so many milliseconds. They
+// count from its last answer to a ping.
+func (n *Node) mayBeTakenOver(silence int64) bool {
+	return silence > minFreeze && n.Size() > 1 && n.peers.links != nil && silence > n.peers.bus.Timeout().Milliseconds()*3/4
 }
 
 // thawIfFrozen is called before each change of a shard, under its lock. The upkeep changes each shard ten times a second. So
 // after a long time without a change, the process has stood still, and the peers may have taken over its jobs.
 func (n *Node) thawIfFrozen(sh *shard, now int64) {
 	last := sh.changedAt
-	if sh.changedAt = now; now-last <= minFreeze || last == 0 {
-		return
-	}
-	if t := &n.peers.takeover; t.freezeLimit.Load() != 0 && now-last > t.freezeLimit.Load() {
+	if sh.changedAt = now; now-last > minFreeze && last != 0 && n.mayBeTakenOver(now-last) {
 		sh.store.Thaw(now)
-		t.needed.Store(true)
+		n.peers.takeover.needed.Store(true)
 	}
 }
 

@@ -60,6 +60,9 @@ func TestBacklogOfNodeThatRestartsEmptyIsTakenOver(t *testing.T) {
 	m := c.nodes[0]
 	m.start(m.ID(), 7)
 	m.Node.SetPeers([]Peer{{ID: c.nodes[1].ID()}, {ID: c.nodes[2].ID()}})
+	c.requireTotal(300*time.Millisecond, 100)
+	total, _, _ := m.ClusterStats().Queue([]byte("q"))
+	require.EqualValues(t, 100, total.Queued, "at the node that has just started")
 	c.requireTotal(2*time.Second, 100)
 	require.Equal(t, 100, c.queued())
 	c.requireTotal(10*time.Second, 100)

@@ -101,7 +101,7 @@ func (n *Node) readLinks() {
 		p.checkNeeded.Store(true)
 	}
 	p.view.Store(v)
-	p.takeover.noteView(old, v, timeout)
+	p.takeover.noteView(old, v)
 	n.lookups.setPeers(asked)
 }
 

@@ -73,6 +73,10 @@ func (n *Node) relink() {
 	changed := store.SetOf(p.relinked...)
 	p.relinked = nil
 	p.mu.Unlock()
+	changed.Minus(p.view.Load().Gone).Each(func(number uint16) bool {
+		n.stats.Greet(p.index.ID(number))
+		return true
+	})
 	for i := range n.shards {
 		sh := &n.shards[i]
 		if !changed.Empty() { // this needs no space in the log, so that a full disk does not stop it

@@ -2,6 +2,8 @@ package stats
 
 import (
 	"bytes"
+	"cmp"
+	"maps"
 	"slices"
 	"sync"
 
@@ -63,6 +65,7 @@ type Cluster struct {
 	mu         sync.Mutex // held while queues of the node are read
 	round      uint64     // counts the rounds
 	repeatedAt int64
+	beganAt    int64 // when the first message came
 
 	self       Member
 	peers      []Member       // in ascending order of their ids
@@ -88,6 +91,19 @@ func (c *Cluster) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.local, c.collected, c.totals = map[string]*local{}, map[string]*collected{}, map[string]*total{}
+}
+
+// Greet sends the latest totals to a peer with a new link. If it has just started, it has none until the collectors have settled.
+func (c *Cluster) Greet(peer store.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var totals []entry
+	for _, name := range slices.Sorted(maps.Keys(c.totals)) {
+		totals = append(totals, entry{name, true, c.totals[name].Queue})
+	}
+	w := writer{send: func(payload []byte) { c.node.Send(peer, payload) }}
+	w.add(totals)
+	w.flush()
 }
 
 // Restarted forgets what a peer has said before its restart. It does not repeat the statistics of queues that it has lost.
@@ -166,22 +182,23 @@ func (c *Cluster) exchange(now int64, membersChanged bool) {
 	}
 }
 
-// Receive handles the payload of a STATS message. Totals count only if the sender is the collector of their queue. An
-// error means that no node sends such a message.
+// Receive handles the payload of a STATS message. Totals count only if the sender is the collector of their queue, or if
+// this node has just started and has none. An error means that no node sends such a message.
 func (c *Cluster) Receive(from store.NodeID, payload []byte) error {
 	now := c.node.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.beganAt = cmp.Or(c.beganAt, now)
 	return decode(payload, func(name []byte, isTotal bool, q Queue) {
 		if !isTotal {
 			c.collect(now, from, string(name), q)
 			return
 		}
-		cache := &cachedCollector{}
+		cache, takesAny := &cachedCollector{}, now-c.beganAt < settleTime
 		if t := c.totals[string(name)]; t != nil {
-			cache = &t.collector
+			cache, takesAny = &t.collector, false
 		}
-		if c.collectorOf(string(name), cache) == from {
+		if takesAny || c.collectorOf(string(name), cache) == from {
 			c.setTotal(now, string(name), q)
 		}
 	})
