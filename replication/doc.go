@@ -11,5 +11,5 @@
 //   - link_oneway.go, link_suspend.go: nodes that run but cannot work, and so count as silent
 //   - link_twin.go: does another process have this node's id?
 //   - outbox.go, outbox_lane.go, outbox_state.go, outbox_conn.go: what waits to be sent to a node
-//   - node_index.go: short numbers for node ids
+//   - node_index.go, node_map.go: short numbers for node ids, and finding them fast
 package replication

@@ -96,7 +96,7 @@ const (
 func (l *Links) Blocked(d time.Duration) Direction {
 	now, ms := l.o.Now(), d.Milliseconds()
 	inbound, outbound := 0, 0
-	for _, p := range *l.peers.Load() {
+	for _, p := range l.peers.Load().All {
 		p.mu.Lock()
 		answers := p.lastPong != 0 && now-p.lastPong < ms
 		noInbound, unheard := p.noInbound.lasted(now, ms), p.unheard.lasted(now, ms)

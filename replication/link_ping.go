@@ -33,7 +33,7 @@ func (l *Links) checkPeers() {
 		inTime := now-last <= maxSilence/2
 		last = now
 		changed := false
-		for _, p := range *l.peers.Load() {
+		for _, p := range l.peers.Load().All {
 			if inTime {
 				changed = p.check(now, timeout.Milliseconds(), maxSilence) || changed
 			}

@@ -28,7 +28,7 @@ func (l *Links) Suspend(reason string, ms int64) {
 		}
 	}
 	l.mu.Unlock()
-	for _, p := range *l.peers.Load() {
+	for _, p := range l.peers.Load().All {
 		if k := p.link.Load(); k != nil {
 			k.out.fail(errSuspended)
 		}
@@ -38,7 +38,7 @@ func (l *Links) Suspend(reason string, ms int64) {
 // Resume undoes Suspend.
 func (l *Links) Resume() {
 	l.suspended.Store(nil)
-	for _, p := range *l.peers.Load() {
+	for _, p := range l.peers.Load().All {
 		p.dialNow(false)
 	}
 }

@@ -68,7 +68,7 @@ type Links struct {
 	ctx   context.Context // ends with Close
 	stop  context.CancelFunc
 
-	peers atomic.Pointer[map[store.NodeID]*peer] // the map never changes; it is replaced while mu is held
+	peers atomic.Pointer[NodeMap[*peer]] // replaced while mu is held
 
 	started   int64                      // Unix nanoseconds; see AskForTwin
 	suspended atomic.Pointer[suspension] // nil, except between Suspend and Resume; set while mu is held
@@ -99,7 +99,7 @@ func NewLinks(o Options) *Links {
 	l := &Links{o: o, lines: admission.NewLines(o.Log), inbound: map[store.NodeID]*inboundNode{}, pending: admission.NewConnLimit(maxPendingPerHost, maxPending)}
 	l.started = time.Now().UnixNano()
 	l.ctx, l.stop = context.WithCancel(context.Background())
-	l.peers.Store(&map[store.NodeID]*peer{})
+	l.peers.Store(NewNodeMap[*peer](nil))
 	l.wg.Go(l.checkPeers)
 	return l
 }
@@ -113,7 +113,7 @@ func (l *Links) SetPeers(ids []store.NodeID) {
 	if l.closed {
 		return
 	}
-	old := *l.peers.Load()
+	old := l.peers.Load().All
 	peers := make(map[store.NodeID]*peer, len(ids))
 	for _, id := range ids {
 		if id == self || peers[id] != nil {
@@ -128,7 +128,7 @@ func (l *Links) SetPeers(ids []store.NodeID) {
 		}
 		peers[id] = p
 	}
-	l.peers.Store(&peers)
+	l.peers.Store(NewNodeMap(peers))
 	for id, p := range old {
 		if peers[id] == nil {
 			p.stop()
@@ -149,7 +149,10 @@ func (l *Links) Accept(nc net.Conn) {
 }
 
 // peer returns a peer, or nil if the node is not a peer.
-func (l *Links) peer(id store.NodeID) *peer { return (*l.peers.Load())[id] }
+func (l *Links) peer(id store.NodeID) *peer {
+	p, _ := l.peers.Load().Get(id)
+	return p
+}
 
 // CloseWhenRead sends all that waits. It returns when the peers have read everything, or when ctx ends. From now on,
 // Post returns false and no peer is dialled. The caller must call Close next.
@@ -161,7 +164,7 @@ func (l *Links) CloseWhenRead(ctx context.Context) {
 	l.closed = true
 	l.mu.Unlock()
 	var wg sync.WaitGroup
-	for _, p := range *l.peers.Load() {
+	for _, p := range l.peers.Load().All {
 		wg.Go(func() { p.drain(ctx) })
 	}
 	wg.Wait()
@@ -174,7 +177,7 @@ func (l *Links) Renew(stale func(net.Conn) bool) {
 	ctx, cancel := context.WithTimeout(l.ctx, renewTime)
 	defer cancel()
 	var wg sync.WaitGroup
-	for _, p := range *l.peers.Load() {
+	for _, p := range l.peers.Load().All {
 		if k := p.link.Load(); k != nil && stale(k.nc) {
 			wg.Go(func() { k.renew(ctx) })
 		}

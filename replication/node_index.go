@@ -19,8 +19,8 @@ const (
 // NodeIndex gives each node a short number when the node is first named; see store.NodeIndex. This node has the
 // number store.Self. Safe for concurrent use.
 type NodeIndex struct {
-	members atomic.Pointer[map[store.NodeID]uint16] // this node and the current members; a published map never changes
-	ids     atomic.Pointer[[]store.NodeID]          // the id of each number; published elements never change
+	members atomic.Pointer[NodeMap[uint16]] // this node and the current members
+	ids     atomic.Pointer[[]store.NodeID]  // the id of each number; published elements never change
 
 	mu      sync.Mutex // held to replace members or ids
 	numbers map[store.NodeID]uint16
@@ -41,7 +41,7 @@ func (x *NodeIndex) Reset(self store.NodeID) {
 	defer x.mu.Unlock()
 	x.numbers, x.others = map[store.NodeID]uint16{self: store.Self}, map[store.NodeID]struct{}{}
 	x.ids.Store(&[]store.NodeID{self})
-	x.members.Store(&map[store.NodeID]uint16{self: store.Self})
+	x.members.Store(NewNodeMap(map[store.NodeID]uint16{self: store.Self}))
 }
 
 // Members sets the current members of the cluster, and returns their numbers. The number is store.Self for this node
@@ -62,13 +62,13 @@ func (x *NodeIndex) Members(ids []store.NodeID) []uint16 {
 			delete(x.others, id)
 		}
 	}
-	x.members.Store(&members)
+	x.members.Store(NewNodeMap(members))
 	return list
 }
 
 // Number implements store.NodeIndex.
 func (x *NodeIndex) Number(id store.NodeID) (uint16, bool) {
-	if n, ok := (*x.members.Load())[id]; ok {
+	if n, ok := x.members.Load().Get(id); ok {
 		return n, true
 	}
 	x.mu.Lock()

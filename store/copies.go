@@ -151,7 +151,7 @@ func (s *jobTable) holders(h uint32) Set {
 	if c == nil {
 		return nodeset.FromParts(1<<Self, nil)
 	}
-	return nodeset.FromParts(c.holders, s.wide[h].holders)
+	return nodeset.FromParts(c.holders, s.wideOf(h, c).holders)
 }
 
 // isExternal reports whether this node only looks for holders of a new job, and keeps no copy itself.
@@ -170,7 +170,7 @@ func (s *jobTable) pending(h uint32) Set {
 	if c == nil {
 		return Set{}
 	}
-	return nodeset.FromParts(c.pending, s.wide[h].pending)
+	return nodeset.FromParts(c.pending, s.wideOf(h, c).pending)
 }
 
 // confirmed returns the holders of a job that are not pending.
@@ -215,12 +215,20 @@ func (s *jobTable) setPending(h uint32, to Set) {
 	if c := s.slots.copies(h); c != nil {
 		low, high := to.Parts()
 		c.pending = low
-		s.setWide(h, c, s.wide[h].holders, high)
+		s.setWide(h, c, s.wideOf(h, c).holders, high)
 	}
 }
 
 // confirm is called when a holder of a job has confirmed.
 func (s *jobTable) confirm(h uint32, node uint16) { s.setPending(h, s.pending(h).Without(node)) }
+
+// wideOf returns the holders of a job with high numbers. Few jobs have any, and looking into the map takes time.
+func (s *jobTable) wideOf(h uint32, c *copies) wide {
+	if c.flags&flagWide == 0 {
+		return wide{}
+	}
+	return s.wide[h]
+}
 
 func (s *jobTable) setWide(h uint32, c *copies, holders, pending []uint16) {
 	if len(holders) == 0 {

@@ -70,7 +70,7 @@ func TestLookupAsksTwice(t *testing.T) {
 	l, err := n.lookUp(&id, false)
 	require.NoError(t, err)
 	c.wire = nil
-	number := (*n.peers.senders.Load())[nodeID(peer.ID())].number
+	number := n.peers.senders.Load().All[nodeID(peer.ID())].number
 	for range 2 { // a repeated answer does not count for the next round
 		n.receiveFound(number, &wire.Found{ID: id, Round: 1})
 	}

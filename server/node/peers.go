@@ -68,7 +68,7 @@ type peers struct {
 	size  atomic.Int64               // number of nodes in the cluster, this one included
 	view  atomic.Pointer[store.View] // which peers can be reached; see updateView
 
-	senders atomic.Pointer[map[store.NodeID]*sender] // the members; the map is replaced, never changed
+	senders atomic.Pointer[replication.NodeMap[*sender]] // the members
 
 	mu        sync.Mutex
 	members   map[store.NodeID]*member
@@ -126,7 +126,7 @@ func (n *Node) initPeers(bus *Bus) {
 	p := &n.peers
 	p.index = replication.NewNodeIndex(nodeID(n.ID()))
 	p.members = map[store.NodeID]*member{}
-	p.senders.Store(&map[store.NodeID]*sender{})
+	p.senders.Store(replication.NewNodeMap[*sender](nil))
 	p.view.Store(&store.View{})
 	p.size.Store(1)
 	p.warnings = admission.NewLines(nil)
@@ -144,7 +144,9 @@ func (n *Node) initPeers(bus *Bus) {
 			return bus.Dial(ctx, hex.EncodeToString(id[:]))
 		},
 		Heard: func(h replication.Hello, remote net.Addr) {
-			n.noteSession(h.ID, h.Session)
+			if peer, ok := p.senders.Load().Get(h.ID); ok {
+				n.noteSession(peer, h.Session)
+			}
 			n.noteLink(h.ID, h.Boot)
 			if bus.Heard != nil {
 				bus.Heard(hex.EncodeToString(h.ID[:]), h.Host, int(h.Port), int(h.BusPort))
@@ -177,8 +179,8 @@ func (n *Node) noteLink(id store.NodeID, startID uint64) {
 }
 
 // noteSession forgets what a peer has asked for over its earlier links. It may have restarted, and never send a message.
-func (n *Node) noteSession(id store.NodeID, session uint64) {
-	if peer := (*n.peers.senders.Load())[id]; peer != nil && peer.session.Swap(session) != session {
+func (n *Node) noteSession(peer *sender, session uint64) {
+	if peer.session.Load() != session && peer.session.Swap(session) != session {
 		n.onEachShard(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(peer.number) })
 	}
 }
@@ -227,7 +229,7 @@ func (n *Node) setPeers(list []Peer) {
 	p := &n.peers
 	p.mu.Lock()
 	members := make(map[store.NodeID]*member, len(list))
-	known, senders := *p.senders.Load(), make(map[store.NodeID]*sender, len(list))
+	known, senders := p.senders.Load().All, make(map[store.NodeID]*sender, len(list))
 	ids := make([]store.NodeID, 0, len(list))
 	for _, peer := range list {
 		ids = append(ids, nodeID(peer.ID))
@@ -259,7 +261,7 @@ func (n *Node) setPeers(list []Peer) {
 	isMember := func(number uint16) bool { return members[p.index.ID(number)] != nil }
 	p.removed = slices.DeleteFunc(p.removed, isMember) // a removed node may have joined again
 	p.members = members
-	p.senders.Store(&senders)
+	p.senders.Store(replication.NewNodeMap(senders))
 	p.size.Store(int64(1 + len(members)))
 	p.mu.Unlock()
 	if p.links != nil {

@@ -52,7 +52,7 @@ func (n *Node) catchUpPeers() {
 // outboxes returns the most bytes that wait for a peer, and whether all outboxes are less than half full.
 func (n *Node) outboxes() (backlog int, capacity bool) {
 	p, capacity := &n.peers, true
-	for id := range *p.senders.Load() {
+	for id := range p.senders.Load().All {
 		if st := p.links.State(id); st.Up {
 			backlog, capacity = max(backlog, st.Outbox), capacity && p.links.HasCapacity(id)
 		}

@@ -64,7 +64,8 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	p := &n.peers
 	p.resetMu.RLock()
 	defer p.resetMu.RUnlock()
-	peer, kind := (*p.senders.Load())[from], wire.Kind(typ)
+	peer, _ := p.senders.Load().Get(from)
+	kind := wire.Kind(typ)
 	switch {
 	case peer == nil:
 		return
@@ -81,13 +82,13 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	case wire.KindBundle:
 		var messages []wire.Envelope
 		if messages, err = wire.DecodeBundle(payload, p.index); err == nil {
-			n.noteSession(from, session)
+			n.noteSession(peer, session)
 			n.receiveBundle(peer.number, messages)
 		}
 	default:
 		var e wire.Envelope
 		if e, err = wire.Decode(kind, payload, p.index); err == nil {
-			n.noteSession(from, session)
+			n.noteSession(peer, session)
 			n.receiveMessage(peer.number, e)
 		}
 	}

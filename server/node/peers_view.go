@@ -189,7 +189,7 @@ func (n *Node) SettleLinks() {
 	}
 	for end := time.Now().Add(maxLinkWait); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		waiting := 0
-		for id := range *p.senders.Load() {
+		for id := range p.senders.Load().All {
 			waiting += p.links.State(id).Outbox
 		}
 		if waiting == 0 {

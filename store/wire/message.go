@@ -68,8 +68,7 @@ func Decode(kind Kind, src []byte, nodes nodeset.Index) (Envelope, error) {
 	if !kind.Known() {
 		return Envelope{}, Corrupt("a message of the unknown kind %d", kind)
 	}
-	var job Job
-	p := packet{kind: kind, job: &job}
+	p := packet{kind: kind}
 	if err := p.read(src, nodes); err != nil {
 		return Envelope{}, Corrupt("%s: %s", kind, err)
 	}

@@ -116,7 +116,7 @@ func (j *Job) append(dst []byte) []byte {
 	return append(append(dst, j.Queue...), j.Body...)
 }
 
-// read fills a packet that has only its kind, and a place for a job.
+// read fills a packet that has only its kind.
 func (p *packet) read(src []byte, nodes nodeset.Index) error {
 	r := reader{rest: src}
 	parts := r.uint8()
@@ -140,6 +140,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 		p.amount, p.name = r.uint32(), r.bytes(uint32(r.uint16()))
 	}
 	if parts&partJob != 0 {
+		p.job = &Job{}
 		p.job.read(&r, &p.id)
 		p.job.Pushed = p.time
 	}

@@ -1,0 +1,28 @@
+package replication
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store"
+)
+
+// The ids differ in one byte only, each in another one.
+func TestNodeMapFindsEachNode(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{0, 1, fewNodes, fewNodes + 1, len(store.NodeID{})} {
+		ids, all := make([]store.NodeID, len(store.NodeID{})), map[store.NodeID]int{}
+		for i := range ids {
+			if ids[i][len(ids)-1-i] = 1; i < size {
+				all[ids[i]] = i + 1
+			}
+		}
+		m := NewNodeMap(all)
+		for i, id := range ids {
+			value, ok := m.Get(id)
+			require.Equal(t, i < size, ok)
+			require.Equal(t, all[id], value)
+		}
+	}
+}
