@@ -97,6 +97,15 @@ func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 	}
 }
 
+// learnTail is called with a copy of an element. If this node takes the list over, it must have the same direction. A list
+// that has elements here, or a note in the log, keeps its own.
+func (s *jobTable) learnTail(q *queue, tail Side) {
+	inUse := q.live && q.jobs.Len() > 0 || s.inLog(q.list.recordedIn)
+	if (tail == Left || tail == Right) && (q.list.tail == 0 || !inUse) {
+		q.list.tail = tail
+	}
+}
+
 // takeNext takes the job out of a queue's order that a consumer gets next. side is the end of the list from which it
 // takes. It is 0 for GETJOB, which takes from the same end as the consumers of the list.
 func (s *protocol) takeNext(q *queue, side Side, fx *Effects) (h uint32) {

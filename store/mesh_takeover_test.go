@@ -295,3 +295,25 @@ func TestHeirDiesToo(t *testing.T) {
 		require.Equal(t, 1, m.countInState(id, "queued"))
 	}
 }
+
+// A list that is taken over keeps its direction, also if a consumer has looked into it at the heir before.
+func TestStrandedListKeepsItsDirection(t *testing.T) {
+	t.Parallel()
+	for _, side := range []Side{Left, Right} {
+		m := newMesh(t, 2)
+		m.nodes[1].apply(func(s *Shard) {
+			q, _ := s.intern([]byte("q"))
+			s.makeLive(q, m.now)
+			s.takesLast(q, side, &m.nodes[1].fx)
+		})
+		for _, body := range []string{"old", "new"} {
+			spec := m.spec("q", body, 2, 1, 300)
+			spec.Side, spec.TTL = side, Forever
+			m.nodes[0].add(spec)
+		}
+		m.pass(10)
+		m.kill(0)
+		m.pass(500)
+		require.Equal(t, "new", string(m.nodes[1].takeAs("q", Taking{Side: side}).Body))
+	}
+}

@@ -113,18 +113,27 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
 func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
-	j := s.jobView(h)
+	j := s.slots.get(h)
 	c := wire.Copy{
-		ID: j.ID, Counts: s.slots.get(h).counts(), Attributes: s.attributesOf(h), Holders: j.Holders, Number: s.slots.copies(h).number,
-		Job: j.onWire(now),
+		ID: j.id, Counts: j.counts(), Attributes: s.attributesOf(h), Holders: s.holders(h), Number: s.slots.copies(h).number,
+		Job: s.onWire(now, h),
 	}
-	if o := s.keys.byID[j.ID]; o != nil {
+	if o := s.keys.byID[j.id]; o != nil {
 		c.Key, c.KeyLeft = o.key, timeLeft(now, o.until)
 	}
 	return c
 }
 
-// onWire returns the job as messages have it, without the rest of a delay.
+// onWire returns a job as messages have it, without the rest of a delay.
+func (s *jobTable) onWire(now int64, h uint32) wire.Job {
+	job := s.jobView(h).onWire(now)
+	if job.Pushed != 0 {
+		job.Tail = uint8(s.queues[s.slots.get(h).queue].list.tail)
+	}
+	return job
+}
+
+// onWire is jobTable.onWire for a job without its queue.
 func (j *Job) onWire(now int64) wire.Job {
 	return wire.Job{
 		Queue: j.Queue, Body: j.Body, Created: j.Created, Pushed: j.pushed(), TTLLeft: max(1, j.Expires-now), Delay: j.Delay,
@@ -237,6 +246,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	expires := min(now+job.TTLLeft, maxTime-1)
 	if job.Pushed != 0 {
 		expires = foreverFrom(job.Pushed)
+		s.learnTail(q, Side(job.Tail))
 	}
 	h, j := s.slots.alloc()
 	*j = slot{

@@ -406,6 +406,9 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 				c.flags = c.flags&^flagUnclaimed | flagMayBeLeased
 			}
 		})
+		if a.kind == locationLeased {
+			s.logState(h, false, fx)
+		}
 		s.strandIfGone(now, h)
 	}
 	if j.retry == 0 || until <= now || stale {
@@ -413,8 +416,8 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	}
 	c.observe(a.Number)
 	c.flags &^= flagUnlocated | flagWasQueued
-	// After a restart, this node must not claim a lease again, or take the job for one that is still delayed.
-	mustLog := c.leasedAt(Self) || j.flags&flagQueuedOnce == 0
+	// After a restart, this node must know whether a consumer has the job and whose it is, and that it is not delayed any more.
+	mustLog := a.kind == locationLeased || c.mayBeLeased(j) || j.flags&flagQueuedOnce == 0
 	notBefore := int64(0)
 	if c.asked == deferred && !a.firstHand() {
 		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before

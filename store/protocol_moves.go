@@ -135,7 +135,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
 		return
 	}
-	job := to.jobView(newH).onWire(now)
+	job := to.onWire(now, newH)
 	job.Body, job.Delay = nil, 0
 	to.addHolders(newH, m.To, fx)
 	to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them

@@ -102,6 +102,10 @@ func TestFrozenNodeDeliversNothingThatWasTakenOver(t *testing.T) {
 	got, err := m.Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &LogPos{}, func(*Job) bool { return true })
 	require.NoError(t, err)
 	require.Zero(t, got)
-	c.run(time.Second)
+	for range 60 {
+		c.run(100 * time.Millisecond)
+		total, _, _ := m.ClusterStats().Queue([]byte("q"))
+		require.EqualValues(t, 100, total.Queued)
+	}
 	require.Equal(t, 100, c.queued())
 }

@@ -121,21 +121,22 @@ func (c *Cluster) Share() {
 	if now < c.nextAt {
 		return
 	}
+	stoodStill := c.nextAt != 0 && now-c.nextAt > settleTime // the peers may have left this node out meanwhile
 	c.nextAt = now + min(max(interval, c.node.NumQueues()/queuesPerMs), intervalMax)
 	self, peers := c.node.Members()
-	changed := c.setMembers(now, self, peers)
+	changed := c.setMembers(now, self, peers, stoodStill)
 	if changed {
 		c.node.SetCountingPeers(peers)
 	}
 	c.exchange(now, changed)
 }
 
-// setMembers notes which nodes take part, and reports whether that has changed.
-func (c *Cluster) setMembers(now int64, self Member, peers []Member) (changed bool) {
+// setMembers notes which nodes take part, and reports whether that has changed. With anew, it counts as changed.
+func (c *Cluster) setMembers(now int64, self Member, peers []Member, anew bool) (changed bool) {
 	slices.SortFunc(peers, func(a, b Member) int { return compareIDs(a.ID, b.ID) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.view > 0 && self == c.self && slices.Equal(peers, c.peers) {
+	if !anew && c.view > 0 && self == c.self && slices.Equal(peers, c.peers) {
 		return false
 	}
 	c.self, c.peers, c.collectors = self, peers, nil
@@ -146,7 +147,7 @@ func (c *Cluster) setMembers(now int64, self Member, peers []Member) (changed bo
 	}
 	slices.SortFunc(c.collectors, compareIDs)
 	c.view++
-	if now-c.viewAt > 2*settleTime { // so that a flapping node does not silence the collectors
+	if anew || now-c.viewAt > 2*settleTime { // so that a flapping node does not silence the collectors
 		c.viewAt = now
 	}
 	return true

@@ -16,10 +16,14 @@ type Job struct {
 	Delay     uint32 // seconds
 	Retry     uint32 // seconds; 0: at most once
 	Repl      uint16
+	Tail      uint8 // of an element: the end of its list that is delivered last, 1 for left and 2 for right; 0: not known
 }
 
+// jobTail has the flags of a packet that hold Job.Tail.
+const jobTail = 1<<2 - 1
+
 func (j *Job) packAs(kind Kind, id jobid.ID, holders nodeset.Set) packet {
-	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed}
+	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed, flags: j.Tail & jobTail}
 }
 
 // Counts has the counters of a job that GETJOB WITHCOUNTERS shows.
@@ -43,7 +47,7 @@ const copyLeased = 1 << 3
 func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
-	p.flags = bit(c.Leased, copyLeased)
+	p.flags |= bit(c.Leased, copyLeased)
 	return p
 }
 

@@ -69,6 +69,7 @@ func examples() []Message {
 		&Renew{ID: id, Request: 39, Token: 40}, &Renewed{ID: id, Request: 39, Retry: 21, NoJob: true}, &Renewed{ID: id, TooLate: true},
 		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
 		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
+		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
 	}
 }
 

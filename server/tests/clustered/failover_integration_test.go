@@ -50,3 +50,21 @@ func TestBacklogOfFailedNode(t *testing.T) {
 		})
 	}
 }
+
+// The node of a consumer is killed, and then the only other holder. Its log knows of the lease.
+func TestLeaseOutlastsRestartOfOtherHolder(t *testing.T) {
+	t.Parallel()
+	list := startProcesses(t, 2, "--appendonly", "yes")
+	s := dialAll(t, list)
+	s.c[0].Job("q", "leased", "REPLICATE", "2")
+	s.c[0].Do("GETJOB", "WITHTOKEN", "FROM", "q")
+	s.c[0].Job("q", "waits", "REPLICATE", "2") // its copy comes after the announcement of the lease
+	s.c[0].Job("q", "waits too", "REPLICATE", "2")
+	require.Equal(t, "+OK\r\n", s.c[1].Do("CLUSTER", "SAVECONFIG"))
+	list[1].Kill(t)
+	list[0].Kill(t)
+	c := restartProcess(t, list[1], "--appendonly", "yes").Dial(t)
+	require.Equal(t, "waits", getOne(t, c, "q").body)
+	require.Equal(t, "waits too", getOne(t, c, "q").body)
+	getNone(t, c, "q")
+}
