@@ -371,12 +371,14 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	switch c := s.slots.copies(h); {
 	case c == nil:
 	case c.flags&flagSpreading != 0:
-		if !m.Asked || len(s.view.Zones) == 0 { // a zone that has come back empty answers many questions, but takes copies
+		if !m.Asked || len(s.view.Zones) == 0 && !s.view.Ending { // a zone that has come back empty answers many questions, but takes copies
 			s.noteRefusal(now, from)
 		}
 		s.copyRefused(now, h, fx)
 	case s.view.Ending && c.flags&flagDraining != 0:
-		s.noteRefusal(now, from)
+		if !m.Asked { // a refusal lasts until the end, and the node that was only asked may be the last one that stays
+			s.noteRefusal(now, from)
+		}
 		s.reschedule(h, func() { c.flags, c.actAt = c.flags&^flagDraining, 0 }) // the next round asks another node
 	}
 }
