@@ -380,3 +380,25 @@ func TestRetireTellsOfDeaths(t *testing.T) {
 	m.pass(20_000)
 	require.Empty(t, b.fetch("q", 1))
 }
+
+// While a node stops, the only one that stays says that it has no copy of a job, because it was asked. It still gets all jobs.
+func TestAnswerWhileStoppingIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	first, _ := n.add(m.spec("q", "first", 1, 1, 300))
+	second, _ := n.add(m.spec("q", "second", 1, 1, 300))
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	m.updateViews()
+	n.apply(func(s *Shard) {
+		s.sendCheck(s.index.Find(&first), SetOf(1), &n.fx)
+		s.drainJob(m.now, s.index.Find(&first), &n.fx)
+	})
+	for range 5 {
+		m.pass(10)
+		n.apply(func(s *Shard) { s.Retire(m.now, 0, 99, false, false, &n.fx) })
+	}
+	m.pass(10)
+	require.Equal(t, []string{"", "queued"}, m.states(first))
+	require.Equal(t, []string{"", "queued"}, m.states(second))
+}
