@@ -219,7 +219,7 @@ func TestSecondQueueMovesOn(t *testing.T) {
 	n.apply(func(s *Shard) {
 		there := wire.Location{ID: id, Node: 1, Number: 5, Left: 10_000, Counts: wire.Counts{Redeliveries: 1}}
 		_ = s.Receive(m.now, 1, wire.Wrap(&wire.Queued{Location: there}), &n.fx)
-		_ = s.Receive(m.now, 2, wire.Wrap(&wire.Enqueue{ID: id}), &n.fx)
+		_ = s.Receive(m.now, 2, wire.Wrap(&wire.Enqueue{ID: id, Number: 5}), &n.fx)
 	})
 	m.pass(10)
 	require.Equal(t, []string{"active", "active", "queued"}, m.states(id))

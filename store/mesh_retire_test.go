@@ -402,3 +402,29 @@ func TestAnswerWhileStoppingIsNoRefusal(t *testing.T) {
 	require.Equal(t, []string{"", "queued"}, m.states(first))
 	require.Equal(t, []string{"", "queued"}, m.states(second))
 }
+
+// A node that stops leaves a job to another holder (ENQUEUE), and has not heard that a third one has queued it meanwhile.
+// The job stays at the third node, or with its consumer.
+func TestOutdatedEnqueueIsIgnored(t *testing.T) {
+	t.Parallel()
+	for _, delayLeft := range []int64{0, 600} {
+		for _, delivered := range []bool{false, true} {
+			m := newMesh(t, 3)
+			b, c := m.nodes[1], m.nodes[2]
+			id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 5))
+			m.pass(50)
+			outdated := m.nodes[0].s.enqueueMessage(m.nodes[0].s.index.Find(&id), delayLeft)
+			m.moveJob("q", 0, 2)
+			m.pass(200)
+			if delivered {
+				require.Equal(t, []string{"b"}, c.fetch("q", 1))
+				m.pass(200)
+			}
+			b.apply(func(s *Shard) { require.NoError(t, s.Receive(m.now, b.numberOf(0), wire.Wrap(outdated), &b.fx)) })
+			m.pass(delayLeft)
+			require.Empty(t, b.fetch("q", 1), "delay %d, delivered %t", delayLeft, delivered)
+			m.pass(7000)
+			require.Equal(t, 1, m.countInState(id, "queued"), "%v", m.states(id))
+		}
+	}
+}

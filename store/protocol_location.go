@@ -62,8 +62,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		s.learnHolders(h, from, SetOf(from), fx)
 	}
 	c := s.slots.copies(h)
-	abandoned := c.location == locationQueued && s.isGone(c.node)
-	atThirdNode := c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
+	atThirdNode := s.atThirdNode(now, c, from)
 	switch {
 	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
 		c.observe(m.Number)
@@ -94,6 +93,12 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 			s.deferTo(now, h, from)
 		}
 	}
+}
+
+// atThirdNode reports whether a job is known to be at a node other than this one and from.
+func (s *protocol) atThirdNode(now int64, c *copies, from uint16) bool {
+	abandoned := c.location == locationQueued && s.isGone(c.node)
+	return c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
 }
 
 // delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so.
@@ -452,6 +457,7 @@ func (s *protocol) enqueueMessage(h uint32, delay int64) *wire.Enqueue {
 // onEnqueue queues a job that another node leaves to this one, after its delay.
 //
 // Invariant: it never queues an at-most-once job that this node has delivered, or a job that a consumer here has.
+// Nor does it queue a job that a third node has announced with a higher number than the sender knew.
 func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effects) {
 	h := s.index.Find(&m.ID)
 	if h == 0 || !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
@@ -463,6 +469,8 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		return
 	case j.retry > 0 && paused:
 		return // it is queued when its time is up
+	case j.retry > 0 && c != nil && s.atThirdNode(now, c, from) && later(c.number, m.Number):
+		return
 	case c != nil && c.flags&flagMoved != 0:
 		s.takeBack(h, j, c)
 	case j.retry == 0 && j.flags&flagDelivered != 0:
