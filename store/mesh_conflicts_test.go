@@ -315,3 +315,25 @@ func TestLaterOfTwoLeasesCounts(t *testing.T) {
 	m.pass(2000)
 	require.Equal(t, []string{"queued", "down"}, m.states(id))
 }
+
+// A lease ends while the queue is paused in at all holders. They do not keep asking each other: a holder whose pause ends
+// would give way until its patience is used up, and might then queue the job together with the next one.
+func TestPausedHoldersDoNotKeepAsking(t *testing.T) {
+	t.Parallel()
+	for first := range 3 {
+		m := newMesh(t, 3)
+		id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 1))
+		m.pass(10)
+		require.Len(t, m.nodes[0].fetch("q", 1), 1)
+		m.pauseAt(0, "q", PauseIn)
+		m.pass(6000)
+		clear(m.sent)
+		m.pass(5000)
+		require.Zero(t, m.sent[wire.KindWillQueue])
+		require.Zero(t, m.countInState(id, "queued"))
+		n := m.nodes[first]
+		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), 0, false, &n.fx)) })
+		m.pass(1500)
+		require.Equal(t, "queued", m.states(id)[first])
+	}
+}

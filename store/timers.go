@@ -67,7 +67,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		s.reschedule(h, func() { c.asked = resting })
 		return
 	}
-	if c != nil && c.asked < askedAll && c.askTime(j.qtime) <= now && !planted.Is(planted.ForgetWillQueue) {
+	if c != nil && c.asked < askedAll && c.askTime(j.qtime) <= now && !s.asksInVain(h, c) && !planted.Is(planted.ForgetWillQueue) {
 		s.askHolders(now, h, c, fx)
 		return
 	}
@@ -92,6 +92,12 @@ func (s *Shard) settleHolders(now int64, h uint32, c *copies, fx *Effects) {
 	if j := s.slots.get(h); j.retry > 0 {
 		s.send(s.others(h), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	}
+}
+
+// asksInVain reports whether a pause keeps this node from queueing a job, and it has no location to confirm. Other holders
+// would give way to its questions until they have no deferrals left, and then not when it matters.
+func (s *Shard) asksInVain(h uint32, c *copies) bool {
+	return c.location == locationUnknown && c.flags&flagsOfStandby == 0 && s.isHeldByPause(h)
 }
 
 // waitForPause lets a job wait for another retry time, because its queue is paused in.
