@@ -206,7 +206,11 @@ func (c *caller) wait(ctx context.Context) error {
 	if c.clientLeft() {
 		return errHungUp
 	}
-	if c.s.Settle() {
+	if c.s.Waits() || c.s.Owes() {
+		c.s.Waiting.Add(&c.client)
+		defer c.s.Waiting.Remove(&c.client)
+	}
+	if c.s.Settle() || !c.s.Busy() && !c.s.Halt() {
 		return nil
 	}
 	var after <-chan time.Time
@@ -218,10 +222,6 @@ func (c *caller) wait(ctx context.Context) error {
 	quit := c.s.Ending().Done()
 	if c.s.Stopped() {
 		quit = nil
-	}
-	if c.s.Waits() || c.s.WaitsForCopies() {
-		c.s.Waiting.Add(&c.client)
-		defer c.s.Waiting.Remove(&c.client)
 	}
 	if c.s.Waits() && c.s.RightsLost() {
 		return httpapi.Fault(session.ErrRightsLost)

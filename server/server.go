@@ -27,7 +27,8 @@ type Server struct {
 
 	listeners []net.Listener
 	conns     sync.WaitGroup // connections and HTTP requests
-	refusing  chan struct{}  // has an element for each TLS client that is being refused
+	guests    guests
+	refusing  chan struct{} // has an element for each TLS client that is being refused
 
 	http          *http.Server // this and the next five fields are for HTTP; nil if there is no HTTP side
 	httpListeners []net.Listener
@@ -73,14 +74,16 @@ func New(o Options) (*Server, error) {
 	if err := Check(cfg); err != nil {
 		return nil, err
 	}
+	s := &Server{loaded: o.Loaded, ready: o.Ready, refusing: make(chan struct{}, refusalsMax), loadingWait: loadingWaitMax}
+	s.guests.quit = make(chan struct{})
 	b, err := broker.New(broker.Options{
 		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
-		ScheduledJob: command.ScheduledJob,
+		ScheduledJob: command.ScheduledJob, OnGuest: s.acceptGuest,
 	})
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Broker: b, loaded: o.Loaded, ready: o.Ready, refusing: make(chan struct{}, refusalsMax), loadingWait: loadingWaitMax}
+	s.Broker = b
 	if s.commands, err = command.New(cfg.RenameCommand); err == nil {
 		if cfg, err = b.SkipRepeatedEnqueue(cfg); err == nil {
 			err = s.open(cfg)
@@ -119,6 +122,7 @@ func (s *Server) open(cfg *config.Config) error {
 // Close releases everything that New opened. After an error, the end of the append-only file may not be on disk.
 func (s *Server) Close() (err error) {
 	s.closeHTTP()
+	s.endGuests()
 	for _, l := range s.listeners {
 		_ = l.Close()
 	}
@@ -128,6 +132,7 @@ func (s *Server) Close() (err error) {
 	if s.Node != nil {
 		err = s.Node.Close()
 	}
+	s.guests.running.Wait()
 	if err := s.Identity.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
 		s.Log.Warn("releasing the identity failed", "error", err)
 	}
@@ -153,7 +158,7 @@ const loadingWaitMax = 10 * time.Second
 // When ctx ends, Run stops in these steps:
 //
 //  1. It serves clients for another shutdown-delay.
-//  2. It accepts no more clients, and executes what it has received.
+//  2. It leaves the lead to another node, accepts no more clients, and executes what it has received.
 //  3. It closes the connections. After shutdown-timeout it does not wait for their last replies.
 //  4. Other nodes take over its jobs.
 //  5. It closes the server.

@@ -22,6 +22,7 @@ func (s *Server) waitForStop(ctx context.Context) error {
 		return nil
 	}
 	s.delaying.Store(true)
+	s.Node.BeginResigning()
 	s.Log.Info("told to stop; clients are served and accepted until shutdown-delay is over", "delay", delay)
 	select {
 	case <-time.After(delay):
@@ -112,9 +113,11 @@ func (s *Server) beginRequest() bool {
 const handOverMin = time.Second
 
 func (s *Server) stop() error {
-	s.beginStop()
 	maxWait := time.Duration(s.Config.Get().ShutdownTimeout) * time.Second
 	until := time.Now().Add(maxWait)
+	s.resign(until)
+	s.beginStop()
+	maxWait = max(time.Until(until), min(maxWait, handOverMin))
 	s.WaitTasks()
 	s.Clients.WakeAll()
 	closed := make(chan struct{})
@@ -140,6 +143,13 @@ func (s *Server) stop() error {
 		s.handOver(max(time.Until(until), handOverMin))
 	}
 	return s.Close()
+}
+
+// resign leaves the lists to another node, if this one leads.
+func (s *Server) resign(until time.Time) {
+	ctx, cancel := context.WithDeadline(context.Background(), until)
+	defer cancel()
+	s.Node.Resign(ctx)
 }
 
 // handOver hands the jobs of this node over to other nodes.

@@ -77,6 +77,8 @@ func (s *jobTable) toNodeTime(h uint32) {
 		return
 	}
 	j := s.slots.get(h)
+	s.countElement(s.queues[j.queue], j, -1)
+	defer s.countElement(s.queues[j.queue], j, 1)
 	s.reschedule(h, func() {
 		j.ctime = max(0, j.ctime+s.shift*1e6)
 		j.etime = min(max(1, j.etime+s.shift), maxTime-1)

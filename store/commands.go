@@ -47,9 +47,15 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 			return nil, false, err
 		}
 	}
+	if q.list.expiry != nil {
+		s.beginAnew(now, q, fx)
+	}
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, spec)
-	if spec.Side != 0 {
+	switch {
+	case spec.place != nil:
+		spec.place(j)
+	case spec.Side != 0:
 		s.placePush(now, q, j, spec.Side, fx)
 	}
 	if spec.Attributes != nil {
@@ -95,7 +101,7 @@ func (s *Shard) GiveUp(now int64, id *ID, fx *Effects) (confirmed int, silent Se
 
 // Fetch delivers up to n jobs of a queue to yield, until yield returns false. It makes the queue live.
 func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yield func(*Job) bool) (int, error) {
-	if how.Side != 0 && s.view.Linked.Empty() && s.lookup(name) == nil {
+	if how.Side != 0 && (s.view.Linked.Empty() || s.view.Role != Unled) && s.lookup(name) == nil {
 		return 0, nil // programs look into many lists that do not exist
 	}
 	if !s.mayName(name) {
@@ -254,6 +260,16 @@ func (s *Shard) Return(now int64, id *ID, lease int64, turn uint8, fx *Effects) 
 		s.reschedule(h, func() { j.flags &^= flagEvictable | flagDelivered })
 	}
 	return s.enqueue(now, h, j, byReturn, fx)
+}
+
+// GiveBack is Return for a delivery that may be that of an earlier leader.
+func (s *Shard) GiveBack(now int64, id *ID, lease int64, turn uint8, fx *Effects) {
+	if s.Return(now, id, lease, turn, fx) {
+		return
+	}
+	if h := s.index.Find(id); h != 0 && s.isStandby(h) && s.slots.copies(h).mayBeLeased(s.slots.get(h)) {
+		s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
+	}
 }
 
 // Dequeue takes a job out of its queue without delivering it. An at-least-once job comes back after its retry time.

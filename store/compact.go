@@ -92,7 +92,7 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 	for ; n > 0 && pos-queuePositions < int64(len(s.queues)); n-- {
 		if q := s.queues[pos-queuePositions]; q != nil {
 			paused, listed := q.pause != 0 && q.recordedIn < below, q.list.tail != 0 && q.list.recordedIn < below
-			if listed && (!q.live || q.jobs.Len() < 2) {
+			if listed && q.refs < 2 {
 				s.noteListRecord(q, 0)
 				listed = false
 			}
@@ -104,6 +104,9 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 			}
 			if listed {
 				s.logList(q, fx)
+			}
+			if !s.rewriteExpiry(q, below, fits, fx) {
+				return pos, need
 			}
 		}
 		pos++

@@ -96,7 +96,7 @@ func (s *jobTable) leave(q *queue, t *Ticket) {
 // each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served.
 func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 	if fx.Postpone && !planted.Is(planted.EarlyServe) {
-		if q.waiters.first != nil || len(s.demand) > 0 {
+		if q.waiters.first != nil || len(s.demand) > 0 || s.view.Role == Follower {
 			q.unserved, fx.Unserved = true, append(fx.Unserved, q.name)
 		}
 		return
@@ -113,7 +113,10 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 			s.deliver(now, q, t.how, t.waiter, fx)
 		}
 	}
-	if len(s.demand) > 0 && q.live {
+	switch {
+	case s.view.Role == Follower && s.hasStrays(q):
+		s.passToLeader(now, q, fx)
+	case len(s.demand) > 0 && q.live:
 		s.serveDemand(now, q, fx)
 	}
 }
@@ -137,6 +140,7 @@ func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effect
 func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	h := s.takeNext(q, how.Side, fx)
 	j := s.slots.get(h)
+	s.noteChange(q, j)
 	if how.Tries && s.slots.attributes(h) == nil {
 		s.addAttributes(h).tries = j.nacks // of the earlier failures, only these are known
 	}
@@ -169,9 +173,10 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 		s.logState(h, j.retry == 0, fx)
 	}
 	token := s.newToken(now, &j.id, how.Token, fx)
-	if j.retry > 0 && s.slots.copies(h) != nil && token != 0 {
+	switch {
+	case j.retry > 0 && s.slots.copies(h) != nil && token != 0:
 		s.sendLeased(now, h, s.others(h), false, fx)
-	} else {
+	case how.Side == 0: // after a crash, a pop that is not acknowledged is undone
 		s.announceSoon(now, h)
 	}
 	view := s.jobView(h)

@@ -44,6 +44,8 @@ type Spec struct {
 
 	External bool  // this node keeps no copy: it only looks for nodes that do
 	Adder    Adder // is told when Sync nodes hold the job, if Add reports that it waits; may be nil
+
+	place func(*slot) // gives the job its position in a list, instead of Side
 }
 
 // Job is a view of a job. Its memory belongs to the store and is valid only during the call that passed it.

@@ -1,9 +1,12 @@
 package store
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/line"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Clients of Redis use a queue as a list: they push to one of its ends and pop from either. One end is the tail: who
@@ -62,13 +65,25 @@ func (j *Job) pushed() int64 {
 	return 0
 }
 
+// isElement reports whether a job was pushed to a list. Version 0.2 sends its copies with a TTL that is a little shorter.
+func (j *slot) isElement() bool { return livesForever(j.ctime, j.etime) }
+
+func livesForever(created, expires int64) bool { return expires-created/1e6 > (Forever-86_400)*1000 }
+
 // list says how clients use a queue as a list.
 type list struct {
-	tail       Side   // 0: nobody has said
-	pushed     Side   // where the latest job was pushed to
-	stack      bool   // consumers take the jobs that were added last
-	front      int64  // creation time of the latest job that was pushed in front; 0: none since the queue was empty
-	recordedIn uint32 // the log segment that says where the tail is, or a later one; 0: none
+	tail       Side    // 0: nobody has said
+	pushed     Side    // where the latest job was pushed to
+	stack      bool    // consumers take the jobs that were added last
+	stray      bool    // the queue is in protocol.strays
+	recordedIn uint32  // the log segment that says where the tail is, or a later one; 0: none
+	front      int64   // creation time of the latest job that was pushed in front; 0: none since the queue was empty
+	newest     int64   // when the latest job was added whose copy has said where the tail is, in milliseconds
+	elements   int     // jobs that are elements, in whatever state
+	offeredIn  uint64  // the round in which the leader was last told about the list
+	mark       mark    // see protocol_leader.go
+	expiry     *expiry // nil if nobody has set one
+	version    version
 }
 
 // placePush says where a new job belongs that is pushed to side. The first push to an empty queue decides where its
@@ -86,9 +101,30 @@ func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 	}
 	s.recordList(q, fx)
 	if side == l.tail {
+		s.placeLast(q.jobs.usual, j)
+	} else {
+		s.placeFirst(q, q.jobs.usual, j)
+	}
+}
+
+// placeLast puts a new job behind those of a line. An earlier leader may have had a clock that is ahead.
+func (s *jobTable) placeLast(jobs *line.Line, j *slot) {
+	if s.newest < j.ctime {
 		return
 	}
-	if h, ok := q.jobs.usual.Min(); ok && (l.front == 0 || s.slots.get(h).ctime < l.front) {
+	if h, ok := jobs.GetAt(jobs.Len() - 1); ok && s.slots.get(h).ctime >= j.ctime {
+		element := j.isElement()
+		if j.ctime = s.slots.get(h).ctime + 1; element {
+			j.etime = foreverFrom(j.ctime / 1e6)
+		}
+		s.newest = max(s.newest, j.ctime)
+	}
+}
+
+// placeFirst puts a new job in front of those of a line, and of those that were popped from there and may return.
+func (s *jobTable) placeFirst(q *queue, jobs *line.Line, j *slot) {
+	l := &q.list
+	if h, ok := jobs.Min(); ok && (l.front == 0 || s.slots.get(h).ctime < l.front) {
 		l.front = s.slots.get(h).ctime
 	}
 	if l.front > 0 {
@@ -97,12 +133,22 @@ func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 	}
 }
 
-// learnTail is called with a copy of an element. If this node takes the list over, it must have the same direction. A list
-// that has elements here, or a note in the log, keeps its own.
-func (s *jobTable) learnTail(q *queue, tail Side) {
-	inUse := q.live && q.jobs.Len() > 0 || s.inLog(q.list.recordedIn)
-	if (tail == Left || tail == Right) && (q.list.tail == 0 || !inUse) {
-		q.list.tail = tail
+// learnList is called with each copy that this node takes. If it takes the list over, that must have the same direction
+// and expiry time. The latest job knows best, but a list that has jobs here keeps its direction.
+func (s *jobTable) learnList(q *queue, job *wire.Job, fx *Effects) {
+	l, added := &q.list, max(job.Pushed, job.Created/1e6)
+	if e := l.expiry; e != nil && e.at != 0 && !job.Expiring && added > e.stamp && !s.view.Role.decides() {
+		s.storeExpiry(q, 0, added, fx)
+	}
+	tail := Side(job.Tail)
+	if tail != Left && tail != Right {
+		return
+	}
+	if inUse := q.live && q.jobs.Len() > 0; l.tail == 0 || !inUse && added >= l.newest {
+		s.setTail(q, tail, fx)
+	}
+	if l.newest = max(l.newest, added); q.refs > 1 {
+		s.recordList(q, fx)
 	}
 }
 
@@ -192,6 +238,44 @@ func (s *jobTable) List(name []byte, side Side, from, n int, yield func(*Job) bo
 	return s.Peek(name, from, n, q != nil && q.last(side), yield)
 }
 
+// Find looks for a body in up to n jobs of a list, from position from on, counted from side. It calls found with the
+// position of each, until that returns false. It returns where to go on, or -1.
+func (s *jobTable) Find(name, body []byte, side Side, from, n int, found func(at int) bool) (next int) {
+	q := s.lookup(name)
+	if q == nil || !q.live {
+		return -1
+	}
+	length, step := q.jobs.Len(), 1
+	for end := min(from+n, length); from < end; {
+		at := from
+		if q.last(side) {
+			at, step = length-1-from, -1
+		}
+		for jobs, i := q.jobs.Around(at); i >= 0 && i < len(jobs) && from < end; i, from = i+step, from+1 {
+			if j := s.slots.get(jobs[i]); int(j.bodyLen) == len(body) && bytes.Equal(s.bodyOf(j), body) && !found(from) {
+				return -1
+			}
+		}
+	}
+	if from >= length {
+		return -1
+	}
+	return from
+}
+
+// bodyOf returns the body of a job.
+func (s *jobTable) bodyOf(j *slot) []byte {
+	return s.arena.Get(j.body, j.chunk())[j.chunk()-int(j.bodyLen):]
+}
+
+// inOrder converts a position in a list, which counts from the given end, to one in the order of delivery.
+func (q *queue) inOrder(side Side, at int) int {
+	if q.last(side) {
+		return q.jobs.Len() - 1 - at
+	}
+	return at
+}
+
 // last reports whether the jobs at that end of a list are delivered last.
 func (q *queue) last(side Side) bool { return side == q.list.tail || q.list.tail == 0 && side == Right }
 
@@ -199,10 +283,7 @@ func (q *queue) last(side Side) bool { return side == q.list.tail || q.list.tail
 // many jobs the command deletes. Only a very large one is paced: a steady stream of small ones must not fall behind.
 func (s *Shard) Remove(now int64, name []byte, side Side, at, total int, fx *Effects) {
 	q := s.lookup(name)
-	if q.last(side) {
-		at = q.jobs.Len() - 1 - at
-	}
-	h, _ := q.jobs.GetAt(at)
+	h, _ := q.jobs.GetAt(q.inOrder(side, at))
 	if total > paceBurst {
 		s.purgeJob(now, h, q, fx)
 		return
@@ -273,8 +354,7 @@ func (s *jobTable) replayList(r *record) {
 // settleLists applies what the log says about lists with several jobs.
 func (s *jobTable) settleLists() {
 	for name, l := range s.loadedLists {
-		if s.Len([]byte(name)) > 1 {
-			q := s.names[name]
+		if q := s.names[name]; q != nil && q.refs > 1 {
 			q.list.tail = l.tail
 			s.noteListRecord(q, l.segment)
 		}

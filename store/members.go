@@ -62,6 +62,7 @@ func (s *Shard) NewLink(from uint16) {
 // were idle for longer than limit milliseconds.
 func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
 	s.expireEntries(now)
+	s.marks.expire(now)
 	for range min(n, len(s.queues)) {
 		s.sweepAt++
 		if s.sweepAt >= len(s.queues) {
@@ -71,6 +72,7 @@ func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
 		if q == nil {
 			continue
 		}
+		s.sweepList(now, q)
 		if s.endRequest(now, q, fx); q.idle(now, limit) {
 			s.dropIdle(q)
 		}

@@ -20,6 +20,7 @@ const (
 	noteToken    = 4 // id 24 | token 8, see tokens.go
 	noteKey      = 5 // see logKey
 	noteSchedule = 6 // see settings.Schedule
+	noteExpiry   = 7 // see logExpiry
 
 	noteHead = stateSize + 4 + 1
 )

@@ -107,16 +107,27 @@ func (o *order) PopMax() (uint32, bool) {
 
 // GetAt returns the i-th job.
 func (o *order) GetAt(i int) (uint32, bool) {
-	if o.special == nil {
-		return o.usual.GetAt(i)
+	jobs, at := o.lineAt(i)
+	return jobs.GetAt(at)
+}
+
+// Around is line.Line.Around.
+func (o *order) Around(i int) (jobs []uint32, at int) {
+	l, at := o.lineAt(i)
+	return l.Around(at)
+}
+
+// lineAt returns the line that has the i-th job, and its position there.
+func (o *order) lineAt(i int) (*line.Line, int) {
+	switch {
+	case o.special == nil:
+		return o.usual, i
+	case i < o.urgent.Len():
+		return o.urgent, i
+	case i < o.urgent.Len()+o.usual.Len():
+		return o.usual, i - o.urgent.Len()
 	}
-	for _, t := range [...]*line.Line{o.urgent, o.usual, o.late} {
-		if i < t.Len() {
-			return t.GetAt(i)
-		}
-		i -= t.Len()
-	}
-	return 0, false
+	return o.late, i - o.urgent.Len() - o.usual.Len()
 }
 
 // Oldest returns the job that was created first.

@@ -32,6 +32,8 @@ import (
 //	protocol_acks.go      ACKJOB: all holders forget the job
 //	protocol_watch.go     WAITJOB: somebody waits for the end of a job
 //	protocol_moves.go     LMOVE: all holders give the job another queue and id
+//	protocol_leader.go    the jobs of a list are queued at the leader
+//	protocol_gather.go    the leader collects the elements of all lists
 //	protocol_orphans.go   ACKJOB for a job that this node does not know
 //	protocol_demand.go    jobs for consumers of other nodes
 //	protocol_fairness.go  priority and age across nodes
@@ -43,7 +45,6 @@ import (
 //	protocol_kept_keys.go the keys of finished jobs outlast restarts
 type protocol struct {
 	jobTable
-	view          *View             // what is known of the other nodes
 	adders        map[uint32]Adder  // producers that wait for copies, by job
 	copiesMissing bool              // some jobs have too few copies, and no node could take one; see Resume
 	orphanAcks    map[ID]*orphanAck // acknowledgements of unknown jobs
@@ -63,7 +64,9 @@ type protocol struct {
 	watches       watches
 	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
 	catchUp       catchUp
-	expiry        expiry
+	expiry        entryExpiry
+	strays        []*queue // queues whose jobs must go to the leader
+	passAt        int64    // the leader has refused a job, and gets none before this time
 }
 
 func (s *protocol) init(now int64) {
@@ -71,6 +74,7 @@ func (s *protocol) init(now int64) {
 	s.adders, s.copiesMissing = map[uint32]Adder{}, false
 	s.orphanAcks, s.orphanNext = map[ID]*orphanAck{}, maxTime
 	s.claims, s.fairness = newClaims(), fairness{}
+	s.strays = nil
 	s.news, s.takeover, s.patrolAt = news{}, takeover{}, 0
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }

@@ -23,12 +23,7 @@ func collectPause(tries uint8) int64 { return min(collectMax, int64(collectFirst
 
 // acknowledge makes a job an acknowledged one, and begins to tell the other holders.
 func (s *protocol) acknowledge(now int64, h uint32, j *slot, fx *Effects) {
-	s.acknowledgeMoved(now, h, j, ID{}, fx)
-}
-
-// acknowledgeMoved is acknowledge for a job that was moved to another queue, if there is a successor.
-func (s *protocol) acknowledgeMoved(now int64, h uint32, j *slot, successor ID, fx *Effects) {
-	if s.markAcked(now, h, j, successor, fx) {
+	if s.markAcked(now, h, j, ID{}, fx) {
 		s.collect(now, h, fx)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 // catchUp says how much the nodes with a new link have been sent.
 type catchUp struct {
+	lists     round[int]
 	entries   round[settings.Cursor]
 	locations round[int64]
 	missed    Set // nodes that sent something for which this one had no space; see Missed
@@ -36,10 +37,11 @@ func (r *round[Position]) begin() bool {
 
 func (c *catchUp) add(nodes Set) {
 	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
+	c.lists.next = c.lists.next.Or(nodes)
 }
 
 // pending reports whether something is still to be sent.
-func (c *catchUp) pending() bool { return c.entries.begin() || c.locations.begin() }
+func (c *catchUp) pending() bool { return c.entries.begin() || c.lists.begin() || c.locations.begin() }
 
 // locationStep is how many positions of jobs one CatchUp visits.
 const locationStep = 2048
@@ -49,6 +51,10 @@ const locationStep = 2048
 func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 	if r := &s.catchUp.entries; r.begin() {
 		r.done = s.resendEntries(now, r.to, &r.at, fx)
+	}
+	if r := &s.catchUp.lists; r.begin() {
+		r.at = s.resendExpiries(now, r.to, r.at, fx)
+		r.done = r.at < 0
 	}
 	if r := &s.catchUp.locations; r.begin() {
 		r.at = s.walk(r.at, locationStep, func(h uint32) { s.resendLocation(now, r.to, h, fx) })
@@ -77,8 +83,8 @@ func (s *protocol) sendToken(id ID, to Set, fx *Effects) {
 	s.send(to, &wire.Holders{ID: id, Holders: SetOf(Self)}, fx)
 }
 
-// noteMissed is called when this node has no space for a message that its sender repeats only over a new link.
-func (s *protocol) noteMissed(from uint16) { s.catchUp.missed = s.catchUp.missed.With(from) }
+// NoteMissed is called when this node has no space for a message that its sender repeats only over a new link.
+func (s *protocol) NoteMissed(from uint16) { s.catchUp.missed = s.catchUp.missed.With(from) }
 
 // Missed returns the nodes that sent something for which this one had no space. Call AskAgain a little later.
 func (s *Shard) Missed() Set { return s.catchUp.missed }

@@ -52,7 +52,11 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 		own, wanted = Set{}, wanted+1
 		c.flags |= flagExternal
 	}
-	others := s.pickCopies(now, wanted, own, Set{})
+	var others Set
+	if spec.Side != 0 {
+		others = s.pickSuccessors(wanted)
+	}
+	others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
 	if own.Len()+others.Len() < int(c.sync) { // ask also those that refused a job lately: the producer needs an answer
 		s.refusers = Set{}
 		others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
@@ -108,7 +112,9 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	if planted.Is(planted.LongerTTL) {
 		m.Job.TTLLeft += 60_000
 	}
+	m.ForLeader = j.isElement() && to.Len() == 1 && s.follows(to.At(0))
 	s.send(to, m, fx)
+	s.sendExpiryAfter(now, h, to, fx)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
@@ -126,10 +132,8 @@ func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
 
 // onWire returns a job as messages have it, without the rest of a delay.
 func (s *jobTable) onWire(now int64, h uint32) wire.Job {
-	job := s.jobView(h).onWire(now)
-	if job.Pushed != 0 {
-		job.Tail = uint8(s.queues[s.slots.get(h).queue].list.tail)
-	}
+	job, l := s.jobView(h).onWire(now), &s.queues[s.slots.get(h).queue].list
+	job.Tail, job.Expiring = uint8(l.tail), l.expiresAt() != 0
 	return job
 }
 
@@ -172,7 +176,7 @@ func (j *slot) delayEnd() int64 { return j.qtime - int64(j.retry)*1000 + maxJitt
 func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effects) error {
 	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
 	err := ErrPaused
-	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) {
+	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) || m.ForLeader {
 		err = s.takeCopy(now, from, &m.Copy, fx)
 	}
 	if err != nil {
@@ -246,7 +250,6 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	expires := min(now+job.TTLLeft, maxTime-1)
 	if job.Pushed != 0 {
 		expires = foreverFrom(job.Pushed)
-		s.learnTail(q, Side(job.Tail))
 	}
 	h, j := s.slots.alloc()
 	*j = slot{
@@ -283,6 +286,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 		}
 	}
 	s.insert(h, j, q)
+	s.learnList(q, job, fx)
 	s.noteArrival(&m.ID, fx)
 	if isDead(generationOf(m.Attributes)) && j.retry > 0 {
 		s.markDead(now, h)

@@ -58,7 +58,7 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 			im.patience = min(2*(now-im.needed), patienceMax)
 		}
 	}
-	if s.view.Linked.Empty() || s.view.Leaving || q.pause != 0 {
+	if s.view.Linked.Empty() || s.view.Leaving || q.pause != 0 || s.needsNoRequest(now, q) {
 		return
 	}
 	rate := q.imports.rate(now)
@@ -189,12 +189,15 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 	s.dropDemand(from, demandKey(string(m.Queue)))
 	q := s.lookup(m.Queue)
 	canGive := q != nil && q.live && s.canServe(q) && s.view.Linked.Has(from)
-	if !canGive || m.Polls && q.keepsLast(now) {
+	if !canGive || m.Polls && (q.keepsLast(now) || s.isList(q)) {
 		s.noteDemand(from, m)
 		return
 	}
 	count := int(min(m.Count, importMax))
-	if q.jobs.Len() < 2*count {
+	switch {
+	case s.isList(q):
+		count = 1
+	case q.jobs.Len() < 2*count:
 		count = max(1, q.jobs.Len()/2)
 	}
 	for begun := len(fx.Outbox.Buf); count > 0 && q.jobs.Len() > 0 && len(fx.Outbox.Buf)-begun < importBytes; count-- {
@@ -205,7 +208,8 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *protocol) canServe(q *queue) bool {
-	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending
+	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering)
+	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList
 }
 
 // demandKey returns the key of a queue in protocol.demand. A long name has a short one.
@@ -250,7 +254,7 @@ func (s *protocol) noteDemand(from uint16, m *wire.NeedJobs) {
 	d := s.demand[key]
 	space := len(s.demand) < demandQueuesMax && s.mayGrow(s.usage.Other)
 	if d == nil && !space {
-		s.noteMissed(from)
+		s.NoteMissed(from)
 		return
 	}
 	s.setDemand(key, append(d, need{from, m.Polls}))
@@ -279,7 +283,7 @@ func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 			return
 		}
 		answers := s.view.Linked.Has(n.node) && !s.view.Unheard.Has(n.node)
-		keptHere := n.polls && (own || q.keepsLast(now))
+		keptHere := n.polls && (own || q.keepsLast(now) || s.isList(q))
 		if answers && !keptHere {
 			s.dropDemand(n.node, key)
 			s.handOverFirst(now, q, n.node, fx)

@@ -78,7 +78,7 @@ type consumption struct {
 
 // noteTaken counts a job that a consumer takes from the front of a queue.
 func (s *protocol) noteTaken(q *queue, h uint32) {
-	if s.view.Linked.Empty() {
+	if s.view.Linked.Empty() || s.isList(q) {
 		return
 	}
 	if q.consumption == nil {
@@ -222,7 +222,7 @@ func (s *Shard) GiveEarlier(now int64, hasRoom func(node uint16) bool, fx *Effec
 // nextEarlier returns the job that a request gets next, or 0 if it is served. So many jobs at the front stay here.
 func (s *protocol) nextEarlier(now int64, r *earlierRequest, kept int) uint32 {
 	q := r.queue
-	if r.left == 0 || now > r.until || !q.live || !s.canServe(q) || !s.view.Linked.Has(r.node) {
+	if r.left == 0 || now > r.until || !q.live || !s.canServe(q) || s.isList(q) || !s.view.Linked.Has(r.node) {
 		return 0
 	}
 	if h, ok := q.jobs.GetAt(kept); ok && s.rankOf(h).before(r.horizon) {

@@ -31,7 +31,10 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 		}
 	})
 	s.logStateAndHolders(h, j.retry == 0, fx)
-	s.post(SetOf(to), &wire.YourJob{Copy: s.copyOf(now, h), Handover: c.handovers, Stopping: s.view.Ending}, j.retry == 0, fx)
+	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: c.handovers, Stopping: s.view.Ending}
+	m.ForLeader = s.follows(to) && s.isList(s.queues[j.queue])
+	s.post(SetOf(to), m, j.retry == 0, fx)
+	s.sendExpiryAfter(now, h, SetOf(to), fx)
 	if s.view.Ending && j.retry > 0 {
 		c.flags |= flagHandingOver
 		s.forwardLocation(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
@@ -77,6 +80,9 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 	if s.view.Ending {
 		s.noteRefusal(now, from)
 	}
+	if s.follows(from) && s.isList(s.queues[j.queue]) {
+		s.passAt = now + refusedPause
+	}
 	if moved {
 		s.takeBack(h, j, c)
 	}
@@ -119,6 +125,7 @@ const introduceAfter = 100
 func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
 	q := s.lookup([]byte(m.Job.Queue))
 	switch {
+	case m.ForLeader && s.view.Role.leads():
 	case q != nil && q.pause != 0:
 		return ErrPaused
 	case !m.Stopping && !s.needs(now, q):

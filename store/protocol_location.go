@@ -358,6 +358,7 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 func (s *protocol) resolveConflict(now int64, h uint32, a *announcement, fx *Effects) {
 	switch {
 	case !a.firstHand() && !a.byClient: // it was not passed on at once, so the job may have left that node long ago
+	case a.kind == locationQueued && s.view.Role.leads() && s.isList(s.queues[s.slots.get(h).queue]): // that node will leave it to this one
 	case s.isNewer(h, a):
 		s.takeFromQueue(now, h, s.slots.get(h))
 		s.acceptLocation(now, h, a, true, fx)

@@ -5,10 +5,12 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// LMOVE and RPOPLPUSH take a job out of one queue and put it into another. Since the id of a job says in which shard
-// its queue is, the job gets a new id. The old id counts as acknowledged, but keeps the new one in place of the body.
-// All nodes that hold the job hear of it (MOVED) and give their copy the new id in the same step. So a node has the job
-// in one queue or in the other, never in both. If the node that moves the job is lost, the others tell each other.
+// LMOVE takes a job out of one queue and puts it into another. Since the id of a job says in which shard its queue is,
+// the job gets a new id. The old id counts as acknowledged, but keeps its successor in place of the body. All nodes that
+// hold the job hear of it (MOVED). If the node that moves the job is lost, the others tell each other.
+//
+// Invariant: a holder gives up the old id only in the change that stores its copy under the latest id, or when the job is
+// finished. So it never has the job in both queues, or in none.
 
 // Move says which job moves, and where to.
 type Move struct {
@@ -17,6 +19,7 @@ type Move struct {
 
 	To     []byte
 	ToSide Side
+	Nonce  uint64 // if it is not 0, the new id has it; see ID.Nonce
 	NewID  func(ttl uint32, atMostOnce bool) ID
 	Moved  ID    // the new id, when the job has moved
 	Err    error // why ServeMover did not move it
@@ -29,32 +32,58 @@ func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) 
 	if h == 0 {
 		return false, nil
 	}
-	if q := to.lookup(m.To); q != nil && q.pause&PauseIn != 0 {
+	if to.PauseState(m.To)&PauseIn != 0 {
 		return false, ErrPaused
 	}
-	if to.full() {
-		return false, ErrFull
-	}
-	q, err := to.intern(m.To)
+	q, err := to.target(m.To)
 	if err != nil {
 		return false, err
 	}
+	if q.list.expiry != nil {
+		to.beginAnew(now, q, fx)
+	}
+	look(from.jobView(h))
+	relocate(now, from, to, h, q, m, func(j *slot) { to.placePush(now, q, j, m.ToSide, fx) }, fx)
+	to.serveWaiters(now, q, fx)
+	return true, nil
+}
+
+// target returns the queue to which a job is about to move.
+func (s *jobTable) target(name []byte) (*queue, error) {
+	if s.full() {
+		return nil, ErrFull
+	}
+	return s.intern(name)
+}
+
+// relocate gives a queued job a new id in the queue q. place gives it its position there.
+func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place func(*slot), fx *Effects) {
 	old := from.slots.get(h)
 	from.takeFromQueue(now, h, old)
 	job := *from.jobView(h)
-	look(&job)
-	newH := to.addMoved(now, q, &job, m, fx)
-	if a, c := from.adders[h], to.slots.copies(newH); a != nil && c != nil { // its producer waits for the new copies now
+	newH := to.addMoved(now, q, &job, m, place, fx)
+	m.Moved = to.slots.get(newH).id
+	c := to.slots.copies(newH)
+	if a := from.adders[h]; a != nil && c != nil { // its producer waits for the new copies now
 		delete(from.adders, h)
 		to.adders[newH], c.sync = a, from.slots.copies(h).sync
 	}
 	if planted.Is(planted.HalfMove) {
 		from.setHolders(h, SetOf(Self))
 	}
-	from.acknowledgeMoved(now, h, old, to.slots.get(newH).id, fx)
-	tellAllMoved(now, from, to, fx)
-	to.serveWaiters(now, q, fx)
-	return true, nil
+	switch {
+	case !from.markAcked(now, h, old, m.Moved, fx):
+	case m.Side != 0:
+		from.collect(now, h, fx)
+	default: // one of very many
+		from.collectInTurn(now, h, fx)
+		to.reschedule(newH, func() { c.actAt = from.slots.copies(h).actAt + copiesFirst })
+	}
+	moved := fx.Moved
+	fx.Moved = nil
+	for i := range moved {
+		TellMoved(now, from, to, &moved[i], fx)
+	}
 }
 
 // ServeMover moves a job for a waiter in Effects.Movers, if it is still its turn, and then serves the waiters after it.
@@ -89,14 +118,14 @@ func (s *Shard) toBeMoved(m *Move, fx *Effects) uint32 {
 }
 
 // addMoved queues a job that was in another queue. The nodes that hold it there shall hold it here.
-func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, fx *Effects) uint32 {
-	m.Moved = m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
+func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slot), fx *Effects) uint32 {
+	id := m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
 	h, j := s.slots.alloc()
-	s.fill(now, j, q, &Spec{ID: m.Moved, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
-	if j.etime = job.Expires; job.pushed() != 0 {
+	s.fill(now, j, q, &Spec{ID: id, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
+	if j.etime = job.Expires; livesForever(job.Created, job.Expires) {
 		j.etime = foreverFrom(j.ctime / 1e6)
 	}
-	s.placePush(now, q, j, m.ToSide, fx)
+	place(j)
 	if a := job.Attributes; a != nil {
 		s.setAttributes(h, renewed(a))
 	}
@@ -118,18 +147,34 @@ func renewed(a *Attributes) *Attributes {
 	return &Attributes{Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries}
 }
 
+// Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.
+func (s *jobTable) Successor(id *ID) (next ID, ok bool) {
+	h := s.index.Find(id)
+	if h == 0 || s.slots.get(h).state != Acked || s.slots.get(h).bodyLen == 0 {
+		return next, false
+	}
+	return ID(s.bodyOf(s.slots.get(h))), true
+}
+
+// Redirect replaces the successor of a job by a later one, so that nobody has to follow the same moves again.
+func (s *jobTable) Redirect(id, latest *ID) {
+	if _, ok := s.Successor(id); ok {
+		copy(s.bodyOf(s.slots.get(s.index.Find(id))), latest[:])
+	}
+}
+
 // Moved says that some nodes must hear that a job was moved, and has a new id.
 type Moved struct {
 	Old, New ID
 	To       Set
 }
 
-// TellMoved tells nodes that a job was moved. from has the old id, and to the new one. If the job is done by now, or
-// was moved again, it tells them only that the old id is acknowledged: they must not make a new copy.
+// TellMoved tells nodes that a job was moved. from has the old id, and to the new one, which must be the latest; see
+// Successor. If the job is finished by now, it tells them only that the old id is acknowledged.
 func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
-	if h == 0 || from.slots.get(h).state != Acked {
-		return
+	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
+		return // the timer of the old id repeats the message
 	}
 	if !to.lives(&m.New) {
 		from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
@@ -146,28 +191,19 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 }
 
 // ReceiveMoved is called when a node has moved a job. from has the old id, and to the new one. They may be the same shard.
-//
-// Invariant: the copy gets its new id in the same change that acknowledges the old one.
+// If there is no place for the new id, the old one stays, and the sender repeats the message.
 func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
 	h := from.index.Find(&m.OldID)
-	if h != 0 && to.index.Find(&m.ID) == 0 && !to.full() && from.holdsBody(h) {
+	if h != 0 && to.index.Find(&m.ID) == 0 && from.holdsBody(h) {
 		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(h)
 		if moved.Job.Body = old.Body; old.Attributes != nil {
 			moved.Attributes = renewed(old.Attributes)
 		}
-		_ = to.takeCopy(now, sender, moved, fx) // if there is no place for the queue, the sender makes another copy
+		if to.takeCopy(now, sender, moved, fx) != nil {
+			return
+		}
 	}
 	from.onSetAck(now, sender, &wire.SetAck{ID: m.OldID, Holders: m.Holders}, m.ID, fx)
-	tellAllMoved(now, from, to, fx)
-}
-
-// tellAllMoved calls TellMoved for what a change of both shards has left to do.
-func tellAllMoved(now int64, from, to *Shard, fx *Effects) {
-	moved := fx.Moved
-	fx.Moved = nil
-	for i := range moved {
-		TellMoved(now, from, to, &moved[i], fx)
-	}
 }
 
 // holdsBody reports whether this node holds a copy of a job that is not acknowledged.

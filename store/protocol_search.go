@@ -65,7 +65,7 @@ func (s *protocol) searchJob(now int64, h uint32, fx *Effects) {
 	switch {
 	case !s.isUnlocated(h), c.flags&flagWasQueued == 0:
 		return
-	case s.queues[j.queue].pause&PauseIn != 0, c.until > now:
+	case s.queues[j.queue].pause&PauseIn != 0, c.until > now, s.isGathered(h):
 	default:
 		s.askWhere(h, s.others(h), SetOf(Self), fx)
 	}

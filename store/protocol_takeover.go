@@ -100,7 +100,7 @@ func (s *jobTable) knowsWhere(h uint32, c *copies) bool {
 func (s *Shard) FindStranded(now, pos int64, n int, restarted Set) int64 {
 	present := s.view.Known.Minus(s.view.Gone).Minus(restarted)
 	return s.walk(pos, n, func(h uint32) {
-		if !s.isStandby(h) {
+		if !s.isStandby(h) || s.isGathered(h) {
 			return
 		}
 		switch c := s.slots.copies(h); {

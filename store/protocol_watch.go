@@ -182,7 +182,7 @@ func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
 		if w := s.watchOf(id); w != nil {
 			w.nodes, w.until = w.nodes.With(from), now+watchLasts
 		} else {
-			s.noteMissed(from)
+			s.NoteMissed(from)
 		}
 	}
 	s.sendEnded(id, SetOf(from), outcome, fx)

@@ -44,7 +44,7 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 	case which == 0, old != nil && old.ToldAt >= m.Until, planted.Is(planted.DroppedPurge):
 		return
 	case len(m.Queue) > LongName && s.pressure != MemoryEnough && !s.hasQueue(m.Queue):
-		s.noteMissed(from)
+		s.NoteMissed(from)
 		return
 	case old == nil:
 		s.account(&s.usage.Other, purgeCost(key))

@@ -77,6 +77,7 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 		return nil, ErrTooManyQueues
 	}
 	q := &queue{name: string(name)}
+	q.list.version.changedAt, q.list.mark = s.changes.forgotten, s.marks.of(name)
 	if k := len(s.freeQueues); k > 0 {
 		q.num = s.freeQueues[k-1]
 		s.freeQueues = s.freeQueues[:k-1]
@@ -106,6 +107,7 @@ func (s *jobTable) releaseQueue(q *queue) {
 		return
 	}
 	s.noteListRecord(q, 0)
+	s.changes.forget(q)
 	delete(s.names, q.name)
 	s.queues[q.num], s.lastNamed = nil, nil
 	s.freeQueues = append(s.freeQueues, q.num)

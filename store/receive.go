@@ -100,11 +100,15 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onWatch(now, from, &m.ID, fx)
 	case *wire.Ended:
 		s.onEnded(from, m, fx)
+	case *wire.List:
+		s.onList(now, m, fx)
+	case *wire.GiveBack:
+		s.GiveBack(now, &m.ID, m.Lease, m.Turn, fx)
 	case *wire.Schedule:
 		s.mergeEntry(settings.FromSchedule(m), fx)
 	case *wire.Pause:
 		if err = s.onPause(now, m, fx); err != nil {
-			s.noteMissed(from)
+			s.NoteMissed(from)
 		}
 	}
 	return err
@@ -122,8 +126,8 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
 		s.noteDemand(from, m)
-	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased, *wire.Delayed:
-		s.noteMissed(from)
+	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
+		s.NoteMissed(from)
 	case *wire.Renew:
 		s.send(SetOf(from), &wire.Renewed{ID: m.ID, Request: m.Request, NoJob: true}, fx)
 	case *wire.WillQueue:

@@ -79,15 +79,15 @@ type record struct {
 	holders      Set
 	attributes   *Attributes
 	pause        Pause          // of a queue
-	queue        []byte         // of a put, queue, list or key
+	queue        []byte         // of a put, queue, list, key or expiry
 	entry        settings.Entry // of a setting or schedule
 	low, high    uint16         // of a flush
 	clock        Clock          // of a clock
 	tail         Side           // of a list
 	token        int64          // of a token, with id
 	key          string         // of a key, with id and queue
-	until        int64          // of a key
-	noteTime     int64          // of a setting or key; 0: version 0.2 wrote it
+	until        int64          // of a key or expiry
+	noteTime     int64          // of a setting, key or expiry; 0: version 0.2 wrote it
 }
 
 // decode decodes a record that RecordHash accepts. Its job and queue alias rec.
@@ -129,6 +129,8 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:
 			r.entry, err = settings.ParseSchedule(note)
+		case noteExpiry:
+			err = r.decodeExpiry(rec, note)
 		}
 		return err
 	}
@@ -205,6 +207,7 @@ const (
 	KindClock    = "clock"    // how the time of the log relates to other clocks
 	KindSetting  = "setting"  // what PAUSE and QPURGE said last about a queue, for all nodes
 	KindList     = "list"     // a queue is used as a list
+	KindExpiry   = "expiry"   // when a list expires
 	KindToken    = "token"    // the latest token of a job
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
@@ -235,7 +238,7 @@ type Record struct {
 	Token      int64    // of a token
 	Key        string   // of a key; "": it is free
 	Schedule   Schedule // of a schedule
-	Until      int64    // of a key: until when it stays taken at least, in milliseconds; 0: as long as the job lives
+	Until      int64    // of a key: until when it stays taken at least, in milliseconds; 0: as long as the job lives. Of an expiry: its time; 0: never
 }
 
 // ParseRecord reads a record for people and tools. It accepts the records that Replay accepts. The body of the job
@@ -273,6 +276,8 @@ func ParseRecord(rec []byte) (Record, error) {
 			r.Kind, r.Queue, r.Pause, r.PausedAt, r.Purged = KindSetting, q.Name, Pause(q.Pause), q.PausedAt, slices.Max(q.Purged[:])
 		case noteList:
 			r.Kind, r.Tail = KindList, d.tail
+		case noteExpiry:
+			r.Kind, r.Until = KindExpiry, d.until
 		case noteToken:
 			r.Kind, r.Token = KindToken, d.token
 		case noteKey:

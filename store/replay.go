@@ -42,6 +42,8 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 		s.replayEntry(r.entry, r.noteTime)
 	case noteList:
 		s.replayList(&r)
+	case noteExpiry:
+		s.replayExpiry(&r)
 	case noteToken:
 		s.replayToken(&r.id, r.token)
 	case noteKey:
@@ -239,6 +241,7 @@ func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *
 	if next < 0 {
 		s.settleEntries()
 		s.settleLists()
+		s.settleExpiries(fx)
 		s.settleTokens()
 		s.settleKeys(now)
 		s.loading = false

@@ -164,8 +164,8 @@ const (
 	expiryPause   = 60_000            // between two searches for old entries, unless memory is short
 )
 
-// expiry says how far the search for old entries is.
-type expiry struct {
+// entryExpiry says how far the search for old entries is.
+type entryExpiry struct {
 	at       settings.Cursor
 	nextAt   int64 // when the next search begins
 	absentAt int64 // when some member was last away or behind; 0 before the first search

@@ -92,6 +92,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if len(s.orphanAcks) > 0 {
 		at = min(at, s.orphanNext)
 	}
+	if s.expiries.next != 0 && s.view.Role.decides() {
+		at = min(at, s.expiries.next)
+	}
 	if s.news.at != 0 {
 		at = min(at, s.news.at)
 	}

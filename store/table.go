@@ -51,7 +51,14 @@ type jobTable struct {
 	tokens map[ID]jobToken // of jobs that were delivered with one
 	keys   *keys           // of jobs that were added with one
 
-	loadedLists map[string]loadedList // while loading: what the log says about lists, by queue
+	loadedLists    map[string]loadedList // while loading: what the log says about lists, by queue
+	loadedExpiries map[string]expiry     // the same for their expiry times
+	expiries       expiries
+	changes        changes
+	marks          marks
+	markAt         int   // the queue that UnmarkedLists has visited last
+	view           *View // what is known of the other nodes
+	elements       int   // jobs that are elements of lists
 
 	resting    int   // copies that rest; see protocol_patrol.go
 	rejoinedAt int64 // when the other nodes have had time to link to this one, after its start or a freeze
@@ -74,13 +81,15 @@ func (s *jobTable) init(now int64) {
 	s.liveBytes, s.loading, s.loadedLists = tally{}, false, nil
 	s.informed, s.wide, s.tokens = map[uint32]Set{}, nil, map[ID]jobToken{}
 	s.keys = newKeys()
+	s.expiries, s.loadedExpiries, s.elements = expiries{}, nil, 0
+	s.changes.forgetAll()
 }
 
 // What Used counts for a job and a queue beside their bytes. The index is five eighths full on average, and a block of
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 620
+	queueFixed = 680
 	delayBytes = 4
 )
 
@@ -168,6 +177,7 @@ func (s *jobTable) keepBody(j *slot, delay uint32, body []byte) {
 func (s *jobTable) insert(h uint32, j *slot, q *queue) {
 	s.index.Insert(h)
 	q.refs++
+	s.countElement(q, j, 1)
 	s.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	s.schedule(h)
 }
@@ -193,9 +203,20 @@ func (s *jobTable) remove(h uint32, fx *Effects) {
 	s.index.Remove(&j.id)
 	s.used -= jobCost + int64(arena.ChunkSize(j.chunk()))
 	s.arena.Release(j.body)
+	s.countElement(q, j, -1)
 	s.slots.release(h)
-	q.refs--
+	if q.refs--; q.refs == 0 && q.list.expiry != nil {
+		s.dropExpiry(q, fx)
+	}
 	s.releaseQueue(q)
+}
+
+// countElement adds n to the numbers of elements, if a job is one.
+func (s *jobTable) countElement(q *queue, j *slot, n int) {
+	if j.isElement() {
+		q.list.elements += n
+		s.elements += n
+	}
 }
 
 // removeFromOrder takes a job out of the order of its queue's queued or dead jobs.
@@ -203,6 +224,7 @@ func (s *jobTable) removeFromOrder(h uint32, j *slot, q *queue) {
 	switch j.state {
 	case Queued:
 		q.jobs.Delete(h)
+		s.noteChange(q, j)
 	case Dead:
 		q.dead.Delete(h)
 	}
@@ -248,6 +270,7 @@ func (s *jobTable) putInQueue(now int64, h uint32, j *slot) *queue {
 		s.slots.copies(h).setOwn(locationQueued)
 	})
 	q.jobs.Load(h)
+	s.noteChange(q, j)
 	q.atime = now
 	s.countEvent(q, EventQueued)
 	return q
@@ -257,6 +280,7 @@ func (s *jobTable) putInQueue(now int64, h uint32, j *slot) *queue {
 func (s *jobTable) takeFromQueue(now int64, h uint32, j *slot) {
 	q := s.queues[j.queue]
 	q.jobs.Delete(h)
+	s.noteChange(q, j)
 	s.reschedule(h, func() { j.state = Active })
 	q.atime = now
 	s.countEvent(q, EventLeft)

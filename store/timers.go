@@ -11,6 +11,9 @@ func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	s.tickOrphanAcks(now, fx)
 	s.tickClaims(now, fx)
 	s.tickNews(now, fx)
+	if s.ExpireLists(now, budget, fx) {
+		return true
+	}
 	for budget > 0 && len(fx.Outbox.Buf) < maxOutbox {
 		n := min(budget, tickStep)
 		budget -= n

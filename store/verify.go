@@ -80,16 +80,16 @@ func (s *Shard) VerifyCounts() error {
 
 // recount has the sums over all jobs.
 type recount struct {
-	used                     int64
-	refs                     []int // by queue
-	classes                  [][numJobClasses]int
-	leased, deadHere         []int       // by queue
-	inherited                []Inherited // by queue
-	informed, attributed     int
-	resting                  int
-	evictable, adders, wides int
-	chunks                   arena.Chunks
-	live                     map[uint32]int64 // bytes of records by segment
+	used                       int64
+	refs                       []int // by queue
+	classes                    [][numJobClasses]int
+	leased, deadHere, elements []int       // by queue
+	inherited                  []Inherited // by queue
+	informed, attributed       int
+	resting                    int
+	evictable, adders, wides   int
+	chunks                     arena.Chunks
+	live                       map[uint32]int64 // bytes of records by segment
 }
 
 // all returns the number of jobs of each class.
@@ -118,7 +118,7 @@ func (s *Shard) verifyStructure(now int64) error {
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
-	sum.inherited = make([]Inherited, n)
+	sum.inherited, sum.elements = make([]Inherited, n), make([]int, n)
 	var err error
 	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
@@ -154,6 +154,9 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	sum.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	sum.refs[j.queue]++
+	if j.isElement() {
+		sum.elements[j.queue]++
+	}
 	sum.classes[j.queue][s.class(h)]++
 	if s.withConsumer(h, j) {
 		sum.leased[j.queue]++

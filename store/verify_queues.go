@@ -55,6 +55,12 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if s.inLog(q.list.recordedIn) {
 			sum.live[q.list.recordedIn] += int64(listFixed + len(q.name))
 		}
+		if e := q.list.expiry; e != nil && s.inLog(e.recordedIn) {
+			sum.live[e.recordedIn] += int64(expiryFixed + len(q.name))
+		}
+		if q.list.elements != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
+			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
+		}
 		if q.refs != sum.refs[num] {
 			return badQueue(q, "it has %d jobs", sum.refs[num])
 		}

@@ -16,7 +16,32 @@ type View struct {
 	Ending    bool // this node is about to stop; see Retire
 
 	Zones Zones // of all known nodes
+
+	Role       Role
+	Leader     uint16   // of a follower
+	Successors []uint16 // of the leader: the nodes that would succeed it, the first one first
+	Gathering  bool     // the leader is collecting elements
+	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
+	Current    Set      // nodes with a link that know the messages about lists
 }
+
+// Role says what a node has to do with lists.
+type Role uint8
+
+const (
+	Unled     Role = iota // the node serves its own lists: it has no peers, or one of them cannot follow a leader
+	Undecided             // it knows no leader
+	Joining               // it follows a leader that has not gathered its elements yet
+	Follower
+	Elect // it leads, but has not gathered the lists yet
+	Leader
+)
+
+// decides reports whether the node changes lists.
+func (r Role) decides() bool { return r == Unled || r == Leader }
+
+// leads reports whether the node has taken the lead.
+func (r Role) leads() bool { return r >= Elect }
 
 // greaterFor decides between two nodes that both have a job. It reports whether a wins. All nodes come to the same
 // result, and it is a different one for each job.

@@ -14,7 +14,7 @@ const (
 	PartReplies                   // replies that are being built
 	PartOutput                    // replies and messages that the client has not read
 	PartPushes                    // messages of channels and lines of MONITOR that are not among the replies yet
-	PartMulti                     // commands that wait for EXEC, or for the copies of earlier jobs
+	PartMulti                     // commands that wait for EXEC, the leader or the copies of earlier jobs
 	PartSubscriptions             // channels and patterns
 	PartWaits                     // places in the waiting lists of queues
 	PartDeliveries                // lists of held jobs, of jobs that may not have arrived, and of jobs that wait for copies

@@ -13,6 +13,7 @@ import (
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/pubsub"
 )
@@ -36,6 +37,9 @@ type Options struct {
 	// Embedded says that the broker runs in the process of another program, whose garbage collector it must not limit.
 	Embedded bool
 
+	// OnGuest is that of node.Options.
+	OnGuest func(*forward.Stream) (wake func())
+
 	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.
 	ScheduledJob func(b *Broker, add [][]byte) (*node.Spec, error)
 }
@@ -50,6 +54,7 @@ type Broker struct {
 
 	Clients  Clients
 	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the log
+	Guests   Waiting // clients of other nodes, whose commands this node runs as the leader
 	Stats    Stats
 	Slowlog  Slowlog
 	Latency  Latency
@@ -60,6 +65,8 @@ type Broker struct {
 
 	ClientMemory ClientMemory
 	waited       waitedQueues
+	leader       leaderWatch
+	onGuest      func(*forward.Stream) func()
 
 	Build    Build
 	Started  time.Time
@@ -95,6 +102,8 @@ func New(o Options) (*Broker, error) {
 		Config: o.Config, Log: o.Log, level: o.Level, Build: o.Build, logFS: o.LogFS, clock: o.Clock, scheduledJob: o.ScheduledJob,
 		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
+	b.onGuest = o.OnGuest
+	b.leader.renew()
 	b.ending, b.endBroker = context.WithCancel(context.Background())
 	b.ClientMemory.init(cfg.ClientMemory(), b.ending.Done(), b.Log, &b.Stats.Evicted)
 	var err error
@@ -109,7 +118,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node, err = node.New(node.Options{
 		ID: b.Identity.ID(), MaxMemory: cfg.MaxMemory, MaxQueues: int64(cfg.MaxQueues),
 		NoEviction: cfg.MaxMemoryPolicy == "noeviction", OnFail: b.logFailed, Bus: b.bus(cfg), Clock: b.clock,
-		OnEnd: b.jobEnded, Watched: b.jobWatched,
+		OnEnd: b.jobEnded, Watched: b.jobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest,
 		ScheduledJob: func(add [][]byte) (*node.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {
 			b.Log.Error("a schedule did not add its job", "schedule", name, "error", err)

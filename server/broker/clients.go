@@ -32,6 +32,7 @@ type Client struct {
 	Name      atomic.Pointer[string]
 	Command   atomic.Pointer[string] // the name of the last command
 	Blocked   atomic.Bool            // waits in GETJOB
+	Unblock   atomic.Int32           // why another goroutine ends its wait; 0: none does
 	AwaitsLog atomic.Bool            // its replies wait for the append-only file
 	Monitor   atomic.Bool
 	Closing   atomic.Bool
@@ -44,6 +45,14 @@ type Client struct {
 
 	Subscriber atomic.Pointer[pubsub.Subscriber] // nil if the client never subscribed to a channel
 }
+
+// The values of Client.Unblock. They are sent between nodes.
+const (
+	UnblockTimeout = 1 + iota // as if its time were over
+	UnblockError
+	UnblockLeaving
+	UnblockForbidden
+)
 
 // Subscriptions returns how many channels and patterns the client has subscribed to.
 func (c *Client) Subscriptions() (channels, patterns int) {
@@ -179,6 +188,13 @@ func (c *Clients) All() []*Client {
 	return list
 }
 
+// Get returns the client with an id, or nil.
+func (c *Clients) Get(id int64) *Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.open[id]
+}
+
 // Len returns the number of clients.
 func (c *Clients) Len() int {
 	c.mu.Lock()
@@ -193,7 +209,7 @@ func (c *Clients) WakeAll() {
 	}
 }
 
-// Waiting is the set of HTTP clients that wait for jobs. They are not in Clients.
+// Waiting is a set of clients without a connection of their own. They are not in Clients.
 type Waiting struct {
 	mu  sync.Mutex
 	set map[*Client]struct{}
@@ -215,6 +231,9 @@ func (w *Waiting) Remove(c *Client) {
 	defer w.mu.Unlock()
 	delete(w.set, c)
 }
+
+// KillAll kills the clients.
+func (w *Waiting) KillAll() { w.each((*Client).Kill) }
 
 func (w *Waiting) each(do func(*Client)) {
 	w.mu.Lock()

@@ -95,6 +95,7 @@ func (b *Broker) bus(cfg *config.Config) *node.Bus {
 	return &node.Bus{
 		Name:      cfg.ClusterName,
 		Zone:      cfg.Zone,
+		Joins:     len(cfg.Join)+len(b.Identity.Peers()) > 0,
 		Dial:      b.dialPeer,
 		Heard:     func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
 		Published: func(channel, message []byte) { b.publishHere(channel, message) },

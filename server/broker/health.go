@@ -122,6 +122,7 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 	b := d.b
 	old := b.sickness.Swap(next)
+	b.Node.SetSick(next != nil)
 	if old == nil {
 		d.faultFrom = now.Add(-lasted)
 		b.Node.SuspendSchedules()
@@ -137,12 +138,13 @@ func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 	}
 }
 
-// eachClient calls do for each connection, and for each HTTP request that waits.
+// eachClient calls do for each connection, each HTTP request that waits, and each guest.
 func (b *Broker) eachClient(do func(*Client)) {
 	for _, c := range b.Clients.All() {
 		do(c)
 	}
 	b.Waiting.each(do)
+	b.Guests.each(do)
 }
 
 // killIfAwaitsLog closes a connection whose replies wait for the disk. No reply would be true: the commands may still

@@ -44,6 +44,8 @@ func client(s *session.Session, args [][]byte) {
 		clientSetInfo(s, rest)
 	case sub == "kill" && len(rest) > 0:
 		clientKill(s, args)
+	case sub == "unblock" && (len(rest) == 1 || len(rest) == 2):
+		clientUnblock(s, rest)
 	case sub == "pause" && len(rest) == 1:
 		clientPause(s, rest[0])
 	case sub == "reply" && len(rest) == 1:
@@ -185,6 +187,27 @@ func kill(s *session.Session, match func(*broker.Client) bool) (killed int) {
 		}
 	}
 	return killed
+}
+
+// clientUnblock is CLIENT UNBLOCK id [TIMEOUT|ERROR]. It ends the wait of a client for a job or an element.
+func clientUnblock(s *session.Session, rest [][]byte) {
+	how := int32(broker.UnblockTimeout)
+	if len(rest) == 2 && session.Is(rest[1], "ERROR") {
+		how = broker.UnblockError
+	} else if len(rest) == 2 && !session.Is(rest[1], "TIMEOUT") {
+		s.Reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+		return
+	}
+	id, ok := session.StrictInt(rest[0])
+	if !ok {
+		s.Fail(session.ErrNotInteger)
+		return
+	}
+	c, u := s.Clients.Get(id), s.User()
+	ends := c != nil && (u.Every() || c.UserName() == u.Name) && c.Blocked.Load() && c.Unblock.CompareAndSwap(0, how)
+	if replyBool(s, ends); ends {
+		c.Wake()
+	}
 }
 
 // clientPause delays all commands of all clients for some milliseconds.

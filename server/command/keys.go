@@ -36,6 +36,44 @@ func allLists(run func(*session.Session, [][]byte)) func(*session.Session, [][]b
 	return func(s *session.Session, args [][]byte) { s.Atomically(nil, false, func() { run(s, args) }) }
 }
 
+// eachList calls yield with the name of each list of the cluster, until yield returns false.
+func eachList(s *session.Session, yield func(full string) bool) {
+	more := true
+	s.Node.ScanLists(0, -1, func(full string) bool {
+		more = yield(full)
+		return more
+	})
+	if more {
+		s.EachOtherList(yield)
+	}
+}
+
+// flush returns the function of FLUSHDB or FLUSHALL.
+//
+// FLUSHDB [ASYNC|SYNC]
+func flush(all bool) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		if len(args) > 2 || len(args) == 2 && !session.Is(args[1], "ASYNC") && !session.Is(args[1], "SYNC") {
+			s.Fail(session.ErrSyntax)
+			return
+		}
+		s.Atomically(nil, true, func() {
+			var lists [][]byte
+			s.Node.ScanLists(0, -1, func(full string) bool {
+				if _, own := s.InDatabase(full); own || all {
+					lists = append(lists, []byte(full))
+				}
+				return true
+			})
+			if _, err := s.Node.DeleteLists(lists); err != nil {
+				s.RefuseList(err)
+				return
+			}
+			s.Reply.Status("OK")
+		})
+	}
+}
+
 // TYPE list
 func typeOf(s *session.Session, args [][]byte) {
 	if s.Node.QueueLen(args[1]) > 0 {
@@ -48,7 +86,7 @@ func typeOf(s *session.Session, args [][]byte) {
 // DBSIZE. It counts the lists that the user may access.
 func dbSize(s *session.Session, _ [][]byte) {
 	n, u := int64(0), s.User()
-	s.Node.ScanLists(0, -1, func(full string) bool {
+	eachList(s, func(full string) bool {
 		if _, own := s.InDatabase(full); own && u.Queue(full) {
 			n++
 		}
@@ -62,7 +100,7 @@ func keys(s *session.Session, args [][]byte) {
 	pattern, u := glob.Simplify(string(args[1])), s.User()
 	from := len(s.Reply.B)
 	n, err := writeWhole(s, "use SCAN", func(more func() bool) {
-		s.Node.ScanLists(0, -1, func(full string) bool {
+		eachList(s, func(full string) bool {
 			name, own := s.InDatabase(full)
 			if !own || !u.Queue(full) || !matchesKey(pattern, name) {
 				return true
@@ -118,13 +156,17 @@ func scan(s *session.Session, args [][]byte) {
 	}
 	u := s.User()
 	replyScan(s, &a, func(cursor uint64, steps int, more func() bool) uint64 {
-		return s.Node.ScanLists(cursor, steps, func(full string) bool {
+		show := func(full string) bool {
 			name, own := s.InDatabase(full)
 			if !lists || !own || !u.Queue(full) || !matchesKey(pattern, name) {
 				return true
 			}
 			s.Reply.BulkString(name)
 			return more()
-		})
+		}
+		if cursor == 0 { // no cursor leads to the queues of other nodes, so the first step has them all
+			s.EachOtherList(func(full string) bool { return show(full) || len(s.Reply.B) < s.ReplyLimit() })
+		}
+		return s.Node.ScanLists(cursor, steps, show)
 	})
 }

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"math"
 
 	"github.com/disqo/disqo/server/node"
@@ -210,19 +209,15 @@ func positions(n *node.Node, list, element []byte, rank, count, longest int64) (
 	if longest == 0 || longest > math.MaxInt32 {
 		longest = math.MaxInt32
 	}
-	at := 0
-	n.List(list, side, 0, int(longest), func(j *node.Job) bool {
-		if at++; !bytes.Equal(j.Body, element) {
-			return true
-		}
+	n.Find(list, element, side, int(longest), func(at int) bool {
 		if skip > 0 {
 			skip--
 			return true
 		}
 		if side == node.Left {
-			found = append(found, at-1)
+			found = append(found, at)
 		} else {
-			found = append(found, length-at)
+			found = append(found, length-1-at)
 		}
 		return int64(len(found)) < count
 	})
@@ -267,6 +262,7 @@ func lTrim(s *session.Session, args [][]byte) {
 	s.Atomically(args[1:2], true, func() {
 		length := s.Node.QueueLen(args[1])
 		from, n := within(first, last, length)
+		s.Node.Touch(args[1]) // as in Redis, even if nothing is removed
 		if err := s.Node.Trim(args[1], from, length-from-n); err != nil {
 			s.RefuseList(err)
 			return

@@ -180,6 +180,7 @@ func pause(s *session.Session, args [][]byte) {
 		pause = s.Node.PauseState(name)
 	}
 	if set || bcast {
+		bcast = bcast || !s.Node.Unled() && s.Node.IsList(name) // a list is the same at all nodes, and so is its pause
 		if err := s.Node.SetPause(name, pause, bcast, &s.Logged); err != nil {
 			s.Fail(err)
 			return

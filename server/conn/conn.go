@@ -14,6 +14,7 @@
 //	pushes.go     close clients that read MONITOR or messages of channels too slowly
 //	memory.go     count what the client holds, and wait for memory
 //	receipt.go    find out which jobs have arrived at the client
+//	guest.go      run the commands that another node forwards
 //	http.go       do the same for HTTP clients; http_memory.go counts what they hold
 package conn
 
@@ -86,6 +87,7 @@ func New(b *broker.Broker, commands *session.Commands, nc net.Conn) *Conn {
 	c.initClient()
 	c.openAccount()
 	c.s.Init(b, commands, &c.Client, c.Wake)
+	c.s.Upcoming = func(yield func([][]byte) bool) { session.EachCommand(c.dec.Unread(), yield) }
 	return c
 }
 
@@ -126,7 +128,7 @@ func (c *Conn) Serve() {
 		if !c.flush() {
 			return
 		}
-		if (c.s.Closing || c.eof && !c.s.MustWait()) && !c.s.WaitsForCopies() {
+		if (c.s.Closing || c.eof && !c.s.MustWait()) && !c.s.Owes() {
 			c.closeGracefully()
 			return
 		}
@@ -204,6 +206,7 @@ func (c *Conn) run(now time.Time) {
 			c.s.BeginBatch(time.Now()) // the time for sending does not count for the next command
 		}
 	}
+	c.s.Flush()
 	switch {
 	case !c.dec.Partial():
 		c.commandStart = time.Time{}

@@ -65,8 +65,11 @@ func (c *Conn) await() error {
 			}
 			c.s.Stop()
 		}
-		if c.s.Settle() || c.s.HasPushes() || c.s.Closing && !c.s.WaitsForCopies() {
+		if c.s.Settle() || c.s.HasPushes() || c.s.Closing && !c.s.Owes() {
 			return nil
+		}
+		if c.eof && c.s.Waits() { // the leader has just said that the command waits
+			return errGone
 		}
 		at, why := c.deadline()
 		if !at.IsZero() && !time.Now().Before(at) {
@@ -127,7 +130,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 		after(c.commandStart, cfg.CommandTimeout, errCommandTimeout)
 	}
 	if cfg.Timeout > 0 && !c.s.GetsPushes() {
-		if _, pending := c.out.progress(); pending == 0 && !c.s.HoldsJobs() {
+		if _, pending := c.out.progress(); pending == 0 && !c.s.HoldsJobs() && !c.s.Owes() {
 			after(c.lastRead, cfg.Timeout, errIdle)
 		} else if pending == 0 {
 			after(time.Now(), cfg.Timeout, nil) // then its jobs may be done
@@ -139,7 +142,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 	if c.mayBeClosed {
 		sooner(c.lastRead.Add(eofCheckAfter), nil)
 	}
-	if c.s.WaitsForCopies() {
+	if c.s.Owes() {
 		if t := c.s.Deadline(); !t.IsZero() {
 			sooner(t, nil)
 		}

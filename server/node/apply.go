@@ -24,9 +24,12 @@ type shard struct {
 	frame      []byte        // buffer for messages, reused; under mu
 	nextTimer  atomic.Int64  // when the next timer of the shard ends, or never
 	used       atomic.Int64  // bytes of its jobs and queues
-	changedAt  int64         // when the last change began; under mu
-	usedAtMost int64         // its part of Node.usedAtMost; under mu
-	_          [64]byte      // keeps the locks of two shards in different cache lines
+	nextExpiry atomic.Int64  // when the next list expires; 0: none does
+	hasLists   atomic.Bool   // see store.Shard.HasLists
+	hasStrays  atomic.Bool
+	changedAt  int64    // when the last change began; under mu
+	usedAtMost int64    // its part of Node.usedAtMost; under mu
+	_          [64]byte // keeps the locks of two shards in different cache lines
 }
 
 // byHash returns the shard of all queues and jobs with that hash16.
@@ -177,7 +180,7 @@ func (n *Node) carryOut(out *outcome) {
 		a.Adder.Added(a.Err)
 	}
 	for i := range out.moved {
-		n.announceMove(&out.moved[i])
+		n.announceMove(out.moved[i])
 	}
 	if out.rare != nil {
 		n.settleRare(out.rare)
@@ -285,6 +288,7 @@ func (n *Node) prepare(sh *shard, j *journal, now int64) {
 // finish is called after a change of a shard. It returns when the next timer of the shard ends.
 func (n *Node) finish(sh *shard) (nextTimer int64) {
 	n.noteUsed(sh)
+	n.noteLists(sh)
 	sh.verify()
 	nextTimer, ok := sh.store.Next()
 	if !ok {

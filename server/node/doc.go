@@ -16,6 +16,8 @@
 //	jobs.go             change a job: acknowledge, give back, bury ...
 //	queues.go           change a queue: fetch jobs, pause ...
 //	lists.go            use a queue as a list of Redis
+//	list_edit.go        change the middle of a list
+//	list_keys.go        when a list expires, and whether it has changed
 //	waited_queues.go    queues that exist only because consumers wait for them
 //	purge.go            delete the jobs of a queue
 //	wait.go             wait for a job
@@ -36,6 +38,11 @@
 //	peers_repair.go     replace the copies of lost peers
 //	peers_drain.go      hand jobs over when the node leaves the cluster
 //	peers_retire.go     hand jobs over before the process ends
+//	leader.go           the election of the leader, which serves all lists
+//	leader_commands.go  run a command at the leader
+//	leader_rounds.go    the leader asks its followers
+//	leader_gather.go    it gathers the elements of all lists
+//	leader_answers.go   a follower answers
 //	health.go           what the owner needs to find out and to act if the node cannot work
 //	publish.go          pass published messages on to the other nodes
 //	publish_confirm.go  check dead-letter notices of nodes that let clients forge them

@@ -56,6 +56,7 @@ func (n *Node) ResumeLinks(silence time.Duration) {
 	if n.mayBeTakenOver(silence.Milliseconds()) {
 		n.onEachShard(func(s *store.Shard, now int64, _ *store.Effects) { s.Thaw(now) })
 		n.peers.takeover.needed.Store(true)
+		n.lead.thawed.Store(true)
 	}
 	if links, ok := n.peers.links.(*replication.Links); ok {
 		links.Resume()

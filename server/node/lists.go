@@ -1,11 +1,12 @@
 package node
 
 import (
-	"bytes"
 	"errors"
+	"math"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -66,11 +67,9 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 		return 0, 0, ErrMemory
 	}
 	spec := &p.Spec
-	spec.TTL = store.Forever
-	if err := n.plan(spec, false, false); err != nil {
+	if err := n.planPush(spec); err != nil {
 		return 0, 0, err
 	}
-	spec.External = false // a node that leaves hands the elements over later, like its other jobs
 
 	specs, hash := make([]store.Spec, 1), store.Hash16(p.Queue) // one fits on the stack
 	if len(p.Bodies) > 1 {
@@ -85,6 +84,14 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
 	})
 	return length, waiting, firstError(err, refused)
+}
+
+// planPush completes the spec of elements, apart from id and body.
+func (n *Node) planPush(spec *store.Spec) error {
+	spec.TTL = store.Forever
+	err := n.plan(spec, false, false)
+	spec.External = false // a node that leaves hands the elements over later, like its other jobs
+	return err
 }
 
 // PreparePush returns why a push or a move to a list would be refused, apart from memory and the log. It needs a Hold. copies
@@ -113,16 +120,23 @@ func (n *Node) List(name []byte, side store.Side, from, count int, yield func(*s
 	}
 }
 
+// findBatch is how many jobs of a list are compared before the shard's lock is released for a moment.
+const findBatch = 8192
+
+// Find calls found with the positions of a body among the first count jobs of a list, counted from side, until found returns
+// false. It needs a Hold.
+func (n *Node) Find(name, body []byte, side store.Side, count int, found func(at int) bool) {
+	for from := 0; from >= 0 && from < count; {
+		n.byQueue(name).read(func(s *store.Shard) { from = s.Find(name, body, side, from, min(findBatch, count-from), found) })
+	}
+}
+
 // RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how
 // many it deleted. It needs a Hold.
 func (n *Node) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
 	var found []int
-	at := 0
-	n.List(name, side, 0, n.QueueLen(name), func(j *store.Job) bool {
-		if bytes.Equal(j.Body, body) {
-			found = append(found, at-len(found)) // where it is when those before it are gone
-		}
-		at++
+	n.Find(name, body, side, math.MaxInt32, func(at int) bool {
+		found = append(found, at-len(found)) // where it is when those before it are gone
 		return len(found) < most
 	})
 	return len(found), n.remove(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
@@ -182,8 +196,7 @@ func (n *Node) removalSize(name []byte) int {
 // Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
 // for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
 func (n *Node) Move(m *store.Move, look func(*store.Job), logged *LogPos) (moved bool, err error) {
-	hash := store.Hash16(m.To)
-	m.NewID = func(ttl uint32, atMostOnce bool) store.ID { return n.newID(hash, ttl, atMostOnce) }
+	hash := n.prepareMove(m)
 	var refused error
 	err = n.changeTwo(n.byQueue(m.From), n.byHash(hash), n.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
 		if refused = ErrNoMemory; to.MayName(m.To) {
@@ -191,6 +204,18 @@ func (n *Node) Move(m *store.Move, look func(*store.Job), logged *LogPos) (moved
 		}
 	})
 	return moved, firstError(err, refused)
+}
+
+// prepareMove sets m.NewID, and returns the hash of m.To.
+func (n *Node) prepareMove(m *store.Move) (hash uint16) {
+	hash, nonce := store.Hash16(m.To), m.Nonce
+	m.NewID = func(ttl uint32, atMostOnce bool) store.ID {
+		if nonce == 0 {
+			return n.newID(hash, ttl, atMostOnce)
+		}
+		return jobid.New(hash, [2]uint64{n.rand(), nonce}, n.identity.Load().idPrefix, ttl, atMostOnce)
+	}
+	return hash
 }
 
 // serveMover moves a job for a waiter whose turn has come. If the log has no space for that, the waiter gets the error.
@@ -228,11 +253,23 @@ func (n *Node) receiveMoved(sender uint16, m *wire.Moved) {
 		})
 }
 
-// announceMove announces a move to the other nodes. If the log has no space for that, the shard with the old id tries
-// again later.
-func (n *Node) announceMove(m *store.Moved) {
+// announceMove tells other nodes where a job that was moved is now. If the log has no space for that, the shard with the old
+// id tries again later.
+func (n *Node) announceMove(m store.Moved) {
+	var passed []store.ID
+	for moved := true; moved; {
+		n.byHash(m.New.Hash()).read(func(s *store.Shard) {
+			var next store.ID
+			if next, moved = s.Successor(&m.New); moved {
+				passed, m.New = append(passed, m.New), next
+			}
+		})
+	}
+	for i := range passed {
+		n.applyUnlogged(n.byHash(passed[i].Hash()), func(s *store.Shard, _ int64, _ *store.Effects) { s.Redirect(&passed[i], &m.New) })
+	}
 	_ = n.changeTwo(n.byHash(m.Old.Hash()), n.byHash(m.New.Hash()), forJobs(2), &LogPos{},
-		func(from, to *store.Shard, now int64, fx *store.Effects) { store.TellMoved(now, from, to, m, fx) })
+		func(from, to *store.Shard, now int64, fx *store.Effects) { store.TellMoved(now, from, to, &m, fx) })
 }
 
 // toMove returns the reservation for a job with a body of that size that moves to a queue.

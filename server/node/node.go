@@ -55,6 +55,10 @@ type state struct {
 	reclaimRule   reclaimRule
 	wakeCompactor chan struct{} // gets a value when the log may have segments to delete
 
+	listShards     atomic.Int32 // shards with hasLists
+	expiringShards atomic.Int32 // shards with a nextExpiry
+	lead           lead
+
 	peers    peers
 	leaving  atomic.Bool // the node leaves the cluster or ends
 	ending   atomic.Bool // the node's process is about to end
@@ -93,6 +97,7 @@ func New(o Options) (*Node, error) {
 		n.shards[i].nextTimer.Store(never)
 	}
 	n.timers.init()
+	n.initLead(&o)
 	n.scheduler = schedule.New(scheduleNode{Node: n}, schedule.Options{
 		Job: o.ScheduledJob, OnError: o.OnScheduleError, Log: n.peers.bus.Log, Clustered: o.Bus != nil,
 	})

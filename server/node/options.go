@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 
+	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/store"
 )
 
@@ -35,6 +36,12 @@ type Options struct {
 	// ScheduledJob and OnScheduleError are Job and OnError of schedule.Options. The defaults let a node run no schedules.
 	ScheduledJob    func(add [][]byte) (*store.Spec, error)
 	OnScheduleError func(name string, err error)
+	// OnLeader is called, from any goroutine, when the leader or the role of this node has changed. It must not block. The
+	// default does nothing.
+	OnLeader func()
+	// OnGuest is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
+	// owner of the stream, or nil to refuse it. The default refuses all.
+	OnGuest func(*forward.Stream) (wake func())
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
 	// system seeds.
 	Rand func() uint64
@@ -70,6 +77,12 @@ func (o *Options) fill() error {
 	o.Clock.fill()
 	if o.OnEnd == nil {
 		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*store.ID) bool { return false }
+	}
+	if o.OnLeader == nil {
+		o.OnLeader = func() {}
+	}
+	if o.OnGuest == nil {
+		o.OnGuest = func(*forward.Stream) func() { return nil }
 	}
 	if o.Rand == nil {
 		o.Rand = rand.Uint64

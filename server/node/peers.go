@@ -22,6 +22,8 @@ type Bus struct {
 	Name string
 	// Zone is the zone of this node; "" means none.
 	Zone string
+	// Joins says that the node expects peers. It serves no list until it has found them, or Timeout has passed.
+	Joins bool
 	// Dial opens a connection to a peer.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Heard is called when a peer says its address. It may be nil.
@@ -110,6 +112,9 @@ type member struct {
 	failedAt    int64  // when it failed, ms; 0: it did not
 	lost        bool   // it failed so long ago that its copies are replaced
 	away        bool   // it could not be reached, or one of the two links is new
+
+	link replication.LinkState // when the view was made
+	lead peerLead
 }
 
 // sender is a peer that sends messages to this node.
@@ -167,6 +172,7 @@ func (n *Node) noteLink(id store.NodeID, startID uint64) {
 		if m.heardID != 0 && m.heardID != startID {
 			restarted = store.SetOf(m.number)
 		}
+		n.noteNewLink(m, !restarted.Empty())
 		m.away, m.heardID, m.heardAt = true, startID, n.clock.Now()
 		p.relinked = append(p.relinked, m.number)
 		p.resumeNeeded.Store(true)
@@ -255,6 +261,7 @@ func (n *Node) setPeers(list []Peer) {
 	for id, m := range p.members {
 		if members[id] == nil {
 			p.removed = append(p.removed, m.number)
+			n.forgetFollower(m)
 		}
 	}
 	slices.Sort(p.removed) // the order of a map is random, and simulations must be repeatable
@@ -301,5 +308,6 @@ func (n *Node) Reset(id string, logged *LogPos) error {
 	n.peers.removed = nil
 	n.peers.mu.Unlock()
 	n.peers.index.Reset(nodeID(n.ID()))
+	n.updateView() // the leader has another id
 	return nil
 }

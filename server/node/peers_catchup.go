@@ -88,5 +88,8 @@ func (n *Node) repeatFor(number uint16) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.relinked = append(p.relinked, number)
+	if m := p.members[p.index.ID(number)]; m != nil {
+		m.lead.gathered, n.lead.gather.again = false, true
+	}
 	p.resumeNeeded.Store(true)
 }

@@ -79,6 +79,12 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.stats.Receive(from, payload)
 	case wire.KindPublish:
 		err = n.receivePublished(from, peer.number, payload)
+	case wire.KindForward:
+		err = n.lead.streams.Receive(peer.number, payload)
+	case wire.KindLead:
+		err = n.receiveLead(from, payload)
+	case wire.KindGather:
+		err = n.receiveGather(peer.number, payload)
 	case wire.KindBundle:
 		var messages []wire.Envelope
 		if messages, err = wire.DecodeBundle(payload, p.index); err == nil {
@@ -142,6 +148,9 @@ func (n *Node) applyMessage(sh *shard, from uint16, e wire.Envelope) {
 func (n *Node) takeMessage(sh *shard, from uint16, e wire.Envelope) (taken bool) {
 	switch m := e.Message.(type) {
 	case *wire.ReplJob:
+		if m.ForLeader && n.Leads() {
+			return n.takeElement(sh, from, e, &m.Copy)
+		}
 		if !n.Leaving() && n.MemoryLevel() == 0 {
 			taken, _ = n.receiveCopy(sh, from, e, forCopy(&m.Copy), false)
 		}
@@ -178,6 +187,8 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 	case *wire.Pause:
 		need.bytes += 2 * len(m.Queue) // the pause of this node, and the entry of the table
 		ok = len(m.Queue) <= store.LongName || n.MemoryLevel() == 0
+	case *wire.List:
+		need.bytes += 2 * len(m.Queue)
 	case *wire.Schedule:
 		need.bytes += len(m.Name) + len(m.Text)
 	case *wire.Queued:
@@ -194,7 +205,7 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 
 // forCopy returns the reservation for a job that a peer sends.
 func forCopy(c *wire.Copy) reservation {
-	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize, aof.Ordinary}
+	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize + len(c.Job.Queue), aof.Ordinary}
 }
 
 func reasonSize(a *store.Attributes) int {

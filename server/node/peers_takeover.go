@@ -27,6 +27,7 @@ const (
 // takeover says how far the node is with the jobs of peers that are gone.
 type takeover struct {
 	needed      atomic.Bool // upkeep must look for stranded jobs
+	looking     atomic.Bool // it does
 	shard       int         // the next one to ask about its stranded jobs
 	patrolShard int
 }
@@ -50,6 +51,7 @@ func (n *Node) thawIfFrozen(sh *shard, now int64) {
 	last := sh.changedAt
 	if sh.changedAt = now; now-last > minFreeze && last != 0 && n.mayBeTakenOver(now-last) {
 		sh.store.Thaw(now)
+		n.lead.thawed.Store(true)
 		n.peers.takeover.needed.Store(true)
 	}
 }
@@ -67,8 +69,11 @@ func (n *Node) findStranded(restarted store.Set) {
 
 // takeOver is the upkeep of stranded jobs and resting copies.
 func (n *Node) takeOver() {
-	if n.peers.takeover.needed.Swap(false) {
+	if t := &n.peers.takeover; t.needed.Load() {
+		t.looking.Store(true)
+		t.needed.Store(false)
 		n.findStranded(store.Set{})
+		t.looking.Store(false)
 	}
 	var stranded, resting []*shard
 	for i := range n.shards {

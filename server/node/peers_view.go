@@ -22,13 +22,28 @@ func (n *Node) updateView() {
 	}
 }
 
-// readLinks makes a new view from the state of the links.
+// readLinks makes a new view from the state of the links, and from what the peers have said about the leader.
 func (n *Node) readLinks() {
 	p := &n.peers
-	now, timeout := n.clock.Now(), p.bus.Timeout().Milliseconds()
-	old, v := p.view.Load(), &store.View{Complete: n.complete.Load(), Leaving: n.Leaving(), Ending: n.ending.Load()}
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	now, old := n.clock.Now(), p.view.Load()
+	v := n.viewOfLinks(now, old)
+	changed := n.elect(now, old, v)
+	p.takeover.noteView(old, v)
+	p.view.Store(v)
+	n.tellPeers(now)
+	p.mu.Unlock()
+	if changed {
+		n.workSoon()
+		n.lead.onChange()
+	}
+}
+
+// viewOfLinks returns a view without the result of the election. The caller holds peers.mu.
+func (n *Node) viewOfLinks(now int64, old *store.View) *store.View {
+	p := &n.peers
+	timeout := p.bus.Timeout().Milliseconds()
+	v := &store.View{Complete: n.complete.Load(), Leaving: n.Leaving(), Ending: n.ending.Load()}
 	if now-p.viewTime > timeout/2 {
 		// This process did not run for a while, so it could not hear its peers. Start their timeouts again.
 		for _, m := range p.members {
@@ -43,13 +58,14 @@ func (n *Node) readLinks() {
 	var asked lookupPeers
 	for id, m := range p.members {
 		st := p.links.State(id)
+		m.link = st
 		m.suspect = now-max(st.Pong, m.timeoutFrom) > timeout
 		known = append(known, m.number)
 		if (st.Refused || m.suspect) && now-m.heardAt > relinkTime {
 			v.Gone = v.Gone.With(m.number)
 		}
 		if st.Session != m.session {
-			m.session, m.away = st.Session, true
+			m.session, m.away, m.lead.relinked = st.Session, true, true
 			p.relinked = append(p.relinked, m.number)
 			p.resumeNeeded.Store(true)
 		}
@@ -100,9 +116,8 @@ func (n *Node) readLinks() {
 	if v.Zones = p.zones(); !sameZones(v.Zones, old.Zones) {
 		p.checkNeeded.Store(true)
 	}
-	p.view.Store(v)
-	p.takeover.noteView(old, v)
 	n.lookups.setPeers(asked)
+	return v
 }
 
 // noteFailure notes whether a peer is lost.

@@ -160,7 +160,7 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 
 // firstTimer returns when the next timer of any shard ends, or never.
 func (n *Node) firstTimer() int64 {
-	first := n.scheduler.Due()
+	first := min(n.scheduler.Due(), n.lead.due.Load())
 	for i := range n.shards {
 		first = min(first, n.shards[i].nextTimer.Load())
 	}
@@ -169,6 +169,9 @@ func (n *Node) firstTimer() int64 {
 
 // fireTimers runs the timers that end at now or before. It reports false if the log has no space for the changes.
 func (n *Node) fireTimers(now int64) bool {
+	if n.lead.due.Load() <= now {
+		n.workOnLists()
+	}
 	for i := range n.shards {
 		for more := n.shards[i].nextTimer.Load() <= now; more; {
 			err := n.apply(&n.shards[i], forJobs(tickBatch), &LogPos{},

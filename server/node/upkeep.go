@@ -7,9 +7,9 @@ import (
 // Upkeep is work that has no exact time. RunDue does it up to ten times a second. The node wakes up for it only while
 // hasUpkeep is true.
 
-// hasUpkeep reports whether the node has queues or peers, or is short of memory.
+// hasUpkeep reports whether the node has queues or peers, searches for peers, or is short of memory.
 func (n *Node) hasUpkeep() bool {
-	return n.queues.taken.Load() > 0 || n.Size() > 1 || n.MemoryLevel() > 0
+	return n.queues.taken.Load() > 0 || n.Size() > 1 || n.MemoryLevel() > 0 || !n.Unled() || n.HasLists()
 }
 
 const (
@@ -41,11 +41,15 @@ func (n *Node) upkeep() {
 	n.shareStats()
 	n.runPeerPurges()
 	if n.Size() == 1 {
+		if !n.Unled() {
+			n.updateView()
+		}
 		n.takeOver() // the other holders may have been forgotten
 		return
 	}
 	n.updateView()
 	n.takeOver()
+	n.keepLists()
 	if n.peers.resumeNeeded.Swap(false) {
 		n.relink()
 		n.resumeCopies()
@@ -83,8 +87,15 @@ func (n *Node) relink() {
 			n.applyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { s.Relink(now, changed) })
 			p.catchUp.pending = true
 		}
+	}
+	n.serveNodes()
+}
+
+// serveNodes hands over the jobs that peers wait for.
+func (n *Node) serveNodes() {
+	for i := range n.shards {
 		for more := true; more; {
-			err := n.apply(sh, forJobs(relinkBatch), &LogPos{},
+			err := n.apply(&n.shards[i], forJobs(relinkBatch), &LogPos{},
 				func(s *store.Shard, now int64, fx *store.Effects) { more = s.ServeNodes(now, relinkBatch/2, fx) })
 			if err != nil {
 				break // Sweep hands the jobs over later

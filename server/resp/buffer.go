@@ -87,6 +87,9 @@ func (d *Decoder) Fill(n int) {
 // Size returns the size of the buffer in bytes.
 func (d *Decoder) Size() int { return len(d.buf) }
 
+// Unread returns the bytes that Next has not consumed. They are valid like a Command.
+func (d *Decoder) Unread() []byte { return d.buf[d.r:d.w] }
+
 // Buffered returns the number of received bytes that Next has not consumed.
 func (d *Decoder) Buffered() int { return d.w - d.r }
 

@@ -15,10 +15,17 @@ type ListUse uint8
 
 const (
 	NoLists      ListUse = iota
-	UsesLists            // it reads or changes the lists that it names, or reads all if it names none
+	UsesLists            // it reads or changes the lists that it names
 	PushesToList         // its arguments are a list and new elements
-	MovesToList          // its second argument is a list that gets an element of the first
+	MovesToList          // its second argument is a list that gets elements of the first
+	EditsList            // its first argument is a list, and its last one a new element
+	ReadsAllLists
+	ScansLists // it reads all, from the cursor in its first argument on
+	DeletesAllLists
 )
+
+// adds reports whether a command brings new elements.
+func (u ListUse) adds() bool { return u == PushesToList || u == EditsList }
 
 // Atomically runs do as one step for all other clients. do may use the given lists, or all if there are none. writes says
 // that it changes them. If the log has no space, do is not called, and the reply is an error.
@@ -98,6 +105,9 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 	span, cfg := listSpan{first: -1, last: -1}, s.Config.Get()
 	wide := false // that of the span, if another list command follows
 	database := s.database
+	for i := range t.watched { // they are checked before the first command
+		span.first, span.lists = 0, append(span.lists, t.watched[i].list)
+	}
 	for i, args := range t.commands() {
 		cmd := s.find(args[0])
 		if cmd.Lists == NoLists {
@@ -117,11 +127,13 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		}
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		span.denyOOM = span.denyOOM || s.needsMemory(cmd)
-		if cmd.Lists == PushesToList || cmd.Lists == MovesToList {
+		if cmd.Lists.adds() || cmd.Lists == MovesToList {
 			span.targets = append(span.targets, nameIn(database, names[len(names)-1]))
 		}
 		if cmd.Lists == PushesToList {
 			s.Node.AddGrowth(&span.growth, args[1], args[2:])
+		} else if cmd.Lists == EditsList {
+			s.Node.AddGrowth(&span.growth, args[1], args[len(args)-1:])
 		}
 	}
 	if span.wide {

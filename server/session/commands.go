@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,12 @@ type Command struct {
 	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
 	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
 	Lists  ListUse
+	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
+	StaysHere bool
+	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
+	Repeatable bool
+
+	isExec, isGetJob, isWatch bool
 
 	Took broker.Histogram // empty unless Commands.Timed
 
@@ -105,10 +112,12 @@ type Commands struct {
 	Timed bool // record histograms; set it before the first command
 
 	sessions atomic.Uint32 // how many have begun
+	logged   sync.Map      // the names of the unsupported commands that are in the log
 
-	all    []*Command          // in the order of the catalog
-	byName map[string]*Command // by the name that clients use
-	public []string            // names that errors may suggest; names from rename-command may be secret
+	all      []*Command          // in the order of the catalog
+	byName   map[string]*Command // by the name that clients use
+	original map[string]*Command // by the name in the catalog
+	public   []string            // names that errors may suggest; names from rename-command may be secret
 
 	publishName string // what clients call PUBLISH; "" if it is disabled
 }
@@ -121,9 +130,12 @@ const longestName = 64
 func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, error) {
 	c := &Commands{byName: map[string]*Command{}}
 	original := map[string]*Command{}
+	c.original = original
 	for i := range catalog.Commands {
 		row := &catalog.Commands[i]
 		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
+		cmd.StaysHere, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].Repeatable
+		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
 		if cmd.Run == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}

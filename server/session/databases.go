@@ -103,6 +103,11 @@ func (s *Session) withFullNames(cmd *Command, args [][]byte, cfg *config.Config)
 	if s.tx != nil {
 		database = s.tx.database
 	}
+	return fullNamesIn(database, cmd, args, cfg)
+}
+
+// fullNamesIn is withFullNames for the database with that prefix.
+func fullNamesIn(database string, cmd *Command, args [][]byte, cfg *config.Config) [][]byte {
 	if database == "" {
 		return args
 	}

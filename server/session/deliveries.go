@@ -10,6 +10,7 @@ type Delivery struct {
 	lease      int64
 	turn       uint8
 	popped     bool   // the job is acknowledged when its reply has arrived
+	forwarded  bool   // the leader has delivered it
 	start, end uint64 // the position of its bytes among all replies to the client
 }
 
@@ -17,7 +18,13 @@ type Delivery struct {
 func (d *Delivery) ID() *node.ID { return &d.id }
 
 // Return returns the job to its queue.
-func (d *Delivery) Return(n *node.Node) { n.Return(&d.id, d.lease, d.turn) }
+func (d *Delivery) Return(n *node.Node) {
+	if d.forwarded {
+		n.GiveBack(&d.id, d.lease, d.turn)
+	} else {
+		n.Return(&d.id, d.lease, d.turn)
+	}
+}
 
 // ReturnsJobs reports whether Close will return a job to its queue although the kernel may still send its reply.
 func (s *Session) ReturnsJobs(sent, arrived uint64) bool {

@@ -14,6 +14,12 @@
 //	lists.go          LPUSH, BRPOP, LMOVE and the like
 //	transaction.go    MULTI and EXEC
 //	atomic.go         makes a list command atomic, or those of an EXEC
+//	watch.go          WATCH
+//	routes.go         which commands run at the leader
+//	requests.go       commands that wait for the leader
+//	forwarding.go     send them to the leader, and pass its replies on
+//	guest.go          run them at the leader
+//	stream_format.go  the messages between the two
 //	pushes.go         what clients get without a command for it: MONITOR, and messages of channels
 //	subscriptions.go  SUBSCRIBE and UNSUBSCRIBE
 //	rights.go         which user may run which command

@@ -23,16 +23,24 @@ func (s *Session) Execute(args [][]byte) {
 			s.tx.abort()
 		}
 		s.Reply.Error(fault)
+	case s.tx != nil && cmd.isWatch:
+		s.Reply.Error("ERR WATCH inside MULTI is not allowed")
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(cmd, args)
 		s.tx.database = s.databaseAfter(s.tx.database, cmd, args)
 	case s.WaitsForCopies() && cmd.Flags&catalog.Overtakes == 0:
 		s.park(args)
 		return
-	default:
-		s.run(cmd, full)
+	case len(s.requests.line) == 0 && s.guest == nil && s.Node.Unled():
+		s.runHere(cmd, args, full)
+	case !s.dispatch(cmd, args, full):
+		s.park(args)
+		return
 	}
-	s.endReply(from)
+	if s.endReply(from); len(s.requests.line) > 0 {
+		s.deferReplies(from)
+		s.advance()
+	}
 }
 
 // admit finds a command and checks whether the client may run it now. The checks have the same order as in Disque.
@@ -44,6 +52,7 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 				"client", s.Client.Addr)
 			s.Closing = true
 		}
+		s.logUnsupported(args[0])
 		return nil, nil, s.Commands.unknown(args[0])
 	}
 	if !cmd.validArgCount(args) {
@@ -68,13 +77,27 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 	if cmd.Flags&catalog.Loading == 0 && s.Loading() {
 		return cmd, nil, "LOADING Disqo is loading the dataset in memory"
 	}
-	if sick := s.Sickness(); sick != nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
+	if sick := s.Sickness(); sick != nil && s.guest == nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
 		return cmd, nil, sickError(sick)
 	}
 	if s.tx != nil && cmd.Flags&catalog.NotInMulti != 0 {
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
 	}
 	return cmd, args, ""
+}
+
+// logUnsupported logs a command of Redis that Disqo does not have, once for each name. Some programs hide the error, and lose
+// the element that they have just popped.
+func (s *Session) logUnsupported(name []byte) {
+	command := Lower(name[:min(len(name), longestName)])
+	instead := catalog.InsteadOf(command)
+	if instead == "" || !s.Authenticated(s.Config.Get()) {
+		return
+	}
+	if _, logged := s.Commands.logged.LoadOrStore(command, true); !logged {
+		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/lists.md says which programs work",
+			"command", strings.ToUpper(command), "instead", instead, "client", s.Client.Addr)
+	}
 }
 
 // recentCommand is a command with its name as the client has written it.
@@ -91,6 +114,9 @@ func (s *Session) find(name []byte) *Command {
 		}
 	}
 	cmd := s.Commands.Find(name)
+	if s.guest != nil { // nodes may rename commands differently
+		cmd = s.Commands.original[string(name)]
+	}
 	if cmd != nil {
 		s.recent[0], s.recent[1] = recentCommand{append(s.recent[1].name[:0], name...), cmd}, s.recent[0]
 	}
@@ -128,14 +154,16 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 	}
 	s.Client.Command.Store(&cmd.Name)
 	secret := cmd.Flags&catalog.Secret != 0
-	if s.Monitors.Any() && !secret {
+	if s.Monitors.Any() && !secret && !s.quiet {
 		s.Monitors.Send(s.Client, args)
 	}
 	cmd.Run(s, args)
 	now := s.Ticks()
 	took := time.Duration(now - s.lastTick)
 	s.lastTick = now
-	cmd.count(s.stripe, took, s.Commands.Timed)
+	if !s.quiet {
+		cmd.count(s.stripe, took, s.Commands.Timed)
+	}
 	cfg := s.Config.Get()
 	if !secret {
 		s.Slowlog.Note(cfg, args, took)

@@ -32,7 +32,7 @@ func (s *Session) dropHeld() {
 
 // HoldsJobs reports whether the client has held jobs that are not done. They would return if the connection ended.
 func (s *Session) HoldsJobs() bool {
-	return slices.ContainsFunc(s.held, func(h heldJob) bool { return s.Node.HasDelivery(&h.id, h.token) })
+	return s.link.holds || slices.ContainsFunc(s.held, func(h heldJob) bool { return s.Node.HasDelivery(&h.id, h.token) })
 }
 
 // returnHeld returns the held jobs that are not done. If the broker stops, the worker may live, so its leases go on.

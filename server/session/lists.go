@@ -96,10 +96,10 @@ func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
 const elsewhereTimeout = 200
 
 // awaitElement is called when all lists are empty. It waits for an element, or replies that there is none. A command
-// that does not block waits, too, but not for long, if another node has elements.
+// that does not block waits, too, but not for long, if another node has elements and no leader collects them.
 func (s *Session) awaitElement(p *Pop) {
 	waiting := *p
-	if !p.Blocks && !s.InExec && slices.ContainsFunc(p.Queues, s.Node.ClusterStats().QueuedElsewhere) {
+	if !p.Blocks && !s.InExec && s.Node.Unled() && slices.ContainsFunc(p.Queues, s.Node.ClusterStats().QueuedElsewhere) {
 		waiting.Timeout = elsewhereTimeout
 	}
 	switch waiting.Queues = nil; { // they share the memory of the arguments
@@ -107,7 +107,7 @@ func (s *Session) awaitElement(p *Pop) {
 		s.Reply.Null() // as in Redis; a BLMOVE that has waited replies with a null array
 	case s.InExec, waiting.Timeout == 0 && !p.Blocks:
 		p.none(&s.Reply)
-	case s.Node.Leaving() || s.stopped:
+	case s.takesNoWaits():
 		s.Reply.Error(string(ErrLeaving))
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
@@ -161,6 +161,9 @@ func (s *Session) insertHead(p *Pop, queue string, from, first int) {
 // waits for an element, at most so many milliseconds; 0: as long as it takes.
 func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
 	from := len(s.Reply.B)
+	if m.Nonce = s.history.nonce; s.history.retried && s.replyIfMoved(m) {
+		return
+	}
 	moved, err := s.Node.Move(m, func(j *node.Job) { s.AddBody(j.Body) }, &s.Logged)
 	switch {
 	case err != nil:
@@ -171,6 +174,22 @@ func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
 		later.From, later.To = slices.Clone(m.From), slices.Clone(m.To) // they share the memory of the arguments
 		s.awaitElement(&Pop{Queues: [][]byte{m.From}, Side: m.Side, Count: 1, Move: &later, Blocks: blocks, Timeout: timeout})
 	}
+}
+
+// movedDepth is among how many elements at the end of a list a move that is repeated looks for its own.
+const movedDepth = 1 << 16
+
+// replyIfMoved replies with the element that an earlier attempt at a move has moved, if there is one.
+func (s *Session) replyIfMoved(m *node.Move) (found bool) {
+	s.Atomically([][]byte{m.To}, false, func() {
+		s.Node.List(m.To, m.ToSide, 0, movedDepth, func(j *node.Job) bool {
+			if found = j.ID.Nonce() == m.Nonce; found {
+				s.AddBody(j.Body)
+			}
+			return !found
+		})
+	})
+	return found
 }
 
 // endPops acknowledges those of the arrived jobs that were popped. It returns false if the log has no space for that now.
@@ -202,18 +221,35 @@ func (s *Session) Pops() int { return s.pops }
 // Push adds elements to a list and replies with its length. If other nodes must have copies, the reply is sent only
 // when they do, or when none can take them.
 func (s *Session) Push(p *node.Push) {
-	a := s.takePendingAdd(len(p.Bodies), true)
-	p.Adder = a
-	length, waiting, err := s.Node.Push(p, &s.Logged)
-	if waiting == 0 {
-		s.sparePendingAdd = a
+	s.AddElements(p, func() (int, error) {
+		length, waiting, err := s.Node.Push(p, &s.Logged)
+		if err == nil {
+			s.Reply.Int(int64(length))
+		}
+		return waiting, err
+	})
+}
+
+// CheckMemoryFor returns an error if the node has no memory for elements. EXEC has decided that for all its commands.
+func (s *Session) CheckMemoryFor(p *node.Push) error {
+	var g node.Growth
+	if s.Node.AddGrowth(&g, p.Queue, p.Bodies); !s.InExec && !s.Node.HasMemory(g) {
+		return errOOM
 	}
+	return nil
+}
+
+// AddElements is Push for any way to add elements. add adds them, replies unless there is an error, and returns for how
+// many of them the reply must wait.
+func (s *Session) AddElements(p *node.Push, add func() (waiting int, err error)) {
+	a, at := s.takePendingAdd(len(p.Bodies), true), len(s.Reply.B)
+	p.Adder = a
+	waiting, err := add()
 	if err != nil {
 		s.RefuseList(err)
-		return
 	}
-	at := len(s.Reply.B)
-	if s.Reply.Int(int64(length)); waiting == 0 {
+	if waiting == 0 {
+		s.sparePendingAdd = a
 		return
 	}
 	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {

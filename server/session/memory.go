@@ -23,17 +23,17 @@ const ticketBytes = 96
 func (s *Session) CountMemory() {
 	a := s.Client.Memory
 	a.Set(broker.PartReplies, cap(s.Reply.B))
-	a.Set(broker.PartMulti, s.queuedBytes())
+	s.countForwarding()
 	a.Set(broker.PartSubscriptions, s.subscriptionBytes())
 	a.Set(broker.PartDeliveries, cap(s.sent)*int(unsafe.Sizeof(Delivery{}))+cap(s.held)*int(unsafe.Sizeof(heldJob{}))+
 		cap(s.pendingAdds)*int(unsafe.Sizeof(pendingAdd{})))
 	a.Set(broker.PartName, len(s.Client.CurrentName()))
 }
 
-// queuedBytes returns the size of the commands that wait for EXEC or are parked.
+// queuedBytes returns the size of the commands that wait for EXEC or are parked, and of the watched lists.
 func (s *Session) queuedBytes() (bytes int) {
-	if s.tx != nil {
-		bytes = cap(s.tx.buf)
+	if bytes = s.watchedBytes; s.tx != nil {
+		bytes += cap(s.tx.buf)
 	}
 	for _, arg := range s.parked {
 		bytes += cap(arg) + int(unsafe.Sizeof(arg))

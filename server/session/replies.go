@@ -66,14 +66,18 @@ func (s *Session) endReply(from int) {
 
 // removeReply removes the replies from the given position on.
 func (s *Session) removeReply(from int) {
+	if s.dropReply(from); s.replyMode == skipping {
+		s.replyMode = repliesOn
+	}
+}
+
+// dropReply is removeReply for a command that is not the current one.
+func (s *Session) dropReply(from int) {
 	s.Reply.B = s.Reply.B[:from]
 	s.forgetPendingAdds(from)
 	for k := len(s.sent); k > 0 && s.sent[k-1].start >= s.sentBytes+uint64(from); k-- {
 		s.endPops(s.sent[k-1:]) // the client does not want to see the element
 		s.sent = s.sent[:k-1]
-	}
-	if s.replyMode == skipping {
-		s.replyMode = repliesOn
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 // user returns the user of the client according to cfg, or nil if the client must log in first.
 func (s *Session) user(cfg *config.Config) *acl.User {
-	if cfg != s.userCfg {
+	if cfg != s.userCfg && s.guest == nil { // a guest has the user that its node has sent
 		s.userCfg, s.cachedUser = cfg, s.Client.Login.Load().Owner(cfg)
 	}
 	return s.cachedUser

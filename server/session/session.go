@@ -24,6 +24,10 @@ type Session struct {
 	Closing    bool             // the connection must be closed after the replies are sent
 	InExec     bool             // EXEC is executing the commands of a transaction
 
+	// Upcoming calls yield with commands that the client has sent and that are not executed yet, until yield returns false. It
+	// may be nil.
+	Upcoming func(yield func(args [][]byte) bool)
+
 	wake      func() // wakes the connection; safe for concurrent use
 	sentBytes uint64 // the number of reply bytes that were sent before Reply.B
 	pushes    pushes // what the client gets without a command for it
@@ -44,6 +48,16 @@ type Session struct {
 	sleepUntil      int64         // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
 	halted          bool          // the last result of Halt, or of the same check in Settle
 	stopped         bool          // Stop was called
+
+	requests     requests // commands that wait for the leader
+	link         link     // to the leader
+	guest        *Guest   // nil if the client is one of this node
+	history      history  // of the current command
+	census       []string // for the current command: queues with jobs at other nodes
+	quiet        bool     // another node or an earlier attempt has counted the current command
+	watched      []watch
+	watchedNames map[string]bool
+	watchedBytes int
 
 	database     string // what the full names of queues in the client's database begin with; see databases.go
 	replyMode    replyMode
@@ -79,7 +93,7 @@ func (s *Session) Init(b *broker.Broker, commands *Commands, client *broker.Clie
 // MustWait reports whether no command may be executed now. A broker that stops executes what it has received, even if
 // clients are paused.
 func (s *Session) MustWait() bool {
-	if s.waiter != nil || s.jobWait != nil || s.addsBlock() {
+	if s.waiter != nil || s.jobWait != nil || s.addsBlock() || s.requestsBlock() {
 		return true
 	}
 	suspended := s.sleepUntil != 0 || s.Paused()
@@ -101,6 +115,9 @@ func (s *Session) Halted() bool { return s.halted }
 func (s *Session) Settle() bool {
 	progress := s.settlePendingAdds()
 	if s.waiter != nil && s.settleWaiter() {
+		progress = true
+	}
+	if owed := len(s.requests.line); (owed > 0 || s.link.stream != nil) && (s.settleRequests() || len(s.requests.line) < owed) {
 		progress = true
 	}
 	if s.jobWait != nil && s.settleJobWait() {
@@ -126,7 +143,8 @@ func (s *Session) Deadline() (at time.Time) {
 		until = s.jobWait.until
 	case s.sleepUntil != 0:
 		until = s.sleepUntil
-	case s.WaitsForCopies():
+	case s.Owes():
+		until = s.requests.until
 	default:
 		until = s.PausedTo()
 	}
@@ -150,6 +168,9 @@ func (s *Session) Stop() {
 		return
 	}
 	s.stopped, s.Closing = true, true
+	if len(s.requests.line) > 0 {
+		s.wake() // Settle ends those that wait
+	}
 	if s.waiter == nil || !s.waiter.takeClaim() {
 		return
 	}
@@ -157,12 +178,13 @@ func (s *Session) Stop() {
 		s.replyToWaiter(s.waiter, string(ErrLeaving))
 	} else {
 		s.endWait()
+		s.requests = requests{}
 	}
 }
 
 // Busy reports whether some command has not finished yet.
 func (s *Session) Busy() bool {
-	return s.parked != nil || s.waiter != nil || s.jobWait != nil || s.WaitsForCopies() || s.sleepUntil != 0
+	return s.parked != nil || s.waiter != nil || s.jobWait != nil || s.Owes() || s.sleepUntil != 0
 }
 
 // Stopped reports whether Stop was called.
@@ -183,6 +205,8 @@ func (s *Session) Close(sent, arrived uint64) {
 	if s.jobWait != nil {
 		s.endJobWait()
 	}
+	s.Flush()
+	s.closeStream(!s.Stopping())
 	s.cancel(s.pendingAdds)
 	s.pendingAdds = nil
 	for i := range s.sent {
@@ -229,6 +253,7 @@ func (s *Session) RefuseInput(err error) {
 	if skipped && large.Whole && large.Limit == s.limits.MaxCommand {
 		text += " (it follows from max-job-size and max-arguments); send several commands"
 	}
+	defer s.deferReplies(from)
 	if s.Reply.Error(text); !skipped {
 		s.Closing = true
 		return
@@ -244,6 +269,7 @@ func (s *Session) Reset() {
 	s.stopPushes()
 	s.AddPushes()
 	s.tx = nil
+	s.unwatch()
 	s.replyMode = repliesOn
 	s.SetLogin(broker.Login{})
 	s.SetProtocol(2)

@@ -15,6 +15,8 @@ type transaction struct {
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
 
+	watched []watch // from EXEC on
+
 	database string // Session.database after the commands so far; see followSelect
 }
 
@@ -43,7 +45,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 		s.Reply.Status("QUEUED")
 		return
 	}
-	if cmd.Lists == PushesToList && !s.Node.HasMemory(node.Growth{}) {
+	if servesLists := s.Node.Unled() || s.Node.Leads(); cmd.Lists.adds() && servesLists && !s.Node.HasMemory(node.Growth{}) {
 		t.abort()
 		s.Fail(errOOM)
 		return
@@ -87,18 +89,25 @@ func Discard(s *Session, _ [][]byte) {
 		s.Reply.Error("ERR DISCARD without MULTI")
 		return
 	}
-	s.tx = nil
+	s.takeTransaction()
 	s.Reply.Status("OK")
+}
+
+// takeTransaction ends MULTI, and returns the transaction with the lists that were watched for it.
+func (s *Session) takeTransaction() *transaction {
+	t := s.tx
+	s.tx, t.watched = nil, append(t.watched, s.watched...)
+	s.unwatch()
+	return t
 }
 
 // Exec is the command EXEC.
 func Exec(s *Session, _ [][]byte) {
-	t := s.tx
-	if t == nil {
+	if s.tx == nil {
 		s.Reply.Error("ERR EXEC without MULTI")
 		return
 	}
-	s.tx = nil
+	t := s.takeTransaction()
 	if t.aborted {
 		s.Reply.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
@@ -111,10 +120,19 @@ func Exec(s *Session, _ [][]byte) {
 	s.InExec, s.listRefused = true, false
 	defer func() { s.InExec = false }()
 	defer s.endHold() // if a command panics
+	if len(t.watched) > 0 {
+		if s.beginListSpan(&lists); s.hasChanged(t.watched) {
+			s.Reply.NullArray()
+			return
+		}
+		if lists.last < 0 {
+			s.endHold()
+		}
+	}
 	s.Reply.Array(t.n)
 	limit := len(s.Reply.B) + s.ReplyLimit()
 	for i, args := range t.commands() {
-		if i == lists.first {
+		if i == lists.first && len(t.watched) == 0 {
 			s.beginListSpan(&lists)
 		}
 		s.execOne(args, limit, &lists)

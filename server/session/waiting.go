@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 )
@@ -45,12 +46,15 @@ func (s *Session) Get(req *GetJob) {
 		s.Fail(LimitFault(refusal))
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
-	case s.Node.Leaving() || s.stopped:
+	case s.takesNoWaits():
 		s.Reply.Error(string(ErrLeaving))
 	default:
 		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
 }
+
+// takesNoWaits reports whether the client must wait at another node. For a guest, its own node decides that.
+func (s *Session) takesNoWaits() bool { return s.guest == nil && (s.Node.Leaving() || s.stopped) }
 
 // fetch replies with up to Count available jobs. It stops early if the reply becomes large.
 func (s *Session) fetch(req *GetJob) (got int, err error) {
@@ -122,7 +126,7 @@ func (s *Session) SetArrayLen(from, head, n int) (moved uint64) {
 // When the waiter has been removed from its queues, the session can reuse it, even if a call of wake has not returned
 // yet.
 type waiter struct {
-	killed   *atomic.Bool // Client.Killed; after that, the client gets no job
+	client   *broker.Client // it gets no job when it is killed or unblocked
 	claimed  atomic.Bool
 	done     atomic.Bool // the reply is complete
 	wake     func()      // does not change
@@ -133,6 +137,12 @@ type waiter struct {
 	pop      *Pop   // nil for GETJOB
 	silent   bool   // CLIENT REPLY suppresses the reply to this command
 
+	// The command, if it must begin again when the leader changes.
+	cmd   *Command
+	words []byte
+	epoch uint64
+	began int64 // when the client sent it, if it has a timeout
+
 	reply    resp.Reply
 	jobs     []Delivery // their positions count from the beginning of reply
 	jobToken int64
@@ -140,7 +150,9 @@ type waiter struct {
 }
 
 // Claim implements node.Waiter.
-func (w *waiter) Claim() bool { return !w.killed.Load() && w.takeClaim() }
+func (w *waiter) Claim() bool {
+	return !w.client.Killed.Load() && w.client.Unblock.Load() == 0 && w.takeClaim()
+}
 
 // takeClaim sets claimed, even if the client was killed. It returns false if it was already set.
 func (w *waiter) takeClaim() bool { return w.claimed.CompareAndSwap(false, true) }
@@ -192,7 +204,10 @@ func (w *waiter) reset() {
 	w.claimed.Store(false)
 	w.done.Store(false)
 	w.ticket, w.until, w.logged = nil, 0, node.LogPos{}
-	w.extras, w.pop = Extras{}, nil
+	w.extras, w.pop, w.cmd, w.began = Extras{}, nil, nil, 0
+	if cap(w.words) > waiterBytes {
+		w.words = nil
+	}
 }
 
 // forget empties the reply, and frees it if it is large.
@@ -207,6 +222,7 @@ const waiterBytes = 1 << 10
 
 // wait makes the session wait for a job. timeout is in milliseconds, 0 for none. set completes the waiter.
 func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
+	s.Client.Unblock.Store(0)
 	s.Client.Blocked.Store(true)
 	if s.RightsLost() {
 		s.Client.Blocked.Store(false)
@@ -220,13 +236,16 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	w := s.spareWaiter
 	if w == nil {
-		w = &waiter{wake: s.wake, killed: &s.Client.Killed}
+		w = &waiter{wake: s.wake, client: s.Client}
 	}
 	s.spareWaiter = nil
 	w.reset()
 	w.silent, w.reply.Proto, w.database = s.replyMode >= skipping, s.Reply.Proto, s.database
 	if set(w); timeout > 0 {
-		w.until = s.Node.Now() + timeout
+		if w.began = s.history.began; w.began == 0 {
+			w.began = s.Node.Now()
+		}
+		w.until = w.began + timeout
 	}
 	how := w.extras.taking()
 	if w.pop != nil {
@@ -245,10 +264,10 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 }
 
 // Waits reports whether a GETJOB waits.
-func (s *Session) Waits() bool { return s.waiter != nil }
+func (s *Session) Waits() bool { return s.waiter != nil || s.link.blocked }
 
-// WaitIsOver reports whether the waiting GETJOB has a job, or was ended without one.
-func (s *Session) WaitIsOver() bool { return s.waiter.done.Load() }
+// WaitIsOver reports whether the waiting GETJOB has a job, or was ended without one. At the leader, it may have.
+func (s *Session) WaitIsOver() bool { return s.waiter == nil || s.waiter.done.Load() }
 
 // endWait removes the waiter from its queues. It must be claimed, and its reply must be complete.
 func (s *Session) endWait() {
@@ -259,15 +278,28 @@ func (s *Session) endWait() {
 	s.Stats.Blocked.Add(-1)
 }
 
+// unblockErrors has the error for each value of Client.Unblock. Without one, the reply is that of a timeout.
+var unblockErrors = map[int32]string{
+	broker.UnblockError:     "UNBLOCKED client unblocked via CLIENT UNBLOCK",
+	broker.UnblockLeaving:   string(ErrLeaving),
+	broker.UnblockForbidden: string(ErrRightsLost),
+}
+
 // settleWaiter replies to the waiting GETJOB if its wait is over. The reason may be a job, a timeout, the removal of
 // the queues, or a node that leaves the cluster or cannot work.
 func (s *Session) settleWaiter() bool {
 	w := s.waiter
-	switch sick := s.Sickness(); {
+	switch sick, unblock := s.Sickness(), s.Client.Unblock.Load(); {
 	case w.done.Load():
 		s.replyToWaiter(w, "")
+	case unblock != 0 && w.takeClaim():
+		s.replyToWaiter(w, unblockErrors[unblock])
+	case w.cmd != nil && w.epoch != s.Node.Epoch() && w.takeClaim():
+		s.restartWait(w)
 	case w.until != 0 && s.Node.Now() >= w.until && w.takeClaim():
 		s.replyToWaiter(w, "")
+	case s.guest != nil:
+		return false
 	case sick != nil && w.takeClaim():
 		s.replyToWaiter(w, sickError(sick))
 	case s.Node.Leaving() && w.takeClaim():
@@ -295,7 +327,7 @@ func (s *Session) replyToWaiter(w *waiter, errText string) {
 		s.Reply.NullArray()
 	}
 	if w.silent {
-		s.removeReply(from)
+		s.dropReply(from)
 	}
 }
 

@@ -74,7 +74,18 @@ func (id *ID) AtMostOnce() bool { return id[idTTL+1]&1 == 0 }
 func (id *ID) TTLMinutes() uint16 { return binary.BigEndian.Uint16(id[idTTL:]) }
 
 // Sum returns a hash for tables. The id has enough random bits for that.
-func (id *ID) Sum() uint32 { return binary.LittleEndian.Uint32(id[idRand+4:]) }
+func (id *ID) Sum() uint32 {
+	return binary.LittleEndian.Uint32(id[idRand+4:]) ^ binary.LittleEndian.Uint32(id[idRand+12:])
+}
+
+// Rank returns the first half of the random bytes. It orders the jobs of a queue that have the same creation time.
+func (id *ID) Rank() uint64 { return binary.BigEndian.Uint64(id[idRand:]) }
+
+// SetRank replaces the result of Rank.
+func (id *ID) SetRank(rank uint64) { binary.BigEndian.PutUint64(id[idRand:], rank) }
+
+// Nonce returns the second half of the random bytes.
+func (id *ID) Nonce() uint64 { return binary.BigEndian.Uint64(id[idRand+8:]) }
 
 // Random returns the random bytes of the id. All nodes can make the same random choice with them.
 func (id *ID) Random() *[idRandLen]byte { return (*[idRandLen]byte)(id[idRand:]) }

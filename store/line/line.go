@@ -168,11 +168,19 @@ func (l *Line) PopMax() (uint32, bool) {
 	return l.take(k, len(l.blocks[k].jobs())-1), true
 }
 
-// GetAt returns the i-th job. It walks through the blocks from the nearest place that it knows.
+// GetAt returns the i-th job.
 func (l *Line) GetAt(i int) (uint32, bool) {
-	switch {
-	case i < 0 || i >= l.len:
+	if i < 0 || i >= l.len {
 		return 0, false
+	}
+	jobs, at := l.Around(i)
+	return jobs[at], true
+}
+
+// Around returns the i-th job, which must exist, with some neighbours: it is jobs[at]. They are valid until the line
+// changes. Around walks through the blocks from the nearest place that it knows.
+func (l *Line) Around(i int) (jobs []uint32, at int) {
+	switch {
 	case i < l.seenAfter/2:
 		l.seen, l.seenAfter = 0, 0
 	case i > (l.seenAfter+l.len)/2:
@@ -186,7 +194,7 @@ func (l *Line) GetAt(i int) (uint32, bool) {
 		l.seenAfter += len(l.blocks[l.seen].jobs())
 		l.seen++
 	}
-	return l.blocks[l.seen].jobs()[i-l.seenAfter], true
+	return l.blocks[l.seen].jobs(), i - l.seenAfter
 }
 
 // Scan calls yield with the jobs, until yield returns false.

@@ -66,6 +66,11 @@ const (
 	NoPatrol             // nobody asks about a job that seems to wait at another node
 	NoLastCopy           // a node that stops with a log copies no job
 	UnsentKey            // no node passes on the keys that FOR keeps
+	TwoLeaders           // a leader stays when it meets another one
+	EagerLeader          // a new leader serves before it has gathered the lists
+	NoGather             // a follower does not offer its elements
+	RepeatedPush         // a forwarded push whose fate is unknown is sent again
+	EarlyPopAck          // the leader acknowledges a forwarded pop when it sends the reply
 	numBugs
 )
 
@@ -80,6 +85,7 @@ var names = [numBugs]string{
 	"own jobs first",
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",
+	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack",
 }
 
 // String returns the fault in a few words.

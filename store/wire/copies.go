@@ -16,14 +16,19 @@ type Job struct {
 	Delay     uint32 // seconds
 	Retry     uint32 // seconds; 0: at most once
 	Repl      uint16
-	Tail      uint8 // of an element: the end of its list that is delivered last, 1 for left and 2 for right; 0: not known
+	Tail      uint8 // the end of its list that is delivered last, 1 for left and 2 for right; 0: not known
+	Expiring  bool  // its list has an expiry time; see List
 }
 
-// jobTail has the flags of a packet that hold Job.Tail.
-const jobTail = 1<<2 - 1
+// The flags of a packet with a job.
+const (
+	jobTail     = 1<<2 - 1
+	jobExpiring = 1 << 2
+)
 
 func (j *Job) packAs(kind Kind, id jobid.ID, holders nodeset.Set) packet {
-	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed, flags: j.Tail & jobTail}
+	flags := j.Tail&jobTail | bit(j.Expiring, jobExpiring)
+	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed, flags: flags}
 }
 
 // Counts has the counters of a job that GETJOB WITHCOUNTERS shows.
@@ -40,21 +45,25 @@ type Copy struct {
 	Holders    nodeset.Set
 	Number     uint32 // of the latest announcement that the sender knows; see Location
 	Leased     bool   // a consumer may have the job
+	ForLeader  bool   // the receiver leads, and needs the job for a list
 }
 
-const copyLeased = 1 << 3
+const (
+	copyLeased    = 1 << 3
+	copyForLeader = 1 << 5
+)
 
 func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
-	p.flags |= bit(c.Leased, copyLeased)
+	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader)
 	return p
 }
 
 func (p *packet) copy() Copy {
 	return Copy{
 		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
-		Number: p.number, Leased: p.has(copyLeased),
+		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader),
 	}
 }
 

@@ -42,6 +42,11 @@ const (
 	KindRenewed
 	KindStop
 	KindKey
+	KindLead
+	KindGather
+	KindForward // package server/forward encodes it
+	KindList
+	KindGiveBack
 	endOfKinds
 )
 
@@ -90,6 +95,11 @@ var kinds = [endOfKinds]struct {
 	KindRenewed:     {"RENEWED", partNumber | partName},
 	KindStop:        {"STOP", 0},
 	KindKey:         {"KEY", partTime | partName},
+	KindLead:        {"LEAD", 0},
+	KindGather:      {"GATHER", 0},
+	KindForward:     {"FORWARD", 0},
+	KindList:        {"LIST", partTime | partName | partOtherID},
+	KindGiveBack:    {"GIVEBACK", partTime},
 }
 
 // Known reports whether this version knows the kind.

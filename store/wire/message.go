@@ -36,7 +36,7 @@ func (p *packet) envelope(m Message) Envelope {
 
 func (p *packet) aboutJob() bool {
 	switch p.kind {
-	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule:
+	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule, KindList:
 		return false
 	}
 	return true
@@ -165,6 +165,10 @@ func (p *packet) unpack() Message {
 		return p.stop()
 	case KindKey:
 		return p.key()
+	case KindList:
+		return &List{Queue: p.name, Tail: p.flags & jobTail, Expires: p.time, Sent: p.amount, Stamp: p.stamp, Element: p.otherID}
+	case KindGiveBack:
+		return &GiveBack{ID: p.id, Lease: p.time, Turn: p.serial}
 	}
 	return nil
 }

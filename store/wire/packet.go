@@ -142,7 +142,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 	if parts&partJob != 0 {
 		p.job = &Job{}
 		p.job.read(&r, &p.id)
-		p.job.Pushed, p.job.Tail = p.time, p.flags&jobTail
+		p.job.Pushed, p.job.Tail, p.job.Expiring = p.time, p.flags&jobTail, p.has(jobExpiring)
 	}
 	if parts&partAttributes != 0 {
 		p.attributes = r.attributes()

@@ -1,0 +1,296 @@
+package node
+
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The leader gathers the elements of all lists when its term begins, and whenever a follower comes or goes.
+// store/protocol_gather.go says how. This file says when, and how fast.
+
+const (
+	followerWait = 2000 // milliseconds for which a new leader waits for peers that do not follow it yet
+	gatherTries  = 3    // so often a new leader begins again because a link has failed, before it serves with what it has
+	gatherRetry  = 5000 // milliseconds until it gathers again, if it had no space for an element
+
+	gatherBatch = 256 // jobs that one change visits
+	workSteps   = 64  // steps of one call of workOnLists
+	workPoll    = 2   // milliseconds until work goes on that had to wait
+)
+
+// gatherer is the leader's state. It is under peers.mu.
+type gatherer struct {
+	began     int64     // when the term began, or the first peer came; ms
+	answering store.Set // followers that are asked
+	expected  bool      // a peer may be about to follow
+	again     bool      // the elements must be gathered
+	retryAt   int64     // the same from this time on; 0: never
+
+	rounds     map[uint64]*Round
+	lastRound  uint64
+	firstRound uint64 // see store.View
+
+	pass *pass // nil between two
+}
+
+// pass is one gathering. Only the goroutine of the timers changes it, apart from the fields under peers.mu.
+type pass struct {
+	step  wire.Step // of the round; 0: the elements are being claimed
+	round *Round
+	tries int
+	shard int
+	pos   int64
+
+	// Under peers.mu.
+	asked      store.Set // followers that have answered all rounds so far
+	wanted     bool      // this round has found elements that the leader did not know
+	incomplete bool      // it had no space for something
+}
+
+// endTerm forgets what the followers have answered.
+func (g *gatherer) endTerm(now int64, members []*member) {
+	for _, r := range g.rounds {
+		r.failed = true
+	}
+	for _, m := range members {
+		m.lead.follows, m.lead.answers, m.lead.gathered, m.lead.served = false, false, false, false
+	}
+	g.began, g.answering, g.again, g.retryAt, g.pass, g.firstRound = now, store.Set{}, true, 0, nil, g.lastRound+1
+}
+
+// disturb is called when messages to or from a peer may be lost.
+func (g *gatherer) disturb(m *member) {
+	for _, r := range g.rounds {
+		r.failed = r.failed || r.waiting.Has(m.number)
+	}
+	if m.lead.follows {
+		g.again, g.firstRound = true, g.lastRound+1
+	}
+}
+
+// review notes which peers follow, and completes a view. It reports whether there is work to do.
+func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (work bool) {
+	if g.began == 0 {
+		g.began = now
+	}
+	working := v.Linked.Or(v.Leavers).Or(v.Congested)
+	g.answering, g.expected = store.Set{}, false
+	for _, m := range members {
+		ml := &m.lead
+		follows := ml.status != nil && ml.status.Leader == t.leader && ml.status.Term == t.since
+		answers := follows && working.Has(m.number)
+		if answers && !ml.answers {
+			g.again, g.firstRound = true, g.lastRound+1
+		}
+		if ml.follows, ml.answers = follows, answers; answers {
+			g.answering = g.answering.With(m.number)
+		} else {
+			g.leaveOut(m.number)
+		}
+		ml.gathered, ml.served = ml.gathered && follows, ml.served && follows
+		sick := ml.status != nil && ml.status.Fitness == wire.Sick
+		mayFollow := !ml.gone && !sick && !(follows && ml.up)
+		g.expected = g.expected || mayFollow && now-g.began < followerWait
+	}
+	if g.retryAt != 0 && now >= g.retryAt {
+		g.again, g.retryAt = true, 0
+	}
+	v.FirstRound, v.Gathering = g.firstRound, g.pass != nil
+	return g.again && g.pass == nil
+}
+
+// leaveOut lets no round wait for a node any more.
+func (g *gatherer) leaveOut(node uint16) {
+	for _, r := range g.rounds {
+		r.waiting = r.waiting.Without(node)
+	}
+	if g.pass != nil {
+		g.pass.asked = g.pass.asked.Without(node)
+	}
+}
+
+// workSoon makes the timers call workOnLists.
+func (n *Node) workSoon() {
+	n.lead.due.Store(1)
+	n.timers.reschedule(0)
+}
+
+// keepLists is the upkeep of the leader and of its followers.
+func (n *Node) keepLists() {
+	n.lead.streams.Resume()
+	n.renewMarks()
+	n.workOnLists()
+}
+
+// workOnLists goes on with gathering, and with the answers to the leader. It runs on the goroutine of the timers.
+func (n *Node) workOnLists() {
+	n.lead.due.Store(never)
+	n.endIdleRounds()
+	for range workSteps {
+		gathers := n.gatherStep()
+		answers, waits := n.answerStep()
+		if !gathers && !answers {
+			if waits {
+				n.lead.due.CompareAndSwap(never, n.clock.Now()+workPoll)
+			}
+			return
+		}
+	}
+	n.lead.due.Store(1)
+}
+
+// gatherStep takes the next step of a pass, or begins one. It reports false if there is nothing to do now.
+func (n *Node) gatherStep() bool {
+	p, g := &n.peers, &n.lead.gather
+	p.mu.Lock()
+	ps := g.pass
+	begin := ps == nil && g.again && n.Leads() && (n.lead.serving || !g.expected)
+	if begin {
+		ps = &pass{}
+		g.pass = ps
+	}
+	p.mu.Unlock()
+	switch {
+	case begin:
+		n.readLinks()                                               // no shard hands an element over from now on
+		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
+		n.nextRound(ps)
+	case ps == nil:
+		return false
+	case ps.step == 0:
+		return n.claimStep(ps)
+	case ps.round.Done():
+		n.nextRound(ps)
+	default:
+		return false
+	}
+	return true
+}
+
+// nextRound asks the next question of a pass, or goes on to claiming.
+func (n *Node) nextRound(ps *pass) {
+	p, g := &n.peers, &n.lead.gather
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if g.pass != ps {
+		return
+	}
+	switch {
+	case ps.round == nil || ps.round.failed && ps.tries < gatherTries:
+		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, false
+	case ps.round.failed:
+		ps.step, ps.incomplete = 0, true
+	case ps.wanted:
+		ps.step = wire.AskCopies
+	case ps.step == wire.AskCopies: // other followers may know that some of those elements are finished
+		ps.step = wire.AskAgain
+	default:
+		ps.step = 0
+	}
+	if ps.wanted = false; ps.step == 0 {
+		return
+	}
+	ps.round = &Round{wake: n.workSoon}
+	g.open(n.clock.Now(), ps.round, ps.asked)
+	for _, m := range p.byNumber() {
+		question := &wire.Gather{Step: ps.step, Round: ps.round.number}
+		if ps.step == wire.AskAll && m.lead.gathered && ps.tries == 1 {
+			question.Step = wire.AskStrays
+		}
+		if ps.asked.Has(m.number) {
+			m.lead.gathered = false
+			n.sendGather(store.SetOf(m.number), question, nil)
+		}
+	}
+	n.lead.due.Store(1) // the round may wait for nobody
+}
+
+// receiveOffer asks a follower for the elements that this node does not know.
+func (n *Node) receiveOffer(from uint16, m *wire.Gather) {
+	var wanted []store.ID
+	var failed error
+	for ids := m.IDs; len(ids) > 0 && n.Leads(); {
+		sh, batch := n.firstBatch(ids)
+		ids = ids[len(batch):]
+		failed = firstError(failed, n.apply(sh, forJobs(len(batch)), &LogPos{}, func(s *store.Shard, _ int64, fx *store.Effects) {
+			wanted = s.Wanted(from, batch, wanted, fx)
+		}))
+	}
+	if failed != nil {
+		n.noteIncomplete()
+	}
+	if len(wanted) == 0 {
+		return
+	}
+	n.sendGather(store.SetOf(from), &wire.Gather{Step: wire.Want, IDs: wanted}, nil)
+	p := &n.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ps := n.lead.gather.pass; ps != nil {
+		ps.wanted = true
+	}
+}
+
+// takeElement lets a shard receive a copy that the leader needs, however much memory the node uses.
+func (n *Node) takeElement(sh *shard, from uint16, e wire.Envelope, c *wire.Copy) (taken bool) {
+	var refused error
+	err := n.apply(sh, forCopy(c), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { refused = s.Receive(now, from, e, fx) })
+	if err != nil || refused != nil {
+		n.noteIncomplete()
+	}
+	return err == nil
+}
+
+// firstBatch returns the first few of some ids, which are all in one shard.
+func (n *Node) firstBatch(ids []store.ID) (*shard, []store.ID) {
+	sh, k := n.byHash(ids[0].Hash()), 1
+	for k < min(len(ids), gatherBatch) && n.byHash(ids[k].Hash()) == sh {
+		k++
+	}
+	return sh, ids[:k]
+}
+
+// noteIncomplete is called when the leader had no space for an element.
+func (n *Node) noteIncomplete() {
+	p := &n.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ps := n.lead.gather.pass; ps != nil {
+		ps.incomplete = true
+	}
+}
+
+// claimStep queues some elements, and ends the pass after the last. It reports false if the log has no space.
+func (n *Node) claimStep(ps *pass) bool {
+	if ps.shard == len(n.shards) {
+		n.endPass(ps)
+		return true
+	}
+	return n.apply(&n.shards[ps.shard], forJobs(gatherBatch), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if ps.pos >= 0 {
+			ps.pos = s.Claim(now, ps.pos, gatherBatch, fx)
+		} else if !s.ServeLists(now, gatherBatch, fx) {
+			ps.shard, ps.pos = ps.shard+1, 0
+		}
+	}) == nil
+}
+
+// endPass lets the leader serve, and the followers that have answered.
+func (n *Node) endPass(ps *pass) {
+	p, g := &n.peers, &n.lead.gather
+	p.mu.Lock()
+	if g.pass == ps {
+		g.pass, n.lead.serving = nil, true
+		for _, m := range p.members {
+			if ps.asked.Has(m.number) {
+				m.lead.gathered, m.lead.served = !ps.incomplete, true
+			}
+		}
+		if ps.incomplete {
+			g.retryAt = n.clock.Now() + gatherRetry
+		}
+	}
+	p.mu.Unlock()
+	n.readLinks()
+	n.serveNodes()
+}

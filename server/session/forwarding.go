@@ -1,0 +1,353 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// A follower forwards the requests of a client over a stream to a session at the leader (guest.go). It has checked the
+// client's rights, and it acknowledges or returns the jobs in the replies, because only it knows whether they arrive.
+
+// link is a session's stream to the leader.
+type link struct {
+	stream   *forward.Stream // nil: there is none
+	epoch    uint64
+	setup    setup  // what the leader knows of the session
+	answered uint64 // requests
+	blocked  bool   // the first request waits for an element
+	holds    bool   // the client may have jobs that return when the stream ends
+	signaled bool   // and was told to stop
+
+	partial  []byte     // the beginning of the next reply
+	offset   uint64     // where that is among all replies
+	arriving []Delivery // in those replies
+	seen     uint64     // deliveries in earlier replies
+}
+
+type setup struct {
+	proto    int
+	database int32
+	user     *acl.User
+}
+
+// place says where a command of a forwarded transaction runs. SELECT runs at both nodes.
+type place struct{ here, there bool }
+
+const errUnanswered = "ERR the leader has failed before it answered, so the command may or may not have been executed"
+
+// forward sends a request to the leader. It returns false if this node has no leader to send it to.
+func (s *Session) forward(r *request) bool {
+	l, idle := &s.link, s.requests.sent == 0
+	if s.guest != nil || idle && r.route == prefersLeader && s.Node.LeaderIsSilent() || !s.openStream(idle) {
+		return false
+	}
+	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User()}); now != l.setup {
+		l.setup = now
+		b := appendNumbers(append(l.stream.Begin(), msgSetup), uint64(s.Node.Term()), uint64(now.proto), uint64(now.database))
+		l.stream.End(appendText(b, []byte(now.user.Patterns())))
+	}
+	settled := l.seen - min(l.seen, uint64(len(s.sent)))
+	if r.tx != nil {
+		l.stream.End(s.appendExec(appendNumbers(append(l.stream.Begin(), msgExec), settled), r))
+	} else {
+		if r.cmd.Lists == MovesToList && r.nonce == 0 {
+			r.nonce = s.Node.Nonce()
+		}
+		b := appendNumbers(append(l.stream.Begin(), msgCommand), settled, uint64(max(0, s.Node.Now()-r.began)), r.nonce, numberOf(r.retried))
+		l.stream.End(append(b, r.words...))
+	}
+	r.end = l.stream.Written()
+	s.noteForwarded(r, r.cmd, nil)
+	r.noted = true
+	return true
+}
+
+// openStream makes sure that the session has a stream to the present leader. idle says that no request is forwarded.
+func (s *Session) openStream(idle bool) bool {
+	l, epoch := &s.link, s.Node.Epoch()
+	if l.stream != nil && l.epoch != epoch {
+		if !idle {
+			return false
+		}
+		s.closeStream(false)
+	}
+	if l.stream == nil {
+		l.stream, l.epoch = s.Node.OpenStream(s.wake), epoch
+	}
+	return l.stream != nil
+}
+
+// appendExec appends the commands of a transaction that run at the leader, and notes which they are.
+func (s *Session) appendExec(b []byte, r *request) []byte {
+	places, count, all := make([]place, 0, r.tx.n), uint64(0), true
+	for cmd, args := range s.commandsOf(r.tx) {
+		selects := cmd.Name == "select"
+		there := selects || s.routeInExec(r.route, cmd, args) && s.mayStillRun(cmd, args)
+		places, count, all = append(places, place{selects || !there, there}), count+numberOf(there), all && there && !selects
+	}
+	b = appendNumbers(appendWatches(b, r.tx.watched), count)
+	for i, args := range r.tx.commands() {
+		if cmd := s.find(args[0]); places[i].there {
+			if b = resp.AppendArgs(b, cmd.Name, args[1:]); !places[i].here {
+				s.noteForwarded(r, cmd, args)
+			}
+		}
+	}
+	if r.places = places; all {
+		r.places = nil
+	}
+	return b
+}
+
+// mayStillRun reports whether the user has kept the right to a command since MULTI. If not, this node refuses it.
+func (s *Session) mayStillRun(cmd *Command, args [][]byte) bool {
+	u := s.User()
+	return u.Unlimited() || s.permits(u, cmd, args) == ""
+}
+
+// noteForwarded counts a command of a request as one of this node. args is nil for the request itself.
+func (s *Session) noteForwarded(r *request, cmd *Command, args [][]byte) {
+	if cmd.isGetJob {
+		s.Node.NoteFetch()
+		s.link.holds = s.link.holds || slices.ContainsFunc(s.wordsOf(r), func(word []byte) bool { return Is(word, "HELD") })
+	}
+	if r.noted {
+		return
+	}
+	s.Client.Command.Store(&cmd.Name)
+	cmd.count(s.stripe, 0, false)
+	if s.Monitors.Any() {
+		if args == nil {
+			args = s.wordsOf(r)
+		}
+		s.Monitors.Send(s.Client, fullNamesIn(s.database, cmd, args, s.Config.Get()))
+	}
+}
+
+// Flush sends the requests of a batch.
+func (s *Session) Flush() {
+	if s.link.stream != nil {
+		s.link.stream.Flush()
+	}
+}
+
+// receiveMax is the size of the unsent replies at which the session takes no more from the leader. So a client that reads
+// slowly makes the leader wait, instead of filling the memory of this node.
+const receiveMax = 1 << 20
+
+// settleRequests takes what the leader has sent, and goes on with the requests. It reports whether there are new replies.
+func (s *Session) settleRequests() bool {
+	l, before := &s.link, len(s.Reply.B)
+	for l.stream != nil && len(s.Reply.B) < max(receiveMax, before+1) {
+		msg, state := l.stream.Next()
+		if msg == nil && state == forward.Open {
+			break
+		}
+		switch {
+		case len(msg) == 0:
+			s.streamLost()
+		case msg[0] == msgBounce:
+			s.closeStream(false)
+		case msg[0] == msgBlocked && s.requests.sent > 0:
+			s.setBlocked(true)
+		case msg[0] != msgReplies || !s.receiveReplies(&fields{rest: msg[1:]}):
+			s.streamLost()
+		}
+	}
+	if l.blocked {
+		s.watchBlocked()
+	}
+	s.advance()
+	s.Flush()
+	return len(s.Reply.B) > before
+}
+
+// setBlocked notes whether the first request waits for an element at the leader.
+func (s *Session) setBlocked(blocked bool) {
+	if l := &s.link; l.blocked != blocked {
+		l.blocked, l.signaled = blocked, false
+		s.Client.Unblock.Store(0)
+		s.Client.Blocked.Store(blocked)
+		s.Stats.Blocked.Add(2*int64(numberOf(blocked)) - 1)
+		if blocked && s.RightsLost() {
+			s.Client.Unblock.Store(broker.UnblockForbidden)
+		}
+	}
+}
+
+// watchBlocked ends a wait at the leader for the reasons that end one here.
+func (s *Session) watchBlocked() {
+	l, why := &s.link, s.Client.Unblock.Load()
+	if s.Node.Leaving() || s.stopped && s.Client.HTTP {
+		why = broker.UnblockLeaving
+	}
+	switch {
+	case s.stopped && !s.Client.HTTP: // see Stop
+		s.closeStream(false)
+		s.requests = requests{}
+	case why != 0 && !l.signaled:
+		l.signaled = true
+		l.stream.Signal(appendNumbers(nil, uint64(why), l.answered+1))
+	}
+}
+
+// receiveReplies passes replies of the leader on to the client. It returns false if they make no sense.
+func (s *Session) receiveReplies(f *fields) bool {
+	l, more := &s.link, f.flag()
+	for n := f.number(); n > 0 && !f.bad; n-- {
+		l.arriving = append(l.arriving, f.delivery())
+	}
+	b := f.rest
+	if more || len(l.partial) > 0 {
+		l.partial = append(l.partial, b...)
+		s.countForwarding()
+		if b = l.partial; more {
+			return !f.bad
+		}
+	}
+	for size := resp.ReplySize(b); size > 0; size = resp.ReplySize(b) {
+		if s.requests.sent == 0 {
+			return false
+		}
+		s.setBlocked(false)
+		s.takeReply(s.requests.line[0], b[:size])
+		b = b[size:]
+		l.answered++
+		s.endRequest()
+	}
+	l.partial = append([]byte(nil), b...)
+	return !f.bad
+}
+
+// takeReply writes the reply to a request.
+func (s *Session) takeReply(r *request, reply []byte) {
+	from := len(s.Reply.B)
+	switch kind, n, rest, _ := resp.CutHead(reply); {
+	case r.cmd.isWatch && kind == '$':
+		s.link.offset += uint64(len(reply))
+		s.addWatches((&fields{rest: rest}).watches())
+	case r.places != nil && kind == '*' && n >= 0:
+		s.link.offset += uint64(len(reply) - len(rest))
+		s.mergeExec(r, rest)
+	case r.cmd.isGetJob && n < 0 && kind != '-':
+		s.link.offset += uint64(len(reply))
+		s.getJobHere(r)
+	default:
+		s.passOn(reply)
+	}
+	if r.silent {
+		s.dropReply(from)
+	}
+}
+
+// passOn appends bytes of the leader's replies, with their jobs.
+func (s *Session) passOn(b []byte) {
+	l, k := &s.link, 0
+	shift := s.sentBytes + uint64(len(s.Reply.B)) - l.offset
+	s.growReplies(len(b))
+	s.Reply.B, l.offset = append(s.Reply.B, b...), l.offset+uint64(len(b))
+	for ; k < len(l.arriving) && l.arriving[k].end <= l.offset; k++ {
+		d := l.arriving[k]
+		d.start, d.end = d.start+shift, d.end+shift
+		s.sent, s.pops = append(s.sent, d), s.pops+int(numberOf(d.popped))
+	}
+	if l.seen += uint64(k); k == len(l.arriving) && cap(l.arriving) <= keepIDs {
+		l.arriving = l.arriving[:0]
+	} else {
+		l.arriving = l.arriving[k:]
+	}
+}
+
+// mergeExec runs the commands of a transaction that belong here, and puts their replies among those of the leader.
+func (s *Session) mergeExec(r *request, replies []byte) {
+	s.InExec, s.replyStart = true, len(s.Reply.B)
+	defer func() { s.InExec = false }()
+	s.Reply.Array(r.tx.n)
+	limit := len(s.Reply.B) + len(replies) + s.ReplyLimit()
+	for i, args := range r.tx.commands() {
+		var theirs []byte
+		if r.places[i].there {
+			size := resp.ReplySize(replies)
+			theirs, replies = replies[:size], replies[size:]
+		}
+		if r.places[i].here {
+			s.link.offset += uint64(len(theirs))
+			s.execOne(args, limit, &listSpan{first: -1, last: -1})
+		} else {
+			s.passOn(theirs)
+		}
+	}
+}
+
+// getJobHere is called when the leader has no job for a GETJOB. Those of its queues that are no lists may have some here.
+func (s *Session) getJobHere(r *request) {
+	args := fullNamesIn(s.database, r.cmd, slices.Clone(s.wordsOf(r)), s.Config.Get())
+	queues, _ := r.cmd.queuesIn(args, s.Config.Get())
+	if !slices.ContainsFunc(queues, func(name []byte) bool { return !s.Node.IsList(name) }) {
+		s.Reply.NullArray()
+		return
+	}
+	s.InExec = true // it must not wait
+	defer func() { s.InExec = false }()
+	r.cmd.Run(s, args)
+}
+
+// streamLost is called when a stream has ended without a word. The requests that may have run are repeated if that does no
+// harm. But one that is repeated must not come after a later one that has run.
+func (s *Session) streamLost() {
+	q, sent, failed := &s.requests, s.link.stream.Sent(), 0
+	for i, r := range q.line[:q.sent] {
+		if r.end > sent {
+			break
+		}
+		if r.retried = true; !s.mayRepeat(r) && !planted.Is(planted.RepeatedPush) {
+			failed = i + 1
+		}
+	}
+	s.closeStream(false)
+	for range failed {
+		s.failRequest(errUnanswered)
+	}
+}
+
+// mayRepeat reports whether a request that may have run can run again.
+func (s *Session) mayRepeat(r *request) bool {
+	harmless := func(cmd *Command) bool { return cmd.Repeatable || cmd.Flags&catalog.Write == 0 }
+	if r.tx == nil {
+		return harmless(r.cmd)
+	}
+	for cmd := range s.commandsOf(r.tx) {
+		if !harmless(cmd) || cmd.Lists == MovesToList { // a move is found again only by its nonce
+			return false
+		}
+	}
+	return true
+}
+
+// closeStream ends the stream. Its requests are not forwarded any more. gone says that the client has gone.
+func (s *Session) closeStream(gone bool) {
+	l := &s.link
+	if l.stream == nil {
+		return
+	}
+	s.setBlocked(false)
+	l.stream.Close(appendNumbers(nil, l.seen, numberOf(gone)))
+	*l, s.requests.sent = link{}, 0
+}
+
+// countForwarding counts the memory of requests, watched lists and the stream.
+func (s *Session) countForwarding() {
+	bytes := s.queuedBytes() + s.requests.bytes + cap(s.link.partial)
+	if s.link.stream != nil {
+		bytes += s.link.stream.Memory()
+	} else if s.guest != nil {
+		bytes += s.guest.stream.Memory()
+	}
+	s.Client.Memory.Set(broker.PartMulti, bytes)
+}

@@ -1,0 +1,287 @@
+package session
+
+import (
+	"strings"
+	"time"
+
+	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// Guest is the session at the leader of a client of another node. Its owner repeats these steps until Over is true, and
+// then calls Close:
+//
+//  1. Work
+//  2. WaitLogged
+//  3. Answer, and if that returns false, wait for wake or Deadline
+type Guest struct {
+	s      Session
+	Client broker.Client
+
+	stream   *forward.Stream
+	term     int64  // in which the client's node takes this one for the leader; 0: it has not said
+	commands uint64 // received
+	args     [][]byte
+	state    forward.State
+	last     []byte // the last word of the stream
+	drained  bool   // Work has found no further message
+
+	sending  int    // bytes of the replies that are in the stream
+	told     int    // entries of Session.sent that are
+	settled  uint64 // deliveries that were removed from there
+	reported uint64 // the last command that was reported as blocked
+	bounced  bool
+}
+
+// closedCopiesWait is how long the commands of a client that has gone still wait for copies, in milliseconds.
+const closedCopiesWait = 10_000
+
+// NewGuest returns the session for a stream that another node has opened. wake is as in Session.Init.
+func NewGuest(b *broker.Broker, commands *Commands, stream *forward.Stream, wake func()) *Guest {
+	g := &Guest{stream: stream}
+	g.Client.Addr, g.Client.FD = "another node", -1
+	g.Client.OnWake(wake, nil)
+	g.s.guest, g.s.quiet, g.s.Upcoming = g, true, g.upcoming
+	g.s.Init(b, commands, &g.Client, wake)
+	g.s.cachedUser = acl.Nobody
+	return g
+}
+
+// resigned reports whether this node is not the leader any more that the client's node means.
+func (g *Guest) resigned() bool {
+	return g.term != 0 && (g.term != g.s.Node.Term() || !g.s.Node.Leads())
+}
+
+// Work executes the commands that have come, and completes those whose wait is over.
+func (g *Guest) Work() {
+	s := &g.s
+	var signal []byte
+	if g.state, signal, g.last = g.stream.Poll(); g.state == forward.Broken || g.sending > 0 || g.bounced {
+		return
+	}
+	if f := (fields{rest: signal}); signal != nil {
+		if why := f.number(); f.number() == g.commands {
+			g.Client.Unblock.Store(int32(why))
+		}
+	}
+	if g.state == forward.Closed {
+		s.LimitCopiesWait(closedCopiesWait)
+	}
+	s.BeginBatch(time.Now())
+	s.Settle()
+	for g.drained = false; !g.drained && !s.Closing && !s.Halt() && len(s.Reply.B) < forward.Window && !g.resigned(); {
+		if s.Parked() {
+			s.ExecuteParked()
+		} else if msg, _ := g.stream.Next(); msg == nil {
+			g.drained = true
+		} else if len(msg) == 0 || !g.execute(msg[0], &fields{rest: msg[1:]}) {
+			s.Closing = true
+		}
+	}
+	s.CountMemory()
+}
+
+// execute handles a message. It returns false if that makes no sense.
+func (g *Guest) execute(kind byte, f *fields) (ok bool) {
+	s := &g.s
+	if kind == msgSetup {
+		return g.setUp(f)
+	}
+	g.settle(f.number())
+	g.commands++
+	switch s.history = (history{}); kind {
+	case msgCommand:
+		if waited := int64(f.number()); waited > 0 {
+			s.history.began = s.Node.Now() - waited
+		}
+		s.history.nonce, s.history.retried = f.number(), f.flag()
+		g.args, _, ok = resp.CutCommand(f.rest, g.args[:0])
+		ok = ok && g.mayRun(g.args, false)
+	case msgExec:
+		ok = g.beginTransaction(f)
+		g.args = append(g.args[:0], []byte("exec"))
+	}
+	if ok = ok && !f.bad && g.term != 0; ok {
+		s.Execute(g.args)
+	}
+	if cap(g.args) > keepIDs {
+		g.args = nil
+	}
+	return ok
+}
+
+// mayRun reports whether a follower forwards such a command.
+func (g *Guest) mayRun(args [][]byte, inExec bool) bool {
+	cmd := g.s.find(args[0])
+	if cmd == nil { // it is newer than this node, and gets the usual error
+		return !inExec
+	}
+	return !inExec || cmd.validArgCount(args) && runsInHold(cmd)
+}
+
+func (g *Guest) setUp(f *fields) bool {
+	s := &g.s
+	term, proto, database, rules := int64(f.number()), int(f.number()), int(f.number()), string(f.text())
+	user, err := acl.Default.With(append([]string{"resetkeys"}, strings.Fields(rules)...)...)
+	if f.bad || err != nil || proto != 2 && proto != 3 {
+		return false
+	}
+	if g.term == 0 {
+		g.term = max(1, term)
+	}
+	s.cachedUser = user
+	s.SetProtocol(proto)
+	s.SelectDatabase(database)
+	return true
+}
+
+func (g *Guest) beginTransaction(f *fields) bool {
+	t := &transaction{watched: f.watches(), n: int(f.number()), database: g.s.database}
+	t.buf = append(t.buf, f.rest...)
+	rest, ok := t.buf, true
+	for i := 0; i < t.n && ok; i++ {
+		if g.args, rest, ok = resp.CutCommand(rest, g.args[:0]); ok {
+			t.aborted = t.aborted || !g.mayRun(g.args, true)
+		}
+	}
+	g.s.tx = t
+	return ok
+}
+
+// upcoming implements Session.Upcoming.
+func (g *Guest) upcoming(yield func(args [][]byte) bool) {
+	g.stream.Peek(func(msg []byte) bool {
+		if len(msg) == 0 || msg[0] == msgSetup {
+			return false
+		}
+		f := fields{rest: msg[1:]}
+		if f.number(); msg[0] == msgExec {
+			f.watches()
+		} else {
+			f.number()
+			f.number()
+		}
+		f.number()
+		return EachCommand(f.rest, yield)
+	})
+}
+
+// EachCommand calls yield with the whole commands at the beginning of b. It returns false if yield has.
+func EachCommand(b []byte, yield func(args [][]byte) bool) bool {
+	var args [][]byte
+	for ok := true; ok; {
+		if args, b, ok = resp.CutCommand(b, args[:0]); ok && !yield(args) {
+			return false
+		}
+	}
+	return true
+}
+
+// settle forgets the deliveries up to a number, for which the client's node has taken responsibility.
+func (g *Guest) settle(upTo uint64) {
+	s, k := &g.s, int(min(upTo-min(upTo, g.settled), uint64(g.told)))
+	if k == 0 {
+		return
+	}
+	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > keepIDs {
+		s.sent = nil
+	}
+	g.told, g.settled = g.told-k, g.settled+uint64(k)
+}
+
+// WaitLogged is Session.WaitLogged.
+func (g *Guest) WaitLogged() error { return g.s.WaitLogged() }
+
+// Deadline is Session.Deadline.
+func (g *Guest) Deadline() time.Time {
+	if !g.s.Halted() && !g.s.Owes() || g.sending > 0 || g.bounced {
+		return time.Time{}
+	}
+	return g.s.Deadline()
+}
+
+// replyChunk is how many bytes of replies one message has at most.
+const replyChunk = forward.Window / 2
+
+// Answer sends the replies that are ready, as fast as the client's node takes them. It reports whether Work can go on.
+func (g *Guest) Answer() (more bool) {
+	s := &g.s
+	ready := s.Ready()
+	for g.sending < len(ready) && g.state == forward.Open {
+		if g.stream.Backlog() > 0 {
+			return false
+		}
+		g.sendChunk(ready)
+	}
+	wasFull := len(s.Reply.B) >= forward.Window || len(ready) > replyChunk
+	s.Sent(len(ready), BusyBytes)
+	g.sending = 0
+	switch {
+	case g.bounced || g.state != forward.Open:
+	case s.waiter != nil && g.reported != g.commands:
+		g.reported = g.commands
+		g.stream.End(append(g.stream.Begin(), msgBlocked))
+	case s.waiter == nil && !s.WaitsForCopies() && g.resigned():
+		g.bounced = true
+		g.stream.End(append(g.stream.Begin(), msgBounce))
+	}
+	g.stream.Flush()
+	return wasFull && len(ready) > 0
+}
+
+// sendChunk sends the next part of the replies, with the deliveries that end in it.
+func (g *Guest) sendChunk(ready []byte) {
+	s, end := &g.s, min(len(ready), g.sending+replyChunk)
+	jobs := s.sent[g.told:]
+	for k := range jobs {
+		if jobs[k].end > s.sentBytes+uint64(end) {
+			jobs = jobs[:k]
+			break
+		}
+	}
+	b := appendNumbers(append(g.stream.Begin(), msgReplies), numberOf(end < len(ready)), uint64(len(jobs)))
+	for i := range jobs {
+		b = jobs[i].append(b)
+	}
+	g.stream.End(append(b, ready[g.sending:end]...))
+	g.stream.Flush()
+	if g.sending, g.told = end, g.told+len(jobs); planted.Is(planted.EarlyPopAck) {
+		s.endPops(jobs)
+	}
+}
+
+// Over reports whether the session has nothing left to do. The commands of a client that has gone still run, as in Redis,
+// unless they wait for an element.
+func (g *Guest) Over() bool {
+	s := &g.s
+	if g.state == forward.Closed {
+		return s.waiter != nil || g.drained && !s.Busy() || g.resigned() || s.Closing || g.Client.Killed.Load()
+	}
+	return g.state == forward.Broken || s.Closing || g.Client.Killed.Load()
+}
+
+// Close ends the session. Jobs that the client's node has not got return to their queues. If that is not known, so do
+// elements, whereas a consumer that got a job from GETJOB keeps its lease.
+func (g *Guest) Close() {
+	s, f := &g.s, fields{rest: g.last}
+	g.stream.Close(nil)
+	if g.state == forward.Closed {
+		g.settle(f.number())
+	} else {
+		doubtful, unsent := s.sent[:g.told], s.sent[g.told:]
+		s.sent = nil
+		for _, d := range doubtful {
+			if d.popped && !d.id.AtMostOnce() && !s.Stopping() {
+				s.sent = append(s.sent, d)
+			}
+		}
+		s.sent = append(s.sent, unsent...)
+	}
+	if gone := f.flag(); !gone {
+		s.held = nil
+	}
+	s.Close(0, 0)
+}

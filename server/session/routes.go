@@ -1,0 +1,179 @@
+package session
+
+import (
+	"iter"
+
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/node"
+)
+
+// This file decides which node runs a command. It is the only place that does.
+
+// route says where a command runs.
+type route uint8
+
+const (
+	local         route = iota // at the client's node
+	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list
+	needsLeader
+)
+
+// routeOf returns where a command runs. args have the full names of queues.
+func (s *Session) routeOf(cmd *Command, args [][]byte) route {
+	switch {
+	case cmd.Lists != NoLists:
+		return needsLeader
+	case cmd.isExec:
+		return s.routeOfExec(s.tx)
+	case cmd.StaysHere || !s.Node.HasLists() && !s.Node.HasFetched():
+	case cmd.Flags&catalog.NamesQueue != 0 && s.Node.IsList(args[1]),
+		cmd.Flags&catalog.NamesJobs != 0 && s.namesJobsOfLists(args),
+		cmd.isGetJob && s.getsFromList(cmd, args):
+		return prefersLeader
+	}
+	return local
+}
+
+// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node.
+func (s *Session) namesJobsOfLists(args [][]byte) (some bool) {
+	for _, arg := range args[1:] {
+		id, _, valid, err := ParseDelivery(arg)
+		if err != nil {
+			break // this is an option
+		}
+		known, listed := s.Node.InList(&id)
+		if known && !listed {
+			return false
+		}
+		some = some || listed || valid && s.Node.HasFetched()
+	}
+	return some
+}
+
+// getsFromList reports whether GETJOB names a list before any queue that has jobs here.
+func (s *Session) getsFromList(cmd *Command, args [][]byte) bool {
+	queues, _ := cmd.queuesIn(args, s.Config.Get())
+	for _, name := range queues {
+		if s.Node.IsList(name) {
+			return true
+		}
+		if s.Node.QueueLen(name) > 0 {
+			break
+		}
+	}
+	return false
+}
+
+// routeOfExec returns where a transaction runs, which may be nil.
+func (s *Session) routeOfExec(t *transaction) (r route) {
+	switch {
+	case t == nil || t.aborted:
+		return local
+	case len(t.watched)+len(s.watched) > 0:
+		return needsLeader
+	}
+	for cmd, args := range s.commandsOf(t) {
+		if r = max(r, s.routeOf(cmd, args)); r == needsLeader {
+			break
+		}
+	}
+	return r
+}
+
+// routeInExec reports whether a command of a transaction with the route r runs at the leader. A program that uses a queue
+// and a list in one transaction relies on their order, so the leader serves both.
+func (s *Session) routeInExec(r route, cmd *Command, args [][]byte) bool {
+	return r == needsLeader && cmd.usesQueues() || s.routeOf(cmd, args) != local
+}
+
+// usesQueues reports whether a command names queues whose jobs it reads or changes.
+func (c *Command) usesQueues() bool {
+	return c.Lists != NoLists || c.isGetJob || c.Flags&catalog.NamesQueue != 0 && !c.StaysHere
+}
+
+// commandsOf returns the commands of a transaction that is about to run, with the full names of queues.
+func (s *Session) commandsOf(t *transaction) iter.Seq2[*Command, [][]byte] {
+	return func(yield func(*Command, [][]byte) bool) {
+		database, cfg := s.database, s.Config.Get()
+		for _, args := range t.commands() {
+			cmd := s.find(args[0])
+			if !yield(cmd, fullNamesIn(database, cmd, args, cfg)) {
+				return
+			}
+			database = s.databaseAfter(database, cmd, args)
+		}
+	}
+}
+
+// needs is what the leader must have gathered before it runs a command.
+type needs struct {
+	queues  [][]byte
+	census  bool // the names of all queues with jobs
+	flushes bool // and these queues
+}
+
+// add adds what a command needs. queues that the leader has already are left out.
+func (w *needs) add(s *Session, cmd *Command, args [][]byte) {
+	switch {
+	case cmd.Lists == ScansLists:
+		w.census = w.census || string(args[1]) == "0"
+	case cmd.Lists == ReadsAllLists || cmd.Lists == DeletesAllLists:
+		w.census, w.flushes = true, w.flushes || cmd.Lists == DeletesAllLists
+	case cmd.usesQueues():
+		queues, _ := cmd.queuesIn(args, s.Config.Get())
+		for _, name := range queues {
+			w.addQueue(s.Node, name)
+		}
+	}
+}
+
+func (w *needs) addQueue(n *node.Node, name []byte) {
+	if !n.Gathered(name) {
+		w.queues = append(w.queues, name)
+	}
+}
+
+// needsOf returns what is missing for a command with the route needsLeader. t is the transaction of EXEC.
+func (s *Session) needsOf(cmd *Command, args [][]byte, t *transaction) (w needs) {
+	if !cmd.isExec {
+		w.add(s, cmd, args)
+		return w
+	}
+	return s.needsOfExec(t)
+}
+
+func (s *Session) needsOfExec(t *transaction) (w needs) {
+	for cmd, args := range s.commandsOf(t) {
+		w.add(s, cmd, args)
+	}
+	for _, watched := range [...][]watch{t.watched, s.watched} {
+		for i := range watched {
+			w.addQueue(s.Node, watched[i].list)
+		}
+	}
+	return w
+}
+
+// lookAhead is how many of the next commands of a pipeline are looked at, so that one round gathers their lists too.
+const lookAhead = 512
+
+// addUpcoming adds the lists of the commands that the client has sent already.
+func (w *needs) addUpcoming(s *Session) {
+	if s.Upcoming == nil {
+		return
+	}
+	cfg, u, left := s.Config.Get(), s.User(), lookAhead
+	s.Upcoming(func(args [][]byte) bool {
+		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != NoLists && cmd.validArgCount(args) {
+			queues, _ := cmd.queuesIn(args, cfg)
+			for _, name := range queues {
+				name = s.FullName(name)
+				if repeated := string(name) == string(w.queues[len(w.queues)-1]); !repeated && u.Queue(string(name)) {
+					w.addQueue(s.Node, name)
+				}
+			}
+		}
+		left--
+		return left > 0
+	})
+}

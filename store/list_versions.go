@@ -1,0 +1,66 @@
+package store
+
+import "encoding/binary"
+
+// WATCH must find out whether a list has changed. It keeps no state here: the client keeps a Version, and compares it with
+// a later one.
+
+// Version describes a list at a moment.
+type Version struct {
+	// Change is a number that grows with each change. Only numbers of the same process can be compared.
+	Change uint64
+	// Digest stands for the jobs in the list and its expiry time, and is the same at each node that serves the list. It does
+	// not show changes that were undone.
+	Digest uint64
+}
+
+// version is what a queue needs for its Version.
+type version struct{ changedAt, digest uint64 }
+
+// changes numbers the changes of the lists of a shard.
+type changes struct {
+	last      uint64
+	forgotten uint64 // the latest change of any queue that was dropped
+}
+
+func (c *changes) forget(q *queue) { c.forgotten = max(c.forgotten, q.list.version.changedAt) }
+
+func (c *changes) forgetAll() {
+	c.last++
+	c.forgotten = c.last
+}
+
+// noteChange is called when a job enters or leaves its queue.
+func (s *jobTable) noteChange(q *queue, j *slot) {
+	s.changes.last++
+	v := &q.list.version
+	v.changedAt, v.digest = s.changes.last, v.digest^binary.LittleEndian.Uint64(j.id[8:])
+}
+
+// Touch counts as a change of a list, if it has jobs.
+func (s *jobTable) Touch(name []byte) {
+	if s.Len(name) > 0 {
+		s.changes.last++
+		s.lookup(name).list.version.changedAt = s.changes.last
+	}
+}
+
+// Version returns the version of a list. Change is that of the shard.
+func (s *jobTable) Version(name []byte) Version {
+	v := Version{Change: s.changes.last}
+	if s.Len(name) > 0 {
+		l := &s.lookup(name).list
+		if v.Digest = l.version.digest; l.expiresAt() != 0 {
+			v.Digest ^= uint64(l.expiry.stamp)
+		}
+	}
+	return v
+}
+
+// ChangedSince reports whether a list may have changed since this shard returned a version.
+func (s *jobTable) ChangedSince(name []byte, v Version) bool {
+	if q := s.lookup(name); q != nil {
+		return q.list.version.changedAt > v.Change
+	}
+	return s.changes.forgotten > v.Change
+}

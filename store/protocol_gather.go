@@ -1,0 +1,165 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A new leader must have every element in its queue before it serves. So it gathers them, and does the same whenever a node
+// comes or goes:
+//
+//  1. Each follower takes its elements out of its queues, and offers the ids of all that it holds (Offer). It also names
+//     those that are finished, or that consumers have.
+//  2. The leader asks for copies of those that it does not know (Wanted, SendWanted).
+//  3. When all have answered, it queues each element that no consumer has (Claim).
+//
+// This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
+// a partition and an upgrade. Jobs with attributes, a token or a delay take the usual ways: a takeover, and then a handover.
+
+// isGathered reports whether a job changes its node by gathering.
+func (s *jobTable) isGathered(h uint32) bool {
+	j := s.slots.get(h)
+	plain := j.retry > 0 && j.flags&flagDelay == 0 && s.slots.attributes(h) == nil
+	return s.view.Role != Unled && j.isElement() && plain && s.tokens[j.id].value == 0
+}
+
+// Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
+// returns the position to continue from, -1 at the end, and ids with those to offer. PassStrays must follow the last call.
+func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx *Effects) (int64, []ID) {
+	if !s.HasLists() || !s.follows(s.view.Leader) || planted.Is(planted.NoGather) {
+		return -1, ids
+	}
+	leader := SetOf(s.view.Leader)
+	next := s.walk(pos, n, func(h uint32) {
+		j := s.slots.get(h)
+		q := s.queues[j.queue]
+		switch {
+		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0): // the leader may know of an old lease
+			s.noteStrays(q)
+		case !j.isElement():
+		case j.state == Acked:
+			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
+				s.sendAcked(h, leader, fx)
+			}
+		case s.reportBusy(now, h, leader, fx):
+		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
+			s.leaveToLeader(now, h, fx)
+			if ids = append(ids, j.id); q.list.offeredIn != question.Round && (q.refs > 1 || q.list.expiry != nil) {
+				q.list.offeredIn = question.Round
+				s.sendList(now, q, j.id, leader, fx)
+			}
+		}
+	})
+	return next, ids
+}
+
+// reportBusy tells the leader why it must not queue its copy of an element, and reports whether there is a reason.
+func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if s.slots.attributes(h) != nil && leader.In(s.holders(h)) {
+		s.sendUpdate(h, leader, fx)
+	}
+	switch {
+	case j.state == Queued:
+		return false
+	case c == nil:
+	case c.leased(j, now):
+		s.reannounceLease(now, h, c.number, leader, fx)
+	case c.location == locationLeased && c.node != Self && !leader.Has(c.node) && c.until > now:
+		s.forwardLocation(now, h, c, leader, fx)
+	default:
+		return !s.isGathered(h) || !s.isStandby(h) || c.mayBeLeased(j)
+	}
+	return true
+}
+
+// leaveToLeader notes that an element waits at the leader from now on.
+func (s *protocol) leaveToLeader(now int64, h uint32, fx *Effects) {
+	j, leader := s.slots.get(h), s.view.Leader
+	queued := j.state == Queued
+	if queued {
+		s.takeFromQueue(now, h, j)
+	}
+	var newHolder bool
+	s.reschedule(h, func() {
+		c := s.addCopies(h)
+		newHolder = s.setHolders(h, s.holders(h).With(leader))
+		queued = queued || c.flags&flagWasQueued != 0
+		c.forgetStandby()
+		j.qtime = now + int64(j.retry)*1000
+		c.location, c.node, c.until, c.asked = locationQueued, leader, j.qtime, askedNobody
+		c.flags = c.flags&^(flagUnlocated|flagWasQueued) | flagUnclaimed
+	})
+	switch {
+	case newHolder:
+		s.logStateAndHolders(h, false, fx)
+	case queued:
+		s.logState(h, false, fx)
+	}
+}
+
+// Wanted is called at the leader with ids that a follower offers. It appends those to wanted that this node does not know.
+func (s *Shard) Wanted(from uint16, ids, wanted []ID, fx *Effects) []ID {
+	for i := range ids {
+		s.Expect(&ids[i])
+	}
+	for i := range ids {
+		switch h := s.index.Find(&ids[i]); {
+		case h == 0:
+			wanted = append(wanted, ids[i])
+		case s.slots.get(h).state == Acked:
+			s.answerAcked(h, SetOf(from), from, fx)
+		default:
+			s.addHolders(h, SetOf(from), fx)
+		}
+	}
+	return wanted
+}
+
+// SendWanted sends the leader copies of the first few of these elements, and returns of how many. They must be in this shard.
+// It writes nothing to the log.
+func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
+	for ; done < len(ids) && len(fx.Outbox.Buf) < maxOutbox; done++ {
+		if leader := s.view.Leader; s.follows(leader) && s.lives(&ids[done]) {
+			if h := s.index.Find(&ids[done]); s.holders(h).Has(leader) {
+				s.slots.copies(h).noteGiven(leader)
+				s.sendCopy(now, h, SetOf(leader), fx)
+			}
+		}
+	}
+	return done
+}
+
+// Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
+// first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
+func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
+	if s.elements == 0 || !s.view.Role.leads() {
+		return -1
+	}
+	return s.walk(pos, n, func(h uint32) {
+		switch j := s.slots.get(h); {
+		case !j.isElement() || !s.isStandby(h):
+		case !s.isGathered(h) || s.slots.copies(h).mayBeLeased(j):
+			s.strandIfGone(now, h)
+		default:
+			q := s.putInQueue(now, h, j)
+			q.unserved = q.waiters.len > 0
+			s.newest = max(s.newest, j.ctime)
+			s.logState(h, false, fx)
+		}
+	})
+}
+
+// ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
+func (s *Shard) ServeLists(now int64, n int, fx *Effects) (more bool) {
+	var unserved []*queue
+	for q := s.waited; q != nil; q = q.waitedNext {
+		if q.unserved && q.deliverable() && len(unserved) < n {
+			unserved = append(unserved, q)
+		}
+	}
+	for _, q := range unserved {
+		s.serveWaiters(now, q, fx)
+	}
+	return len(unserved) == n
+}

@@ -1,0 +1,153 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// The messages of the election and of gathering are not about one job or queue, so they have layouts of their own. Bytes
+// at their end are ignored.
+
+// Fitness says how well a node could lead. A lower value is better.
+type Fitness uint8
+
+// The values are part of the protocol.
+const (
+	Fit     Fitness = iota
+	Full            // it is short of memory
+	Leaving         // it leaves the cluster
+	Ending          // its process is about to end
+	Sick            // it cannot work
+	fitnesses
+)
+
+// Lead says whom the sender follows.
+type Lead struct {
+	Leader    nodeset.ID // the sender itself if it leads; zeros: nobody
+	Term      int64      // when that node took the lead, by its clock
+	Started   int64      // when the sender started, by its clock
+	Followers uint16     // of a leader
+	Fitness   Fitness
+	Searching bool // it has not found its peers yet
+	SeesOld   bool // one of its peers cannot follow a leader
+
+	// These two depend on the receiver.
+	Serves bool // the sender leads, has the receiver's elements, and takes its commands
+	Asks   bool // the sender needs the receiver's LEAD
+}
+
+const (
+	leadSearching = 1 << iota
+	leadSeesOld
+	leadServes
+	leadAsks
+)
+
+// Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1.
+func (m *Lead) Append(dst []byte) []byte {
+	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
+	flags := bit(m.Searching, leadSearching) | bit(m.SeesOld, leadSeesOld) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks)
+	return append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
+}
+
+// DecodeLead reads what Lead.Append wrote. Errors wrap ErrCorrupt.
+func DecodeLead(src []byte) (m Lead, err error) {
+	r := reader{rest: src}
+	m.Leader, m.Term, m.Started = nodeset.ID(r.fixed(len(m.Leader))), r.time(), r.time()
+	m.Followers, m.Fitness = r.uint16(), min(Fitness(r.uint8()), fitnesses-1)
+	flags := r.uint8()
+	m.Searching, m.SeesOld, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadSeesOld != 0, flags&leadServes != 0, flags&leadAsks != 0
+	if r.err != nil {
+		return m, Corrupt("%s: %s", KindLead, r.err)
+	}
+	return m, nil
+}
+
+// Step says what a Gather is.
+type Step uint8
+
+// The steps up to AskCopies are questions of the leader. A follower ends its answer to each with Answered.
+const (
+	AskQueues Step = 1 + iota // hand over the jobs of the queues in Names, now and for a time
+	AskNames                  // name your queues that have jobs
+	AskAll                    // offer all your elements
+	AskStrays                 // offer the elements that you do not know to be here
+	AskAgain                  // the same, and name all finished elements
+	AskCopies                 // answer when you have sent what is wanted
+	Want                      // send copies of the elements in IDs
+	Offer                     // this node holds the elements in IDs, and leaves them to the leader
+	Named                     // the queues in Names have jobs here
+	Answered
+	steps
+)
+
+// Gather is a message with which the leader collects lists from its followers.
+type Gather struct {
+	Step  Step
+	Round uint64 // of a question; its answers repeat it
+	Keep  bool   // of AskQueues: the receiver must remember the names
+	Names [][]byte
+	IDs   []jobid.ID
+}
+
+// Append appends the encoding: step 1 | keep 1 | round 8 | names 4, each with length 4 | ids 4, each of 24.
+func (m *Gather) Append(dst []byte) []byte {
+	dst = le.AppendUint32(le.AppendUint64(append(dst, byte(m.Step), bit(m.Keep, 1)), m.Round), uint32(len(m.Names)))
+	for _, name := range m.Names {
+		dst = append(le.AppendUint32(dst, uint32(len(name))), name...)
+	}
+	dst = le.AppendUint32(dst, uint32(len(m.IDs)))
+	for i := range m.IDs {
+		dst = append(dst, m.IDs[i][:]...)
+	}
+	return dst
+}
+
+// DecodeGather reads what Gather.Append wrote. The names alias src. Errors wrap ErrCorrupt.
+func DecodeGather(src []byte) (m Gather, err error) {
+	r := reader{rest: src}
+	m.Step, m.Keep, m.Round = Step(r.uint8()), r.uint8()&1 != 0, r.uint64()
+	if m.Step == 0 || m.Step >= steps {
+		r.fail(fmt.Errorf("the unknown step %d", m.Step))
+	}
+	for n := r.uint32(); n > 0 && r.err == nil; n-- {
+		m.Names = append(m.Names, r.bytes(r.uint32()))
+	}
+	for n := r.uint32(); n > 0 && r.err == nil; n-- {
+		if m.IDs = append(m.IDs, r.id()); m.IDs[len(m.IDs)-1] == (jobid.ID{}) {
+			r.fail(errors.New("an id of zeros"))
+		}
+	}
+	if r.err != nil {
+		return Gather{}, Corrupt("%s: %s", KindGather, r.err)
+	}
+	return m, nil
+}
+
+// List says what the sender knows about a list as a whole.
+type List struct {
+	Queue   []byte
+	Tail    uint8    // as in Job
+	Expires int64    // milliseconds since the epoch, by the sender's clock; 0: never
+	Sent    uint32   // the low bits of what that clock shows now
+	Stamp   int64    // when Expires was set, in milliseconds since the epoch; the latest one wins
+	Element jobid.ID // the message counts only if the receiver has this job; zeros: in any case
+}
+
+func (m *List) pack() packet {
+	return packet{kind: KindList, flags: m.Tail & jobTail, name: m.Queue, time: m.Expires, amount: m.Sent, stamp: m.Stamp, otherID: m.Element}
+}
+
+// GiveBack says that a job which the leader delivered did not reach its consumer at the sender.
+type GiveBack struct {
+	ID    jobid.ID
+	Lease int64 // when its lease ends, by the clock of the node that delivered it
+	Turn  uint8 // the number of that delivery
+}
+
+func (m *GiveBack) pack() packet {
+	return packet{kind: KindGiveBack, id: m.ID, time: m.Lease, serial: m.Turn}
+}
