@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -238,4 +240,16 @@ func TestBlockedMoveIsRefused(t *testing.T) {
 	c.Do("RPUSH", "q", "x")
 	require.Contains(t, mover.Raw(), "-PAUSED")
 	require.Equal(t, []any{"q", "x"}, servertest.Decode(t, popper.Raw()))
+}
+
+// Some programs hide the error, so the log has it, once.
+func TestUnsupportedCommandIsLogged(t *testing.T) {
+	t.Parallel()
+	var log servertest.Log
+	c := servertest.StartWith(t, func(o *server.Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) }).Dial(t)
+	for _, name := range []string{"HEXISTS", "hexists", "NOSUCH"} {
+		require.Contains(t, c.Do(name, "tasks", "id"), "-ERR unknown command")
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "a command of Redis that Disqo does not have"))
+	require.Contains(t, log.String(), `command=HEXISTS instead="Disqo has lists and jobs only`)
 }

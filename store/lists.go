@@ -79,9 +79,9 @@ type list struct {
 	recordedIn uint32  // the log segment that says where the tail is, or a later one; 0: none
 	front      int64   // creation time of the latest job that was pushed in front; 0: none since the queue was empty
 	newest     int64   // when the latest job was added whose copy has said where the tail is, in milliseconds
-	elements   int     // jobs that are elements, in whatever state
-	offeredIn  uint64  // the round in which the leader was last told about the list
-	mark       mark    // see protocol_leader.go
+	elements   int32   // jobs that are elements, in whatever state
+	offeredIn  uint32  // the round in which the leader was last told about the list
+	mark       *mark   // nil: it has none; see protocol_leader.go
 	expiry     *expiry // nil if nobody has set one
 	version    version
 }

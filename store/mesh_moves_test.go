@@ -89,6 +89,25 @@ func TestMoveByNodeThatIsLost(t *testing.T) {
 	}
 }
 
+// A holder has missed several moves. It gives up the first id only for the last one.
+func TestHolderThatMissedMovesKeepsItsCopy(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	a.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	b.silent, a.silent = true, true
+	require.True(t, a.move("a", "b") && a.move("b", "c"))
+	m.pass(800) // the next copy is sent later than the next acknowledgement
+	m.heal()
+	for range 5000 {
+		m.pass(1)
+		require.Equal(t, 2, m.where()["a"]+m.where()["b"]+m.where()["c"])
+	}
+	require.Equal(t, map[string]int{"c": 2}, m.where())
+}
+
 // Jobs move around while messages are delayed. None is lost, and none is in two queues.
 func TestRandomMovesBetweenQueues(t *testing.T) {
 	t.Parallel()

@@ -242,7 +242,14 @@ func (m *mesh) heal() { clear(m.cutLinks) }
 
 // applyEffects sends the messages of a change, and notes which producers have got their answer.
 func (n *meshNode) applyEffects() {
-	tellAllMoved(n.mesh.now, n.s, n.s, &n.fx)
+	for len(n.fx.Moved) > 0 { // package node does that
+		m := n.fx.Moved[0]
+		n.fx.Moved = n.fx.Moved[1:]
+		for next, ok := n.s.Successor(&m.New); ok; next, ok = n.s.Successor(&m.New) {
+			m.New = next
+		}
+		TellMoved(n.mesh.now, n.s, n.s, &m, &n.fx)
+	}
 	n.addClaimed()
 	from := 0
 	for _, mail := range n.fx.Outbox.Mail {

@@ -44,8 +44,8 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 		case s.reportBusy(now, h, leader, fx):
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
 			s.leaveToLeader(now, h, fx)
-			if ids = append(ids, j.id); q.list.offeredIn != question.Round && (q.refs > 1 || q.list.expiry != nil) {
-				q.list.offeredIn = question.Round
+			if ids = append(ids, j.id); q.list.offeredIn != uint32(question.Round) && (q.refs > 1 || q.list.expiry != nil) {
+				q.list.offeredIn = uint32(question.Round)
 				s.sendList(now, q, j.id, leader, fx)
 			}
 		}

@@ -24,7 +24,7 @@ const (
 
 // mark says that list commands use a queue.
 type mark struct {
-	until   int64  // milliseconds; 0: there is no mark
+	until   int64  // milliseconds
 	round   uint64 // at the leader: in which round all followers have confirmed it; 0: in none
 	askedAt int64  // when that round began
 	renewed bool   // the next round has begun
@@ -32,7 +32,7 @@ type mark struct {
 
 // marks has the marks of a shard by the hashes of their names, because a queue need not exist to have one.
 type marks struct {
-	recent, older map[uint64]mark
+	recent, older map[uint64]*mark
 	turnedAt      int64
 }
 
@@ -44,9 +44,10 @@ func markKey(name []byte) uint64 {
 
 func (m *marks) len() int { return len(m.recent) + len(m.older) }
 
-func (m *marks) of(name []byte) mark {
+// of returns the mark of a name, or nil.
+func (m *marks) of(name []byte) *mark {
 	if m.len() == 0 {
-		return mark{}
+		return nil
 	}
 	key := markKey(name)
 	if found, ok := m.recent[key]; ok {
@@ -62,19 +63,19 @@ func (m *marks) expire(now int64) {
 	}
 }
 
-func (s *jobTable) markOf(name []byte) mark {
+func (s *jobTable) markOf(name []byte) *mark {
 	if q := s.lookup(name); q != nil {
 		return q.list.mark
 	}
 	return s.marks.of(name)
 }
 
-func (s *jobTable) setMark(name []byte, m mark) {
+func (s *jobTable) setMark(name []byte, m *mark) {
 	if q := s.lookup(name); q != nil {
 		q.list.mark = m
 	}
 	if s.marks.recent == nil {
-		s.marks.recent = map[uint64]mark{}
+		s.marks.recent = map[uint64]*mark{}
 	}
 	s.marks.recent[markKey(name)] = m
 }
@@ -84,8 +85,8 @@ func (s *jobTable) HasLists() bool { return s.elements+s.marks.len() > 0 }
 
 // IsList reports whether the leader serves a queue.
 func (s *jobTable) IsList(now int64, name []byte) bool {
-	q := s.lookup(name)
-	return q != nil && q.list.elements > 0 || now < s.markOf(name).until
+	q, m := s.lookup(name), s.markOf(name)
+	return q != nil && q.list.elements > 0 || m != nil && now < m.until
 }
 
 // InList reports whether this node knows a job, and whether the leader serves its queue.
@@ -96,7 +97,7 @@ func (s *jobTable) InList(id *ID) (known, listed bool) {
 
 // isList reports whether the jobs of a queue belong at the leader.
 func (s *jobTable) isList(q *queue) bool {
-	return s.view.Role != Unled && (q.list.elements > 0 || q.list.mark.until != 0)
+	return s.view.Role != Unled && (q.list.elements > 0 || q.list.mark != nil)
 }
 
 // follows reports whether a node is the leader of this one.
@@ -108,7 +109,7 @@ func (s *jobTable) follows(node uint16) bool {
 func (s *jobTable) trusts(now int64, m *mark) bool { return m.holds(now, s.view.FirstRound) }
 
 func (m *mark) holds(now int64, firstRound uint64) bool {
-	return m.round != 0 && m.round >= firstRound && now-m.askedAt < markTrusted
+	return m != nil && m.round != 0 && m.round >= firstRound && now-m.askedAt < markTrusted
 }
 
 // Gathered reports whether the leader has all queued jobs of a list. renew says that it should ask its followers again.
@@ -117,7 +118,6 @@ func (s *jobTable) Gathered(now int64, firstRound uint64, name []byte) (ok, rene
 	m := s.markOf(name)
 	if ok = m.holds(now, firstRound); ok && !m.renewed && now-m.askedAt >= markRenewed {
 		m.renewed = true
-		s.setMark(name, m)
 		return true, true
 	}
 	return ok, false
@@ -128,7 +128,7 @@ func (s *jobTable) MayMark() bool { return len(s.marks.recent) < marksMax }
 
 // NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began.
 func (s *jobTable) NoteGathered(name []byte, round uint64, askedAt int64) {
-	s.setMark(name, mark{until: askedAt + markLasts, round: round, askedAt: askedAt})
+	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt})
 }
 
 // UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no
@@ -137,11 +137,11 @@ func (s *jobTable) UnmarkedLists(now int64, n int) (names [][]byte) {
 	for range min(n, len(s.queues)) {
 		s.markAt = (s.markAt + 1) % len(s.queues)
 		q := s.queues[s.markAt]
-		if q == nil || q.list.elements == 0 && (q.pause == 0 || q.list.mark.until == 0) {
+		if q == nil || q.list.elements == 0 && (q.pause == 0 || q.list.mark == nil) {
 			continue
 		}
-		if m := &q.list.mark; !s.trusts(now, m) && !m.renewed || now-m.askedAt >= markTrusted+markRenewed {
-			m.renewed, m.round, m.askedAt = true, 0, now
+		if m := q.list.mark; m == nil || !s.trusts(now, m) && (!m.renewed || now-m.askedAt >= markTrusted+markRenewed) {
+			q.list.mark = &mark{until: now + markLasts, askedAt: now, renewed: true}
 			names = append(names, []byte(q.name))
 		}
 	}
@@ -155,9 +155,9 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 	switch {
 	case s.view.Role.leads():
 	case keep:
-		s.setMark(name, mark{until: now + markLasts})
+		s.setMark(name, &mark{until: now + markLasts})
 	case q != nil:
-		q.list.mark = mark{until: now + markLasts}
+		q.list.mark = &mark{until: now + markLasts}
 	}
 	if q == nil {
 		return true
@@ -224,8 +224,8 @@ func (s *Shard) HasStrays() bool { return len(s.strays) > 0 }
 
 // sweepList is the part of Sweep for lists.
 func (s *protocol) sweepList(now int64, q *queue) {
-	if m := &q.list.mark; m.until != 0 && now >= m.until {
-		*m = mark{}
+	if m := q.list.mark; m != nil && now >= m.until {
+		q.list.mark = nil
 	}
 	if s.view.Role == Follower {
 		s.noteStrays(q)
@@ -236,7 +236,7 @@ func (s *protocol) sweepList(now int64, q *queue) {
 // gives them only to consumers that wait.
 func (s *protocol) needsNoRequest(now int64, q *queue) bool {
 	if s.view.Role.leads() {
-		return s.trusts(now, &q.list.mark)
+		return s.trusts(now, q.list.mark)
 	}
 	return q.waiters.len == 0 && s.isList(q)
 }

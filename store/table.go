@@ -89,7 +89,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 680
+	queueFixed = 648
 	delayBytes = 4
 )
 
@@ -214,7 +214,7 @@ func (s *jobTable) remove(h uint32, fx *Effects) {
 // countElement adds n to the numbers of elements, if a job is one.
 func (s *jobTable) countElement(q *queue, j *slot, n int) {
 	if j.isElement() {
-		q.list.elements += n
+		q.list.elements += int32(n)
 		s.elements += n
 	}
 }

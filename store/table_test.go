@@ -20,7 +20,7 @@ func TestTimesChangeInReschedule(t *testing.T) {
 	t.Parallel()
 	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
 	exempt := []string{
-		"fill", "addCopy", "addMoved", "startCopies", // before insert
+		"fill", "addCopy", "addMoved", "startCopies", "placeLast", "setPosition", // before insert
 		"settleState", "settleCopies", "informLater", "markMoved", "forgetStranding", "forgetLocation", // within reschedule, or before insert
 	}
 	entries, err := os.ReadDir(".")

@@ -58,7 +58,7 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if e := q.list.expiry; e != nil && s.inLog(e.recordedIn) {
 			sum.live[e.recordedIn] += int64(expiryFixed + len(q.name))
 		}
-		if q.list.elements != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
+		if int(q.list.elements) != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
 			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
 		}
 		if q.refs != sum.refs[num] {

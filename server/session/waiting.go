@@ -35,6 +35,9 @@ func (s *Session) Get(req *GetJob) {
 	if req.Held {
 		s.dropHeld()
 	}
+	if s.guest != nil && req.NoHang && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
+		req.Queues = slices.DeleteFunc(slices.Clone(req.Queues), func(name []byte) bool { return !s.Node.IsList(name) })
+	}
 	var refusal string
 	req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
 	got, err := s.fetch(req)
@@ -260,7 +263,14 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	w.ticket = ticket
 	s.waiter = w
-	s.Stats.Blocked.Add(1)
+	s.countBlocked(1)
+}
+
+// countBlocked counts a client that waits at its own node only.
+func (s *Session) countBlocked(n int64) {
+	if s.guest == nil {
+		s.Stats.Blocked.Add(n)
+	}
 }
 
 // Waits reports whether a GETJOB waits.
@@ -275,7 +285,7 @@ func (s *Session) endWait() {
 	s.releaseWait()
 	s.spareWaiter, s.waiter = s.waiter, nil
 	s.Client.Blocked.Store(false)
-	s.Stats.Blocked.Add(-1)
+	s.countBlocked(-1)
 }
 
 // unblockErrors has the error for each value of Client.Unblock. Without one, the reply is that of a timeout.

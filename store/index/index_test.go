@@ -82,7 +82,7 @@ func TestIndexOfEqualHashes(t *testing.T) {
 		if growing := round/1000%2 == 0; growing || len(model) == 0 {
 			id := jobid.New(7, [2]uint64{rnd.Uint64(), rnd.Uint64()}, [4]byte{}, 60, false)
 			sum := []uint32{0, 1 << 31, ^uint32(0), rnd.Uint32()}[rnd.IntN(4)]
-			binary.LittleEndian.PutUint32(id.Random()[4:], sum)
+			binary.LittleEndian.PutUint32(id.Random()[4:], sum^binary.LittleEndian.Uint32(id.Random()[12:]))
 			require.Equal(t, sum, id.Sum())
 			model[id] = s.insert(x, id)
 		} else {

@@ -70,12 +70,14 @@ func examples() []Message {
 		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
 		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
 		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
+		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Expiring: true}, Holders: holders, ForLeader: true}},
+		&List{Queue: queue, Tail: 1, Expires: 41, Sent: 42, Stamp: 43, Element: other}, &GiveBack{ID: id, Lease: 44, Turn: 5},
 	}
 }
 
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
-	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true}
+	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})

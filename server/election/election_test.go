@@ -1,0 +1,165 @@
+package election
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+const timeout = 15_000
+
+// group is some nodes that tell each other their status once in each step.
+type group struct {
+	now   int64
+	nodes []*testNode
+	cut   map[[2]int]bool
+}
+
+type testNode struct {
+	*Election
+	zone    string
+	fitness wire.Fitness
+	down    bool
+}
+
+func idOf(i int) nodeset.ID { return nodeset.ID{byte(100 - i)} }
+
+// newGroup starts nodes one after the other, and lets them agree.
+func newGroup(n int) *group {
+	g := &group{now: 1000, cut: map[[2]int]bool{}}
+	for i := range n {
+		g.nodes = append(g.nodes, &testNode{Election: New(g.now+int64(i), true)})
+	}
+	g.run(100)
+	return g
+}
+
+func (g *group) run(ms int64) {
+	for end := g.now + ms; g.now < end; g.now += 10 {
+		facts := make([]Facts, len(g.nodes))
+		for i, n := range g.nodes {
+			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Members: len(g.nodes) - 1}
+			for k, p := range g.nodes {
+				if k != i && !p.down && !g.cut[[2]int{min(i, k), max(i, k)}] {
+					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: uint16(k), Zone: p.zone, Status: p.Status()})
+				}
+			}
+		}
+		for i, n := range g.nodes {
+			if !n.down {
+				n.Update(&facts[i])
+			}
+		}
+	}
+}
+
+// leaders returns whom each running node follows; -1: nobody.
+func (g *group) leaders() (list []int) {
+	for _, n := range g.nodes {
+		if id := n.Status().Leader; !n.down && id == (nodeset.ID{}) {
+			list = append(list, -1)
+		} else if !n.down {
+			list = append(list, 100-int(id[0]))
+		}
+	}
+	return list
+}
+
+func TestOldestNodeLeadsAndStays(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	require.Equal(t, []int{0, 0, 0}, g.leaders())
+	g.nodes[0].down = true
+	g.run(50)
+	require.Equal(t, []int{1, 1}, g.leaders())
+	g.nodes[0] = &testNode{Election: New(0, true)} // even with a clock that is behind
+	g.run(5000)
+	require.Equal(t, []int{1, 1, 1}, g.leaders())
+}
+
+func TestSuccessorIsFitAndInAnotherZone(t *testing.T) {
+	t.Parallel()
+	g := newGroup(4)
+	g.nodes[0].zone, g.nodes[1].zone, g.nodes[2].fitness = "a", "a", wire.Full
+	g.run(50)
+	var peers []Node
+	for i, p := range g.nodes[1:] {
+		peers = append(peers, Node{ID: idOf(i + 1), Number: uint16(i + 1), Zone: p.zone, Status: p.Status()})
+	}
+	require.Equal(t, []uint16{3, 1, 2}, g.nodes[0].Successors(peers))
+	g.nodes[0].down = true
+	g.run(50)
+	require.Equal(t, []int{3, 3, 3}, g.leaders())
+}
+
+func TestLeaderWithMoreFollowersStays(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.cut[[2]int{0, 1}], g.cut[[2]int{0, 2}] = true, true
+	g.run(100)
+	require.Equal(t, []int{0, 1, 1}, g.leaders())
+	clear(g.cut)
+	g.run(100)
+	require.Equal(t, []int{1, 1, 1}, g.leaders())
+}
+
+func TestOlderLeaderStaysInATie(t *testing.T) {
+	t.Parallel()
+	g := newGroup(2)
+	g.cut[[2]int{0, 1}] = true
+	g.run(100)
+	require.Equal(t, []int{0, 1}, g.leaders())
+	clear(g.cut)
+	g.run(100)
+	require.Equal(t, []int{0, 0}, g.leaders())
+}
+
+func TestOneCutLinkMakesNoSecondLeader(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.cut[[2]int{0, 1}] = true
+	g.run(10_000)
+	require.Equal(t, []int{0, -1, 0}, g.leaders())
+}
+
+func TestNodeSearchesForItsPeers(t *testing.T) {
+	t.Parallel()
+	g := newGroup(2)
+	g.nodes[1].down, g.nodes[0] = true, &testNode{Election: New(g.now, true)}
+	g.run(timeout - 100)
+	require.Equal(t, []int{-1}, g.leaders())
+	g.run(200)
+	require.Equal(t, []int{0}, g.leaders())
+
+	alone := &group{nodes: []*testNode{{Election: New(0, false)}}}
+	alone.run(10)
+	require.Equal(t, []int{0}, alone.leaders())
+}
+
+func TestLeaderResignsOnlyForANodeThatStays(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.nodes[0].fitness, g.nodes[1].fitness = wire.Ending, wire.Ending
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+	g.nodes[2].fitness = wire.Ending
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+	g.nodes[2].fitness = wire.Sick
+	g.run(100)
+	require.Equal(t, []int{0, 0, -1}, g.leaders())
+}
+
+func TestLeaderThatStoodStillFollows(t *testing.T) {
+	t.Parallel()
+	g := newGroup(2)
+	g.nodes[0].down = true
+	g.run(100)
+	g.nodes[0].down = false
+	g.nodes[0].Forget(g.now)
+	g.run(100)
+	require.Equal(t, []int{1, 1}, g.leaders())
+}
