@@ -14,6 +14,8 @@ x-node: &node
     - "yes"
     - --join
     - disqo
+    - --sentinel-port
+    - "26379"
     - --cluster-protected-mode
     - "no"
     - --cluster-secret
@@ -34,7 +36,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-# Each node has a port for clients and one for HTTP. They are published on this machine only, as there is no password.
+# Each node has ports for clients, for HTTP and for Sentinel. They are published on this machine only, as there is no password.
 services:
   disqo1:
     <<: *node
@@ -42,18 +44,21 @@ services:
     ports:
       - "127.0.0.1:${DISQO_PORTS:-7711}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8711}:8711"
+      - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26379}:26379"
     volumes: ["data1:/data"]
   disqo2:
     <<: *node
     ports:
       - "127.0.0.1:${DISQO_PORTS:-7712}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8712}:8711"
+      - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26380}:26379"
     volumes: ["data2:/data"]
   disqo3:
     <<: *node
     ports:
       - "127.0.0.1:${DISQO_PORTS:-7713}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8713}:8711"
+      - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26381}:26379"
     volumes: ["data3:/data"]
 
 volumes:

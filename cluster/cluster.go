@@ -218,7 +218,7 @@ func (c *Cluster) meta() meta {
 		tls = port
 	}
 	return meta{low: versionLow, high: versionHigh, leaving: c.leaving, isolated: c.isolated, met: c.met, port: port, tls: tls,
-		bus: cmp.Or(c.o.AdvertiseBusPort, c.bus.port), epoch: c.epoch, ip: c.ip, zone: c.o.Zone}
+		bus: cmp.Or(c.o.AdvertiseBusPort, c.bus.port), epoch: c.epoch, ip: c.ip, zone: c.o.Zone, sentinel: c.o.SentinelPort}
 }
 
 // beginEpoch begins a new epoch, see meta. The caller holds c.mu, and calls announce afterwards.

@@ -29,12 +29,15 @@ type Member struct {
 
 	Zone string // "" if it has none
 
+	SentinelPort int // 0 if it has none, or it is unknown
+
 	Self      bool
 	Handshake bool // a MEET is in progress, and ID is temporary
 	NoAddr    bool // its address is not known
 	Failed    bool // gossip considers it dead, or it is Outdated
 	Outdated  bool // it ran version 0.1 when gossip last reported it
 	Leaving   bool
+	Leader    bool // only for Format; this package never sets it
 }
 
 // Address returns host:port. If the bus port is not port + BusOffset, it returns host:port@busport. The host may be
@@ -91,7 +94,10 @@ func (m Member) flags(suspect bool) string {
 		}
 	}
 	if list == nil {
-		return "noflags"
+		list = append(list, "noflags") // the leader has it too, because programs look for it to find healthy nodes
+	}
+	if m.Leader {
+		list = append(list, "leader")
 	}
 	return strings.Join(list, ",")
 }

@@ -31,6 +31,7 @@ func TestFormat(t *testing.T) {
 		require.Equal(t, id+want, Format(m, 3, 4, true, false))
 	}
 	require.Equal(t, id+" h:1 noflags 0 9 connected", Format(Member{ID: id, Host: "h", Port: 1}, 0, 9, false, true))
+	require.Equal(t, id+" h:1 noflags,leader 0 9 connected", Format(Member{ID: id, Host: "h", Port: 1, Leader: true}, 0, 9, false, true))
 }
 
 func TestParseMember(t *testing.T) {
@@ -77,7 +78,7 @@ func TestMetaAndMessages(t *testing.T) {
 	for _, m := range []meta{
 		{low: 1, high: 1},
 		{low: 1, high: 7, leaving: true, isolated: true, met: true, port: 55535, tls: 65535, bus: 65535, epoch: 1 << 50, ip: netip.MustParseAddr("1.2.3.4")},
-		{low: 0, high: 1, ip: netip.MustParseAddr("fe80::1"), zone: "eu-west-1a"},
+		{low: 0, high: 1, ip: netip.MustParseAddr("fe80::1"), zone: "eu-west-1a", sentinel: 26379},
 	} {
 		got, err := decodeMeta(append(m.append(nil), "more of a later version"...))
 		require.NoError(t, err)
@@ -86,7 +87,7 @@ func TestMetaAndMessages(t *testing.T) {
 		back, err := decodeMessage(msg.encode())
 		require.NoError(t, err)
 		require.Equal(t, msg, back)
-		for i := range len(msg.encode()) - len("TPZ"+m.zone) { // version 0.1 sends no TLS port and no zone
+		for i := range len(msg.encode()) - len("TPZ"+m.zone+"SP") { // version 0.1 sends no TLS port, zone or sentinel port
 			_, err := decodeMessage(msg.encode()[:i])
 			require.Error(t, err)
 		}
@@ -104,7 +105,7 @@ func TestZoneInMeta(t *testing.T) {
 	t.Parallel()
 	m := meta{low: 1, high: 1, tls: 7}
 	b := m.append(nil)
-	previous := string(b[:len(b)-1])
+	previous := string(b[:len(b)-len("ZSP")])
 	got, err := decodeMeta([]byte(previous))
 	require.NoError(t, err)
 	require.Equal(t, m, got, "version 0.2 has no zone")

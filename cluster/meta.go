@@ -22,7 +22,7 @@ const (
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
 //
 //	low u8 | high u8 | flags u8 | client port u16 | bus port u16 | epoch u64 | address length u8 (0, 4, 16) | address |
-//	TLS port u16 | zone length u8 | zone
+//	TLS port u16 | zone length u8 | zone | sentinel port u16
 //
 // The address is empty if the node does not know it. Version 0.1 ends with the address, and is recognized by that.
 // Version 0.2 ends with the TLS port. Later versions may add bytes at the end, which are ignored.
@@ -32,6 +32,7 @@ type meta struct {
 	met               bool // nodes that have forgotten this node in an older epoch show it again at once
 	outdated          bool // the node runs version 0.1; see outdated.go
 	port, bus, tls    int
+	sentinel          int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
 	ip                netip.Addr
 	zone              string
@@ -41,7 +42,7 @@ const metaBytesMin = 16
 
 var errMeta = errors.New("what it says of itself cannot be read")
 
-// append appends the encoding, at most 98 bytes.
+// append appends the encoding, at most 100 bytes.
 func (m meta) append(b []byte) []byte {
 	var flags byte
 	if m.leaving {
@@ -59,7 +60,8 @@ func (m meta) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(m.epoch))
 	ip := m.ip.AsSlice()
 	b = binary.BigEndian.AppendUint16(append(append(b, byte(len(ip))), ip...), uint16(m.tls))
-	return append(append(b, byte(len(m.zone))), m.zone...)
+	b = append(append(b, byte(len(m.zone))), m.zone...)
+	return binary.BigEndian.AppendUint16(b, uint16(m.sentinel))
 }
 
 // decodeMeta reads the encoding. It checks the version first, because only the first two bytes are the same in all
@@ -102,6 +104,9 @@ func decodeMeta(b []byte) (meta, error) {
 			return meta{}, errMeta
 		}
 		m.tls, m.zone = int(binary.BigEndian.Uint16(rest)), string(zone[:size])
+		if rest = zone[size:]; len(rest) >= 2 {
+			m.sentinel = int(binary.BigEndian.Uint16(rest))
+		}
 	}
 	return m, nil
 }
@@ -109,7 +114,7 @@ func decodeMeta(b []byte) (meta, error) {
 // member returns the node as a Member.
 func (m meta) member(id string) Member {
 	out := Member{ID: id, Port: m.port, TLSPort: m.tls, BusPort: m.bus, Version: min(m.high, versionHigh), Leaving: m.leaving}
-	out.Outdated, out.Zone = m.outdated, m.zone
+	out.Outdated, out.Zone, out.SentinelPort = m.outdated, m.zone, m.sentinel
 	if m.ip.IsValid() {
 		out.Host = m.ip.String()
 	}

@@ -32,6 +32,8 @@ type Options struct {
 	TLSPort    int       // where this node serves TLS clients; 0 = nowhere. It may be ClientPort
 	BusPort    int       // TCP and UDP; 0 = any free port; NoBus = no sockets, the node stays alone
 
+	SentinelPort int // where this node serves clients of Redis Sentinel; 0 = nowhere
+
 	Advertise        string // IP address or host name that others use for this node; "" = find out
 	AdvertisePort    int    // client port that others are told; 0 = ClientPort
 	AdvertiseBusPort int    // bus port that others are told; 0 = the port that the bus listens on

@@ -16,7 +16,7 @@ import (
 func gossipAbout(id string, epoch int64, outdated bool) *memberlist.Node {
 	b := meta{low: versionLow, high: versionHigh, epoch: epoch}.append(nil)
 	if outdated {
-		b = b[:len(b)-3] // no TLS port and no zone
+		b = b[:len(b)-5] // no TLS port, zone or sentinel port
 	}
 	return &memberlist.Node{Name: id, Meta: b}
 }

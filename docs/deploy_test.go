@@ -62,7 +62,7 @@ func TestKubernetes(t *testing.T) {
 	require.Greater(t, at(t, pod, "terminationGracePeriodSeconds"), delay+cfg.ShutdownTimeout)
 
 	ports := named(t, c, "ports", "containerPort")
-	require.Equal(t, object{"clients": cfg.Port, "http": cfg.HTTPPort, "bus": cfg.Port + 10000, "gossip": cfg.Port + 10000}, ports)
+	require.Equal(t, object{"clients": cfg.Port, "http": cfg.HTTPPort, "sentinel": cfg.SentinelPort, "bus": cfg.Port + 10000, "gossip": cfg.Port + 10000}, ports)
 	for _, service := range []string{"disqo", "disqo-nodes"} {
 		for name, port := range named(t, at(t, all["Service/"+service], "spec").(object), "ports", "port") {
 			require.Equal(t, ports[name], port, name)

@@ -138,7 +138,7 @@ func TestEachCommandHasRightOrIsOpen(t *testing.T) {
 		open := slices.ContainsFunc(openCommands, func(words string) bool {
 			return strings.EqualFold(strings.Fields(words)[0], name.(string))
 		})
-		require.True(t, rights || open || slices.Contains([]string{"auth", "exec", "readonly", "reset", "quit"}, name.(string)), name)
+		require.True(t, rights || open || slices.Contains([]string{"auth", "exec", "readonly", "reset", "quit", "role", "sentinel"}, name.(string)), name)
 	}
 	right, name := acl.RightFor("forgotten", "")
 	require.Equal(t, "+@all", right.String())

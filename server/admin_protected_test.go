@@ -28,15 +28,18 @@ func TestProtectedMode(t *testing.T) {
 		from       net.Addr
 		directives []string
 		denied     bool
+		sentinel   bool
 	}{
-		"other machine":         {from: remote, denied: true},
-		"other machine, IPv6":   {from: &net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, denied: true},
-		"loopback":              {from: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}},
-		"loopback, IPv6":        {from: &net.TCPAddr{IP: net.IPv6loopback}},
-		"loopback, mapped":      {from: &net.TCPAddr{IP: net.ParseIP("::ffff:127.0.0.1")}},
-		"unix socket":           {from: &net.UnixAddr{Net: "unix", Name: "/x"}},
-		"password is set":       {from: remote, directives: []string{"--requirepass", "pw"}},
-		"protected mode is off": {from: remote, directives: []string{"--protected-mode", "no"}},
+		"other machine":                  {from: remote, denied: true},
+		"other machine, IPv6":            {from: &net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, denied: true},
+		"loopback":                       {from: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}},
+		"loopback, IPv6":                 {from: &net.TCPAddr{IP: net.IPv6loopback}},
+		"loopback, mapped":               {from: &net.TCPAddr{IP: net.ParseIP("::ffff:127.0.0.1")}},
+		"unix socket":                    {from: &net.UnixAddr{Net: "unix", Name: "/x"}},
+		"password is set":                {from: remote, directives: []string{"--requirepass", "pw"}},
+		"protected mode is off":          {from: remote, directives: []string{"--protected-mode", "no"}},
+		"sentinel-port":                  {from: remote, sentinel: true, directives: []string{"--sentinel-port", "any"}, denied: true},
+		"sentinel-port, password is set": {from: remote, sentinel: true, directives: []string{"--sentinel-port", "any", "--requirepass", "pw"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -53,7 +56,11 @@ func TestProtectedMode(t *testing.T) {
 			})
 			ours, theirs := net.Pipe()
 			t.Cleanup(func() { _ = theirs.Close() })
-			go s.admit(remoteConn{ours, row.from})
+			commands := s.commands
+			if row.sentinel {
+				commands = s.sentinelCommands
+			}
+			go s.admit(remoteConn{ours, row.from}, commands)
 			if !row.denied {
 				_, err = io.WriteString(theirs, "QUIT\r\n")
 				require.NoError(t, err)

@@ -17,6 +17,9 @@ func Check(cfg *config.Config) error {
 	if cfg.Port == 0 && !cfg.ServesTLS() && cfg.UnixSocket == "" && cfg.HTTPPort < 0 {
 		return errNoListener
 	}
+	if cfg.SentinelPort != 0 && cfg.Port == 0 && !cfg.ServesTLS() {
+		return errSentinelAlone
+	}
 	if cfg.ClusterSecret == "" && cfg.ClusterSecretAlso != "" {
 		return broker.ErrSecondSecret
 	}

@@ -146,7 +146,7 @@ func (h httpBroker) Stats() httpapi.Stats {
 		MemoryUsed: s.Node.Used(), MemoryMax: s.Config.Get().MaxMemory,
 		Log: s.Node.LogInfo(), Loading: s.Loading(), Sick: s.Sickness() != nil,
 		Known: s.Node.Size(), Reachable: s.Node.Reachable(), LostCopies: s.Node.Copies(), Leaving: s.Node.Leaving(),
-		Copies: histogram(&st.Copies),
+		Leader: s.LeaderID(), Copies: histogram(&st.Copies),
 	}
 	out.ClientMemoryMax, out.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
 	for part, bytes := range s.ClientMemory.Usage().Parts {

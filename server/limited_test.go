@@ -155,6 +155,10 @@ var attempts = map[string][]string{
 	"auth": {"AUTH mailer pw -> +OK"}, "hello": {"HELLO -> *"}, "ping": {"PING -> +"}, "echo": {"ECHO x -> $"}, "time": {"TIME -> *"},
 	"select": {"SELECT 1 -> +OK"}, "readonly": {"READONLY -> -ERR"}, "reset": {"RESET -> +"}, "quit": {"QUIT -> +OK"},
 	"multi": {"MULTI -> +OK"}, "exec": {"EXEC -> -ERR"}, "discard": {"DISCARD -> -ERR"},
+
+	"role": {"ROLE -> *3"},
+	"sentinel": {"SENTINEL GET-MASTER-ADDR-BY-NAME x -> -ERR", "SENTINEL MASTERS -> -ERR", "SENTINEL MASTER x -> -ERR", "SENTINEL SENTINELS x -> -ERR",
+		"SENTINEL REPLICAS x -> -ERR", "SENTINEL SLAVES x -> -ERR", "SENTINEL CKQUORUM x -> -ERR", "SENTINEL MYID -> -ERR"},
 }
 
 // With no command does a limited user learn or change anything of another queue, at any node, alone or in MULTI. A new

@@ -10,8 +10,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
+	"github.com/disqo/disqo/server/session"
 )
 
 // If accept fails, for example because the process cannot open more files, the server tries again after a pause. The
@@ -31,7 +33,7 @@ const (
 // listen opens the sockets for clients.
 func (s *Server) listen(cfg *config.Config) (err error) {
 	if cfg.Port != 0 {
-		s.listeners, s.Port, err = listenTCP(cfg.Bind, cfg.Port)
+		s.listeners, s.Port, err = listenTCP(cfg.Bind, cfg.Port, "port")
 	}
 	if err == nil && cfg.ServesTLS() {
 		err = s.listenTLS(cfg)
@@ -45,7 +47,7 @@ func (s *Server) listen(cfg *config.Config) (err error) {
 // listenTCP listens on a port of each host, or of all addresses if hosts is empty. If want is 0 or AnyPort, the first
 // host gets a free port, and the other hosts get the same one. listenTCP returns that port. The caller must close the
 // listeners, even after an error.
-func listenTCP(hosts []string, want int) (all []net.Listener, port int, err error) {
+func listenTCP(hosts []string, want int, directive string) (all []net.Listener, port int, err error) {
 	if len(hosts) == 0 {
 		hosts = []string{""}
 	}
@@ -55,7 +57,7 @@ func listenTCP(hosts []string, want int) (all []net.Listener, port int, err erro
 	for _, host := range hosts {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 		if err != nil {
-			return all, port, listenError(err)
+			return all, port, listenError(err, directive)
 		}
 		all = append(all, l)
 		port = l.Addr().(*net.TCPAddr).Port
@@ -63,9 +65,9 @@ func listenTCP(hosts []string, want int) (all []net.Listener, port int, err erro
 	return all, port, nil
 }
 
-func listenError(err error) error {
+func listenError(err error, directive string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%w: stop the program that has it, or choose another with --port", err)
+		return fmt.Errorf("%w: stop the program that has it, or choose another with --%s", err, directive)
 	}
 	return err
 }
@@ -93,14 +95,14 @@ func (s *Server) listenUnix(path string, perm fs.FileMode) error {
 }
 
 // accept serves a listener until it is closed.
-func (s *Server) accept(l net.Listener) {
+func (s *Server) accept(l net.Listener, commands *session.Commands) {
 	pause := acceptPauseMin
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
 			pause = acceptPauseMin
-			s.admit(nc)
+			s.admit(nc, commands)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -116,7 +118,7 @@ func (s *Server) accept(l net.Listener) {
 }
 
 // admit starts a connection, or refuses it and gives the reason.
-func (s *Server) admit(nc net.Conn) {
+func (s *Server) admit(nc net.Conn, commands *session.Commands) {
 	cfg := s.Config.Get()
 	if cfg.ProtectedMode && cfg.Open() && !isLocal(nc) {
 		s.refuse(nc, "DENIED Disqo is running in protected mode: there is no password, so it talks only to clients "+
@@ -128,7 +130,8 @@ func (s *Server) admit(nc net.Conn) {
 	var c *conn.Conn
 	full := s.Clients.Len() >= cfg.MaxClients
 	if !full {
-		c = conn.New(s.Broker, s.commands, nc)
+		c = conn.New(s.Broker, commands, nc)
+		c.Client.Login.Store(&broker.Login{Sentinel: commands == s.sentinelCommands})
 		if full = !s.Clients.Add(cfg.MaxClients, &c.Client); full {
 			c.Discard()
 		}

@@ -304,8 +304,9 @@ var infoFields = map[string]string{
 		"instantaneous_input_kbps instantaneous_output_kbps rejected_connections latest_fork_usec",
 	"Cluster": "cluster_known_nodes cluster_reachable_nodes cluster_linked_nodes cluster_leaving cluster_bus_port gossip_messages_sent " +
 		"gossip_messages_received link_messages_sent link_messages_received link_bytes_sent link_bytes_received link_messages_refused link_messages_unknown",
-	"Keyspace": "",
-	"CPU":      "used_cpu_sys used_cpu_user used_cpu_sys_children used_cpu_user_children",
+	"Replication": "role connected_slaves",
+	"Keyspace":    "",
+	"CPU":         "used_cpu_sys used_cpu_user used_cpu_sys_children used_cpu_user_children",
 }
 
 func TestInfoSections(t *testing.T) {

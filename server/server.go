@@ -8,11 +8,13 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/httpapi"
@@ -29,6 +31,10 @@ type Server struct {
 	conns     sync.WaitGroup // connections and HTTP requests
 	guests    guests
 	refusing  chan struct{} // has an element for each TLS client that is being refused
+	certs     *certs.Store  // for TLS clients; nil if there is no port for them
+
+	sentinelListeners []net.Listener
+	sentinelCommands  *session.Commands
 
 	http          *http.Server // this and the next five fields are for HTTP; nil if there is no HTTP side
 	httpListeners []net.Listener
@@ -106,6 +112,9 @@ func (s *Server) open(cfg *config.Config) error {
 	if err := s.listen(cfg); err != nil {
 		return err
 	}
+	if err := s.listenSentinel(cfg); err != nil {
+		return err
+	}
 	if err := s.listenHTTP(cfg); err != nil {
 		return err
 	}
@@ -123,7 +132,7 @@ func (s *Server) open(cfg *config.Config) error {
 func (s *Server) Close() (err error) {
 	s.closeHTTP()
 	s.endGuests()
-	for _, l := range s.listeners {
+	for _, l := range slices.Concat(s.listeners, s.sentinelListeners) {
 		_ = l.Close()
 	}
 	if s.Cluster != nil {
@@ -168,12 +177,13 @@ func (s *Server) Run(ctx context.Context) error {
 	var once sync.Once
 	serve := func() {
 		for _, l := range s.listeners {
-			s.Go(func() { s.accept(l) })
+			s.Go(func() { s.accept(l, s.commands) })
 		}
 	}
 	loadingTimer := time.AfterFunc(s.loadingWait, func() { once.Do(serve) })
 	s.Go(s.sample)
 	s.serveHTTP()
+	s.serveSentinel()
 	if err := s.Load(ctx); err != nil {
 		loadingTimer.Stop()
 		_ = s.abort()
@@ -233,6 +243,9 @@ func (s *Server) logReady() {
 	}
 	if s.http != nil {
 		ready = append(ready, "http", s.httpListeners[0].Addr().String())
+	}
+	if s.Sentinel.Port != 0 {
+		ready = append(ready, "sentinel", s.sentinelListeners[0].Addr().String())
 	}
 	s.Log.Info("ready for clients", ready...)
 	if !cfg.AppendOnly {

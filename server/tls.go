@@ -44,6 +44,7 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
+	s.certs = store
 	if cfg.OnlyTLS() {
 		s.TLSPort = s.Port
 		for i, l := range s.listeners {
@@ -51,7 +52,7 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 		}
 		return nil
 	}
-	all, port, err := listenTCP(cfg.Bind, cfg.TLSPort)
+	all, port, err := listenTCP(cfg.Bind, cfg.TLSPort, "tls-port")
 	for _, l := range all {
 		s.listeners = append(s.listeners, tlsListener{l, store.Server()})
 	}

@@ -23,6 +23,8 @@ data:
     dir /data
     port 7711
     http-port 8711
+    # For clients of Redis Sentinel. It needs no password unless secret.conf has a sentinel-pass.
+    sentinel-port 26379
     appendonly yes
     appendfsync everysec
     maxmemory 1gb
@@ -43,6 +45,7 @@ spec:
   selector: {app: disqo}
   ports:
     - {name: clients, port: 7711, targetPort: clients}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
     - {name: bus, port: 17711, targetPort: bus}
     - {name: gossip, port: 17711, targetPort: gossip, protocol: UDP}
 ---
@@ -57,6 +60,7 @@ spec:
   ports:
     - {name: clients, port: 7711, targetPort: clients}
     - {name: http, port: 8711, targetPort: http}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 # One at a time: a job is answered when two nodes have it.
 apiVersion: policy/v1
@@ -126,6 +130,7 @@ spec:
           ports:
             - {name: clients, containerPort: 7711}
             - {name: http, containerPort: 8711}
+            - {name: sentinel, containerPort: 26379}
             - {name: bus, containerPort: 17711}
             - {name: gossip, containerPort: 17711, protocol: UDP}
           # Alive also while it loads its log, ready when consumers are served. That is so

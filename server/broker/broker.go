@@ -62,6 +62,7 @@ type Broker struct {
 	Monitors Monitors
 	PubSub   pubsub.Hub
 	ACLLog   acl.Log
+	Sentinel Sentinel
 
 	ClientMemory ClientMemory
 	waited       waitedQueues
@@ -105,6 +106,7 @@ func New(o Options) (*Broker, error) {
 	b.onGuest = o.OnGuest
 	b.leader.renew()
 	b.ending, b.endBroker = context.WithCancel(context.Background())
+	b.Sentinel.b = b
 	b.ClientMemory.init(cfg.ClientMemory(), b.ending.Done(), b.Log, &b.Stats.Evicted)
 	var err error
 	if b.Identity, err = cluster.OpenIdentity(cfg.Path(cfg.ClusterConfigFile)); err != nil {

@@ -57,7 +57,7 @@ const (
 // Subscriptions returns how many channels and patterns the client has subscribed to.
 func (c *Client) Subscriptions() (channels, patterns int) {
 	if s := c.Subscriber.Load(); s != nil {
-		return s.Count(pubsub.Channel), s.Count(pubsub.Pattern)
+		return s.Count(pubsub.Channel) + s.Count(pubsub.EventChannel), s.Count(pubsub.Pattern) + s.Count(pubsub.EventPattern)
 	}
 	return 0, 0
 }
@@ -67,6 +67,9 @@ func (c *Client) Subscribed() bool {
 	s := c.Subscriber.Load()
 	return s != nil && s.Total() > 0
 }
+
+// Sentinel reports whether the client uses sentinel-port.
+func (c *Client) Sentinel() bool { return c.Login.Load().Sentinel }
 
 // OnWake sets two functions: wake wakes the goroutine of the client, and disconnect ends its connection. disconnect may
 // be nil. Call OnWake before other goroutines know the client.

@@ -28,7 +28,7 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 		return err
 	}
 	b.Cluster, err = cluster.New(cluster.Options{
-		Identity: b.Identity, Bind: cfg.Bind, ClientPort: b.Port, TLSPort: b.TLSPort, BusPort: port,
+		Identity: b.Identity, Bind: cfg.Bind, ClientPort: b.Port, TLSPort: b.TLSPort, SentinelPort: b.Sentinel.Port, BusPort: port,
 		Advertise: cfg.AdvertiseAddr, AdvertisePort: cfg.AdvertisePort, AdvertiseBusPort: cfg.AdvertiseBusPort,
 		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Zone: cfg.Zone, Join: cfg.Join,
 		LoopbackOnly: cfg.ClusterProtectedMode && cfg.ClusterSecret == "", NodeTimeout: b.nodeTimeout, Log: b.Log,
@@ -121,6 +121,14 @@ func (b *Broker) UpdateMembers() {
 		peers[i] = node.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving}
 	}
 	b.Node.SetPeers(peers)
+}
+
+// LeaderID returns the id of the leader, or "" while there is none.
+func (b *Broker) LeaderID() string {
+	if id, ok := b.Node.Leader(); ok {
+		return id
+	}
+	return ""
 }
 
 // SetLeaving makes the node leave the cluster, or stay in it. A leaving node accepts no new work. Waiting consumers get

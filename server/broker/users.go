@@ -10,11 +10,15 @@ import (
 type Login struct {
 	Name     string
 	Password acl.Hash
+	Sentinel bool // the client uses sentinel-port, where only sentinel-pass counts
 }
 
 // Owner returns the user of the login. It returns nil if the login is no longer valid, because the user was removed, is
 // off, or has another password.
 func (l *Login) Owner(cfg *config.Config) *acl.User {
+	if l.Sentinel {
+		return l.sentinelOwner(cfg)
+	}
 	name := l.Name
 	if name == "" {
 		name = acl.DefaultName
@@ -25,6 +29,15 @@ func (l *Login) Owner(cfg *config.Config) *acl.User {
 		return nil
 	case cfg.NeedsNone(u), l.Name != "" && cfg.HasPassword(u, l.Password):
 		return u
+	}
+	return nil
+}
+
+// sentinelOwner is Owner for sentinel-port. Its only user needs no limits, because the port has only harmless commands.
+func (l *Login) sentinelOwner(cfg *config.Config) *acl.User {
+	isDefault := l.Name == "" || l.Name == acl.DefaultName
+	if isDefault && (cfg.SentinelPass == "" || acl.Nobody.WithPassword(acl.HashOf([]byte(cfg.SentinelPass))).Has(l.Password)) {
+		return acl.Default
 	}
 	return nil
 }

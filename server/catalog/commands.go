@@ -209,4 +209,7 @@ var Commands = []Command{
 		"PUBSUB NUMSUB [channel ...]",
 		"PUBSUB NUMPAT",
 	}},
+
+	{Name: "role", Arity: 1, Flags: ReadOnly | Loading | Fast, ACL: everyone},
+	{Name: "sentinel", Arity: -2, Flags: ReadOnly | Loading, ACL: everyone, Usage: sentinelUsage},
 }

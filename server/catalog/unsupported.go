@@ -23,7 +23,7 @@ var unsupported = []struct{ names, instead string }{
 	{"ssubscribe sunsubscribe spublish", "use SUBSCRIBE and PUBLISH, which reach all nodes"},
 	{"wait waitaof", "the reply to a push comes when other nodes have their copies; see default-sync"},
 	{"save bgsave lastsave", "use BACKUP"},
-	{"replicaof slaveof psync sync failover role", "use CLUSTER MEET to add a node"},
+	{"replicaof slaveof psync sync failover", "use CLUSTER MEET to add a node"},
 	{"asking readwrite module", "Disqo has no command like it"},
 }
 

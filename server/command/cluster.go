@@ -46,10 +46,12 @@ func clusterCommand(s *session.Session, args [][]byte) {
 	}
 }
 
-// clusterNodes returns the known nodes, one on each line.
+// clusterNodes returns the known nodes, one on each line. A node that is alone does not call itself the leader.
 func clusterNodes(s *session.Session) string {
 	var b strings.Builder
+	leader := s.LeaderID()
 	for _, m := range s.Cluster.Members() {
+		m.Leader = m.ID == leader && s.Node.Size() > 1
 		st := s.Node.PeerState(m.ID)
 		b.WriteString(cluster.Format(m, st.PingSent, st.Pong, st.Suspect && !m.Handshake, st.Linked))
 		b.WriteByte('\n')
@@ -68,8 +70,8 @@ func clusterInfo(s *session.Session) {
 	gossipSent, gossipReceived := s.Cluster.Stats()
 	sent, received, _, _ := s.Node.LinkStats()
 	s.Reply.BulkString(fmt.Sprintf("cluster_state:ok\r\ncluster_known_nodes:%d\r\ncluster_reachable_nodes:%d\r\ncluster_size:%d\r\n"+
-		"cluster_stats_messages_sent:%d\r\ncluster_stats_messages_received:%d\r\n",
-		known, s.Node.Reachable(), size, gossipSent+sent, gossipReceived+received))
+		"cluster_stats_messages_sent:%d\r\ncluster_stats_messages_received:%d\r\ncluster_leader:%s\r\n",
+		known, s.Node.Reachable(), size, gossipSent+sent, gossipReceived+received, s.LeaderID()))
 }
 
 func clusterMeet(s *session.Session, rest [][]byte) {

@@ -60,6 +60,9 @@ func configSet(s *session.Session, pairs []string) {
 				s.Closing = s.CloseUnauthorized(old, s.Client, true) || s.Closing
 			}
 		}
+		if old.SentinelPass != s.Config.Get().SentinelPass {
+			s.Closing = s.CloseUnauthorized(old, s.Client, true) || s.Closing
+		}
 		s.Clients.WakeAll() // sleeping connections still use the old timeouts
 		s.Reply.Status("OK")
 	case errors.As(err, &unknown):

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,7 +31,7 @@ func auth(s *session.Session, args [][]byte) {
 	user := acl.DefaultName
 	if len(args) == 3 {
 		user = string(args[1])
-	} else if s.Config.Get().Open() {
+	} else if needsNoPassword(s) {
 		s.Reply.Error(errNoPassword) // a client that sends only a password expects that one is needed
 		return
 	}
@@ -41,15 +42,20 @@ func auth(s *session.Session, args [][]byte) {
 	s.Reply.Status("OK")
 }
 
+// needsNoPassword reports whether new clients of this client's port are logged in at once.
+func needsNoPassword(s *session.Session) bool {
+	return (&broker.Login{Sentinel: s.Client.Sentinel()}).Owner(s.Config.Get()) != nil
+}
+
 // authenticate logs the client in. It returns the text of an error, or "".
 func authenticate(s *session.Session, user string, password []byte) string {
-	cfg := s.Config.Get()
-	if user == acl.DefaultName && cfg.Open() {
-		s.SetLogin(broker.Login{})
+	l := broker.Login{Sentinel: s.Client.Sentinel()}
+	if user == acl.DefaultName && needsNoPassword(s) {
+		s.SetLogin(l)
 		return ""
 	}
-	l := broker.Login{Name: user, Password: acl.HashOf(password)}
-	if user == "" || l.Owner(cfg) == nil {
+	l.Name, l.Password = user, acl.HashOf(password)
+	if user == "" || l.Owner(s.Config.Get()) == nil {
 		s.LogRefused(acl.ReasonAuth, user, "AUTH")
 		return errWrongPass
 	}
@@ -65,7 +71,11 @@ func hello(s *session.Session, args [][]byte) {
 			s.Reply.Error(string(session.ErrNoAuth))
 			return
 		}
-		helloDisque(s)
+		if s.Client.Sentinel() {
+			helloRedis(s)
+		} else {
+			helloDisque(s)
+		}
 		return
 	}
 	version, ok := session.ParseInt(args[1])
@@ -124,7 +134,11 @@ func helloOptions(s *session.Session, words [][]byte) (name *string, text string
 
 func helloRedis(s *session.Session) {
 	r := &s.Reply
-	r.Map(7)
+	if s.Client.Sentinel() {
+		r.Map(6) // a sentinel has no role
+	} else {
+		r.Map(7)
+	}
 	r.BulkString("server")
 	r.BulkString("disqo")
 	r.BulkString("version")
@@ -134,9 +148,11 @@ func helloRedis(s *session.Session) {
 	r.BulkString("id")
 	r.Int(s.Client.ID)
 	r.BulkString("mode")
-	r.BulkString("standalone")
-	r.BulkString("role")
-	r.BulkString("master")
+	r.BulkString(redisMode(s))
+	if !s.Client.Sentinel() {
+		r.BulkString("role")
+		r.BulkString("master")
+	}
 	r.BulkString("modules")
 	r.Array(0)
 }
@@ -262,7 +278,7 @@ func shutdown(s *session.Session, args [][]byte) {
 
 // COMMAND [COUNT | DOCS [name ...] | INFO [name ...] | LIST]
 func command(s *session.Session, args [][]byte) {
-	rows := s.Commands.Offered()
+	rows := slices.DeleteFunc(s.Commands.Offered(), func(cmd *session.Command) bool { return !works(s, cmd) })
 	sub := ""
 	if len(args) > 1 {
 		sub = session.Lower(args[1])
@@ -285,7 +301,7 @@ func command(s *session.Session, args [][]byte) {
 	case sub == "info":
 		s.Reply.Array(len(args) - 2)
 		for _, name := range args[2:] {
-			if cmd := s.Commands.Find(name); cmd != nil {
+			if cmd := s.Commands.Find(name); works(s, cmd) {
 				describe(s, cmd)
 			} else {
 				s.Reply.Null()

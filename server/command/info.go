@@ -30,6 +30,7 @@ var sections = []section{
 	{"queues", "Queues", false, func(s *session.Session, p func(string, any)) { p("registered_queues", visibleQueues(s)) }},
 	{"persistence", "Persistence", false, infoPersistence},
 	{"stats", "Stats", false, infoStats},
+	{"replication", "Replication", false, infoReplication},
 	{"cluster", "Cluster", false, infoCluster},
 	{"cpu", "CPU", false, infoCPU},
 	{"keyspace", "Keyspace", false, infoKeyspace},
@@ -52,7 +53,11 @@ func info(s *session.Session, args [][]byte) {
 // InfoText returns one section of INFO, the default sections, or all.
 func InfoText(s *session.Session, want string) string {
 	var b strings.Builder
-	for _, sec := range sections {
+	offered := sections
+	if s.Client.Sentinel() {
+		offered = sentinelSections
+	}
+	for _, sec := range offered {
 		byDefault := want == "default" && !sec.extra
 		if wanted := byDefault || want == sec.name || want == "all" || want == "everything"; !wanted {
 			continue
@@ -72,6 +77,7 @@ func infoServer(s *session.Session, p func(string, any)) {
 	p("disqo_version", s.Build.Version)
 	p("disque_version", s.Build.Version)
 	p("redis_version", redisVersion)
+	p("redis_mode", redisMode(s))
 	p("disque_git_sha1", s.Build.Commit)
 	p("disque_git_dirty", bit(s.Build.Dirty))
 	p("disque_build_id", s.Build.Commit)
@@ -87,6 +93,9 @@ func infoServer(s *session.Session, p func(string, any)) {
 	}
 	if s.HTTPPort != 0 {
 		p("http_port", s.HTTPPort)
+	}
+	if s.Sentinel.Port != 0 {
+		p("sentinel_port", s.Sentinel.Port)
 	}
 	p("uptime_in_seconds", up)
 	p("uptime_in_days", up/86400)

@@ -115,5 +115,7 @@ func New(renames []config.Rename) (*session.Commands, error) {
 		"schedule":     {Run: setSchedule, Queues: queuesOfSchedule},
 		"unschedule":   {Run: unschedule},
 		"schedules":    {Run: schedules},
+		"role":         {Run: role},
+		"sentinel":     {Run: notSentinel},
 	}, renames)
 }

@@ -122,11 +122,26 @@ func host(field func(*Config) *string) codec {
 // clusterName is printable ASCII without blanks, or "".
 func clusterName(field func(*Config) *string) codec {
 	return singleValue(field, "", fmt.Sprintf("at most %d printable characters", clusterNameMax), func(s string) (string, error) {
-		if len(s) > clusterNameMax || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		if !isPrintableName(s) {
 			return "", fmt.Errorf("must be at most %d printable characters without blanks", clusterNameMax)
 		}
 		return s, nil
 	}, unchanged)
+}
+
+// masterName is like clusterName, but not empty. It is one word in the messages of a sentinel.
+func masterName(field func(*Config) *string) codec {
+	values := fmt.Sprintf("1 to %d printable characters", clusterNameMax)
+	return singleValue(field, "mymaster", values, func(s string) (string, error) {
+		if s == "" || !isPrintableName(s) {
+			return "", fmt.Errorf("must be %s without blanks", values)
+		}
+		return s, nil
+	}, unchanged)
+}
+
+func isPrintableName(s string) bool {
+	return len(s) <= clusterNameMax && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 var zoneCharacters = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)

@@ -34,6 +34,9 @@ type Config struct {
 	TLSCACertFile  string    // see Path; PEM; "" = none
 	TLSAuthClients string    // whether clients need a certificate: "no", "optional" or "yes"
 	HTTPPort       int       // TCP port for HTTP, 0..65535; 0 or AnyPort = pick a free one, -1 = none
+	SentinelPort   int       // TCP port for clients of Redis Sentinel, 0..65535 or AnyPort; 0 = none
+	SentinelName   string    // the name of the master there, 1 to 200 bytes
+	SentinelPass   string    // the password there, at most 512 bytes; "" = none
 	Dashboard      string    // "yes", "ro" (pages without buttons that change something) or "no"
 	RenameCommand  []Rename  // renamed and disabled commands, sorted by From; all apply at once
 

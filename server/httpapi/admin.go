@@ -17,7 +17,7 @@ func (g gateway) nodes(w http.ResponseWriter, r *http.Request) {
 			"id": f.ID, "address": f.Address, "zone": f.Zone, "version": f.Version, "uptimeSeconds": int64(f.Uptime.Seconds()), "memoryUsedBytes": f.MemoryUsed, "memoryMaxBytes": f.MemoryMax,
 			"leaving": f.Leaving, "loading": f.Loading, "jobsWithTooFewCopies": f.LostCopies.TooFew, "jobsCopiedAgain": f.LostCopies.Repaired,
 		},
-		"peers": newPeerFrames(f.Peers),
+		"peers": newPeerFrames(f.Peers), "leader": f.Leader,
 	})
 }
 

@@ -58,6 +58,7 @@ type nodeFrame struct {
 	Blocked      int64          `json:"blocked"` // clients that wait for jobs
 	QueueCount   int            `json:"queueCount"`
 	Peers        []peerFrame    `json:"peers"`
+	Leader       string         `json:"leader"`               // its id; "" while there is none
 	TooFewCopies int            `json:"jobsWithTooFewCopies"` // that this node must copy
 	CopiedAgain  uint64         `json:"jobsCopiedAgain"`      // since the node started
 	Cluster      clusterFrame   `json:"cluster,omitzero"`     // all queues together
@@ -116,7 +117,7 @@ func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
 		ID: f.ID, Address: f.Address, Zone: f.Zone, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),
-		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired,
+		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader,
 	}
 	for k, state := range states {
 		n.Jobs[state] = f.Jobs.Jobs[k]

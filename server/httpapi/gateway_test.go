@@ -88,6 +88,7 @@ func TestGatewayLifecycle(t *testing.T) {
 	queues := field(s.must(200, "GET", "/v1/queues", ""), "queues").([]any)
 	require.Equal(t, "mail", field(queues[0], "name"))
 	require.Len(t, field(field(s.must(200, "GET", "/v1/nodes", ""), "self"), "id"), 40)
+	require.Equal(t, s.c.ClusterInfo("cluster_leader"), field(s.must(200, "GET", "/v1/nodes", ""), "leader"))
 	s.must(204, "DELETE", "/v1/jobs/"+id, "")
 	s.must(404, "DELETE", "/v1/jobs/"+id, "")
 	s.must(404, "GET", "/v1/jobs/"+id, "")

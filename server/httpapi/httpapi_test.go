@@ -156,6 +156,7 @@ func TestMetrics(t *testing.T) {
 		`disqo_queue_paused{direction="in",queue="mail"} 1`, `disqo_job_events_total{event="died"} 1`,
 		`disqo_queue_jobs{queue="\"\\xff\\\"\\n\"",state="queued"} 1`,
 		`disqo_command_duration_seconds_count{command="addjob"} 3`, `disqo_queues_not_listed 0`, `disqo_cluster_nodes 1`,
+		`disqo_cluster_is_leader 1`, `disqo_cluster_has_leader 1`,
 	} {
 		require.Contains(t, body, line+"\n")
 	}

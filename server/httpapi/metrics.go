@@ -90,6 +90,8 @@ var metrics = []metric{
 	gauge("cluster_nodes", "Nodes of the cluster, this one included, dead ones too.", func(s *scrape) float64 { return float64(s.Known) }),
 	gauge("cluster_reachable_peers", "Peers that could take a copy.", func(s *scrape) float64 { return float64(s.Reachable) }),
 	gauge("cluster_leaving", "1 if this node is leaving the cluster.", func(s *scrape) float64 { return oneIf(s.Leaving) }),
+	gauge("cluster_is_leader", "1 if this node is the leader, which serves all lists.", func(s *scrape) float64 { return oneIf(s.Leader == s.ID) }),
+	gauge("cluster_has_leader", "1 if this node knows a leader; list commands wait while it does not.", func(s *scrape) float64 { return oneIf(s.Leader != "") }),
 	gauge("jobs_with_too_few_copies", "Jobs that lost copies, and that this node must copy again.", func(s *scrape) float64 { return float64(s.LostCopies.TooFew) }),
 	counter("jobs_copied_again_total", "Jobs that have all their copies again.", func(s *scrape) float64 { return float64(s.LostCopies.Repaired) }),
 	peerGauge("peer_link_up", "1 if the link to a peer is established.", func(p *Peer) float64 { return oneIf(p.State.Linked) }),

@@ -70,7 +70,7 @@ var routes = []route{
 		append([]param{{"when", "string", "a cron expression, @daily and the like, or @every with a duration", nil}, {"queue", "string", "where the jobs go", nil},
 			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...), nil, "application/octet-stream", []int{204, 400, 413, 503}, gateway.schedule},
 	{http.MethodDelete, "/v1/schedules/{name}", "Delete a schedule.", nil, nil, "", []int{204, 404, 503}, gateway.unschedule},
-	{http.MethodGet, "/v1/nodes", "The nodes of the cluster, as this one sees them.", nil, nil, "", []int{200}, gateway.nodes},
+	{http.MethodGet, "/v1/nodes", "The nodes of the cluster, as this one sees them. The field leader has the id of the one that serves lists.", nil, nil, "", []int{200}, gateway.nodes},
 	{http.MethodGet, "/v1/clients", "Who is connected to the RESP port.", nil, nil, "", []int{200}, gateway.clients},
 	{http.MethodGet, "/v1/slowlog", "The commands that took longer than slowlog-log-slower-than, the latest first.", nil, nil, "", []int{200}, gateway.slowlog},
 	{http.MethodGet, "/v1/aof", "The append-only file.", nil, nil, "", []int{200}, gateway.aof},

@@ -35,7 +35,8 @@ type Stats struct {
 	Loading bool
 
 	Peers                []Peer
-	Known, Reachable     int // nodes of the cluster, including this one; peers that can take copies
+	Known, Reachable     int    // nodes of the cluster, including this one; peers that can take copies
+	Leader               string // its id; "" while there is none
 	Leaving              bool
 	Sick                 bool  // the node cannot work
 	LinksSent, LinksRead int64 // bytes

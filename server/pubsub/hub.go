@@ -21,6 +21,10 @@ type Kind int
 const (
 	Channel Kind = iota // one channel
 	Pattern             // all channels that match a glob pattern
+
+	// The same for clients of sentinel-port. They get only what TellEvent sends, and nothing that is published.
+	EventChannel
+	EventPattern
 	kinds
 )
 
@@ -61,14 +65,16 @@ type Subscriber struct {
 // NewSubscriber returns a client without subscriptions that uses RESP2 or RESP3. push gets each message as the client
 // shall receive it. It must not block, and must not keep the frame.
 func NewSubscriber(proto int, push func(frame []byte)) *Subscriber {
-	return &Subscriber{push: push, proto: proto, names: [kinds]map[string]struct{}{{}, {}}}
+	return &Subscriber{push: push, proto: proto, names: [kinds]map[string]struct{}{{}, {}, {}, {}}}
 }
 
 // Count returns the number of subscriptions of a kind. Any goroutine may call it.
 func (s *Subscriber) Count(kind Kind) int { return int(s.counts[kind].Load()) }
 
 // Total returns the number of subscriptions. Any goroutine may call it.
-func (s *Subscriber) Total() int { return s.Count(Channel) + s.Count(Pattern) }
+func (s *Subscriber) Total() int {
+	return s.Count(Channel) + s.Count(Pattern) + s.Count(EventChannel) + s.Count(EventPattern)
+}
 
 // Hub has all subscriptions of a node. The zero value is ready to use. Its methods may be called from any goroutine.
 // All subscribers get messages in the same order.

@@ -18,7 +18,7 @@ type node struct {
 
 // fine reports whether the node has no problem.
 func (n *node) fine() bool {
-	healthyPeer := n.linked && n.state == stateOK
+	healthyPeer := n.linked && strings.TrimSuffix(n.state, ",leader") == stateOK
 	return n.self || healthyPeer
 }
 

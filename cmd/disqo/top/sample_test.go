@@ -103,13 +103,13 @@ func TestSampleOfACluster(t *testing.T) {
 func TestNodes(t *testing.T) {
 	t.Parallel()
 	info := map[string]string{"peer0": "id=" + idB + ",address=x,rtt_usec=1500,outbox=3", "peer1": "nonsense", "peers": "="}
-	got := parseNodes(idB+" 10.0.0.2:7711 noflags 0 1 connected\n"+
+	got := parseNodes(idB+" 10.0.0.2:7711 noflags,leader 0 1 connected\n"+
 		idC+" :0 handshake,noaddr 0 0 disconnected\nnonsense\n"+
 		idA+" 10.0.0.1:7711@9 myself,leaving 0 0 connected\n", info)
 	require.Equal(t, []node{
 		{id: idA, addr: "10.0.0.1:7711@9", state: "myself,leaving", self: true, linked: true},
 		{id: idC, addr: ":0", state: "handshake,noaddr"},
-		{id: idB, addr: "10.0.0.2:7711", state: "ok", linked: true, roundTrip: 1500 * time.Microsecond},
+		{id: idB, addr: "10.0.0.2:7711", state: "ok,leader", linked: true, roundTrip: 1500 * time.Microsecond},
 	}, got)
 }
 

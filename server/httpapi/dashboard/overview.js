@@ -92,7 +92,8 @@ function nodes() {
     return { ...r, used, words }
   }
   const update = (r, n) => {
-    text(r.cells.id, `${shortNode(n.id)}${n.self ? ' (this node)' : ''}`)
+    const roles = [n.self && 'this node', n.id === live.node.leader && live.node.peers.length > 0 && 'leader'].filter(Boolean)
+    text(r.cells.id, shortNode(n.id) + (roles.length > 0 ? ` (${roles.join(', ')})` : ''))
     attr(r.cells.id, 'title', n.id)
     text(r.cells.address, client(n.address))
     text(r.cells.zone, n.zone || 'none')

@@ -18,8 +18,21 @@ import (
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
+	var leader string
+	s.eventually("one leader", func() bool {
+		leader = s.c[0].ClusterInfo("cluster_leader")
+		return leader != "" && !slices.ContainsFunc(s.c, func(c *servertest.Client) bool { return c.ClusterInfo("cluster_leader") != leader })
+	})
+	flags := func(id, first string) []string {
+		if id == leader {
+			return []string{first, "leader"}
+		}
+		return []string{first}
+	}
 	for i, c := range s.c {
 		require.Equal(t, s.ids[i], servertest.Decode(t, c.Do("CLUSTER", "MYID")))
+		require.Equal(t, leader, c.Info("cluster", "cluster_leader"))
+		require.Equal(t, leader == s.ids[i], c.Info("cluster", "cluster_is_leader") == "1")
 		rows := c.Rows()
 		require.Len(t, rows, 3)
 		var ids []string
@@ -27,12 +40,12 @@ func TestFormats(t *testing.T) {
 			ids = append(ids, r.ID)
 			require.Equal(t, "127.0.0.1", r.Host)
 			if r.ID == s.ids[i] {
-				require.Equal(t, []string{"myself"}, r.Flags)
+				require.Equal(t, flags(r.ID, "myself"), r.Flags)
 				require.Zero(t, r.PingSent+r.Pong)
 				require.True(t, r.Connected)
 				continue
 			}
-			require.Equal(t, []string{"noflags"}, r.Flags)
+			require.Equal(t, flags(r.ID, "noflags"), r.Flags)
 			at := slices.Index(s.ids, r.ID)
 			require.GreaterOrEqual(t, at, 0)
 			require.Equal(t, s.nodes[at].Addr, net.JoinHostPort(r.Host, r.Port))
@@ -42,7 +55,7 @@ func TestFormats(t *testing.T) {
 			return !slices.ContainsFunc(c.Rows(), func(r servertest.Row) bool { return !r.Is("myself") && r.Pong == 0 })
 		})
 		require.Regexp(t, `^\$\d+\r\ncluster_state:ok\r\ncluster_known_nodes:3\r\ncluster_reachable_nodes:2\r\ncluster_size:3\r\n`+
-			`cluster_stats_messages_sent:[1-9]\d*\r\ncluster_stats_messages_received:[1-9]\d*\r\n\r\n$`, c.Do("CLUSTER", "INFO"))
+			`cluster_stats_messages_sent:[1-9]\d*\r\ncluster_stats_messages_received:[1-9]\d*\r\ncluster_leader:`+leader+`\r\n\r\n$`, c.Do("CLUSTER", "INFO"))
 		hello := servertest.Decode(t, c.Do("HELLO")).([]any)
 		require.Equal(t, int64(1), hello[0])
 		require.Equal(t, s.ids[i], hello[1])

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,7 @@ func TestFreshClone(t *testing.T) {
 	checkHealth(t, f)
 	checkHostName(t, f)
 	checkClients(t, f)
+	checkSentinel(t, f)
 
 	k := f.keep()
 	for name, restart := range map[string]func(){
@@ -118,5 +120,29 @@ func checkClients(t *testing.T, f *cluster) {
 	f.p.docker("kill", first.id)
 	addWithAll()
 	f.p.start(first.id)
+	f.waitConnected(3, startTimeout)
+}
+
+// checkSentinel checks that a client of Redis Sentinel on the host finds the leader, and another node when that is killed.
+func checkSentinel(t *testing.T, f *cluster) {
+	c := redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: "mymaster", SentinelAddrs: []string{"127.0.0.1:26379", "127.0.0.1:26380", "127.0.0.1:26381"},
+	})
+	defer func() { _ = c.Close() }()
+	ctx := t.Context()
+	require.NoError(t, c.RPush(ctx, "sentinel", "element").Err())
+	id, nodes := c.Do(ctx, "CLUSTER", "MYID").Val(), f.refresh()
+	i := slices.IndexFunc(nodes, func(n container) bool { return must(t, n.addr, "CLUSTER", "MYID") == id })
+	require.GreaterOrEqual(t, i, 0)
+	f.p.docker("kill", nodes[i].id)
+	eventually(t, failTimeout, "the client fails over", func() string {
+		elements, err := c.LRange(ctx, "sentinel", 0, -1).Result()
+		if err != nil {
+			return err.Error()
+		}
+		require.Equal(t, []string{"element"}, elements)
+		return ""
+	})
+	f.p.start(nodes[i].id)
 	f.waitConnected(3, startTimeout)
 }

@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,9 @@ func (r *Replay) conn(name string) *Client {
 	return r.conns[name]
 }
 
+// aboutLeader matches what CLUSTER NODES and CLUSTER INFO say about the leader, which Disque does not have.
+var aboutLeader = regexp.MustCompile(`,leader\b|cluster_leader:\w*\r\n`)
+
 // compare reads a reply and compares it with the expected one.
 func (r *Replay) compare(asked, e Exchange) {
 	r.pairs++
@@ -110,7 +114,7 @@ func (r *Replay) compare(asked, e Exchange) {
 		}
 	}
 	c := r.conn(e.Conn)
-	got := c.Raw()
+	got := aboutLeader.ReplaceAllString(c.Raw(), "")
 	if text, ok := strings.CutSuffix(r.names.fill(want), "\r\n"); ok && strings.HasPrefix(text, "-ERR ") && strings.HasPrefix(got, text) {
 		got = text + "\r\n" // after the text of Disque's error, the reply may have more
 	}
@@ -120,7 +124,7 @@ func (r *Replay) compare(asked, e Exchange) {
 		defer tick.Stop()
 		for end := time.Now().Add(repeatMax); err != nil && time.Now().Before(end); <-tick.C {
 			c.Send(r.names.fill(asked.Text))
-			got = c.Raw()
+			got = aboutLeader.ReplaceAllString(c.Raw(), "")
 			err = r.names.match(want, got)
 		}
 	}

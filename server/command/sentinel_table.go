@@ -1,0 +1,80 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/session"
+)
+
+// sentinelCommands are the commands of sentinel-port. Its clients may have sent no password at all, so none of these
+// may show or change jobs, channels, other clients or the configuration.
+func sentinelCommands() map[string]func(*session.Session, [][]byte) {
+	return map[string]func(*session.Session, [][]byte){
+		"auth":         auth,
+		"client":       sentinelClient,
+		"command":      command,
+		"hello":        hello,
+		"info":         info,
+		"ping":         ping,
+		"psubscribe":   onEvents((*session.Session).Subscribe, "psubscribe", pubsub.EventPattern),
+		"punsubscribe": onEvents((*session.Session).Unsubscribe, "punsubscribe", pubsub.EventPattern),
+		"quit":         quit,
+		"role":         sentinelRole,
+		"sentinel":     sentinel,
+		"subscribe":    onEvents((*session.Session).Subscribe, "subscribe", pubsub.EventChannel),
+		"unsubscribe":  onEvents((*session.Session).Unsubscribe, "unsubscribe", pubsub.EventChannel),
+	}
+}
+
+// NewSentinel returns the commands of sentinel-port. Those of the data port are in it too, but only say where they work.
+func NewSentinel() (*session.Commands, error) {
+	offered, table := sentinelCommands(), map[string]session.Command{}
+	for _, row := range catalog.Commands {
+		table[row.Name] = session.Command{Run: wrongPort}
+		if run := offered[row.Name]; run != nil {
+			table[row.Name] = session.Command{Run: run}
+		}
+	}
+	commands, err := session.NewCommands(table, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, cmd := range commands.All() {
+		row := catalog.Command{Name: cmd.Name}
+		if offered[cmd.Name] != nil {
+			row = *cmd.Command
+		}
+		row.Flags |= catalog.Loading | catalog.Secret // MONITOR and SLOWLOG are about the data port
+		cmd.Command = &row
+	}
+	return commands, nil
+}
+
+// works reports whether a command is one of the port that the client uses.
+func works(s *session.Session, cmd *session.Command) bool {
+	return cmd != nil && (!s.Client.Sentinel() || sentinelCommands()[cmd.Name] != nil)
+}
+
+func wrongPort(s *session.Session, args [][]byte) {
+	master := s.Sentinel.Master(s.Client)
+	s.Errorf("ERR unknown command '%s': this is sentinel-port; send it to %s", resp.Echo(args[0]), master.Address())
+}
+
+// onEvents returns SUBSCRIBE or one of its relatives for the events of the sentinel.
+func onEvents(do func(*session.Session, string, pubsub.Kind, [][]byte), name string, kind pubsub.Kind) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) { do(s, name, kind, args[1:]) }
+}
+
+// sentinelClient is CLIENT with the subcommands that concern only the client itself.
+func sentinelClient(s *session.Session, args [][]byte) {
+	own := []string{"id", "info", "getname", "setname", "setinfo"}
+	if !slices.Contains(own, session.Lower(args[1])) {
+		s.Errorf("ERR unknown subcommand '%s'. On sentinel-port, CLIENT has only %s.", resp.Echo(args[1]), strings.ToUpper(strings.Join(own, ", ")))
+		return
+	}
+	client(s, args)
+}

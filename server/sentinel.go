@@ -1,0 +1,47 @@
+package server
+
+import (
+	"errors"
+	"net"
+
+	"github.com/disqo/disqo/server/command"
+	"github.com/disqo/disqo/server/config"
+)
+
+var errSentinelAlone = errors.New("sentinel-port sends clients to port or tls-port: set one of them")
+
+// listenSentinel opens the sockets of sentinel-port. They use TLS if the node has a port for TLS clients.
+func (s *Server) listenSentinel(cfg *config.Config) (err error) {
+	if cfg.SentinelPort == 0 {
+		return nil
+	}
+	if s.sentinelCommands, err = command.NewSentinel(); err != nil {
+		return err
+	}
+	if s.sentinelListeners, s.Sentinel.Port, err = listenTCP(cfg.Bind, cfg.SentinelPort, "sentinel-port"); err != nil {
+		return err
+	}
+	if s.certs != nil {
+		for i, l := range s.sentinelListeners {
+			s.sentinelListeners[i] = tlsListener{l, s.certs.Server()}
+		}
+	}
+	return nil
+}
+
+// serveSentinel accepts clients on sentinel-port. It does not wait until the log is loaded, because a client that waits
+// here does not ask the next sentinel.
+func (s *Server) serveSentinel() {
+	for _, l := range s.sentinelListeners {
+		s.Go(func() { s.accept(l, s.sentinelCommands) })
+		s.Go(func() { s.closeAtEnd(l) })
+	}
+	if s.Sentinel.Port != 0 {
+		s.Go(s.Sentinel.Watch)
+	}
+}
+
+func (s *Server) closeAtEnd(l net.Listener) {
+	<-s.Ending().Done()
+	_ = l.Close()
+}
