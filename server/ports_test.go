@@ -71,6 +71,7 @@ func TestInvalidPortsAreRefused(t *testing.T) {
 		"tls-port needs tls-cert-file and tls-key-file":                                                                   {"--tls-port", "any"},
 		"no port 75000 for the cluster bus":                                                                               {"--tls-port", "65000", "--tls-cert-file", cert, "--tls-key-file", key},
 		"nodes that it knows or shall join":                                                                               {"--unixsocket", "s", "--join", "127.0.0.1"},
+		"sentinel-port sends clients to port or tls-port":                                                                 {"--unixsocket", "s", "--sentinel-port", "any"},
 	} {
 		_, err := newBroker(t, nil, append([]string{"--bind", "127.0.0.1", "--port", "0", "--dir", t.TempDir()}, directives...)...)
 		require.ErrorContains(t, err, want)
