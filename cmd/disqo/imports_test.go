@@ -81,7 +81,7 @@ var rules = map[string]rule{
 	"server/tests/durable":   {tests: []string{"aof", testServer, "server", "bench/load", sys}},
 	"server/tests/cli":       {tests: []string{testServer}},
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
-	"server/tests/sentinel":  {tests: []string{testServer, goRedis, "github.com/gomodule/redigo"}},
+	"server/tests/sentinel":  {tests: []string{testServer, "server", "server/config", goRedis, "github.com/gomodule/redigo"}},
 	"server/tests/disque":    {tests: []string{testServer}},
 	"server/tests/clustered": {tests: []string{"store/wire", testServer, "aof", "aof/memfs", "bench", "store", "server/config", "server", goRedis, sys}},
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},

@@ -40,14 +40,17 @@ type Endpoint struct {
 func (e Endpoint) Address() string { return net.JoinHostPort(e.Host, strconv.Itoa(e.Port)) }
 
 // Master returns the node that a client should use. While there is no leader, this is a deputy: commands wait there for
-// the election, whereas most clients would take no answer for an error.
+// the election, whereas most clients would take no answer for an error. If no node is known to work, the result is this
+// one, marked as Failed.
 func (s *Sentinel) Master(c *Client) Endpoint {
 	m, ok := s.leader()
 	if !ok {
 		s.namedDeputy.Store(true)
-		m = s.deputy()
+		m, ok = s.deputy()
 	}
-	return s.dataEndpoint(m, c)
+	e := s.dataEndpoint(m, c)
+	e.Failed = !ok
+	return e
 }
 
 // Others returns the sentinel ports of the other nodes.
@@ -71,10 +74,10 @@ func (s *Sentinel) leader() (m cluster.Member, ok bool) {
 }
 
 // deputy returns a node that is likely to serve clients during and after an election. It prefers this one.
-func (s *Sentinel) deputy() cluster.Member {
+func (s *Sentinel) deputy() (m cluster.Member, ok bool) {
 	members := s.b.Cluster.Members()
 	i := slices.IndexFunc(members, func(m cluster.Member) bool { return s.serves(m) && !m.Leaving })
-	return members[max(i, 0)]
+	return members[max(i, 0)], i >= 0
 }
 
 // serves reports whether a node answers clients, as far as this one knows.
@@ -125,14 +128,16 @@ func (s *Sentinel) Watch() {
 	defer tick.Stop()
 	last := s.b.Cluster.Self()
 	for {
-		changed := s.b.LeaderChanged()
+		changed, ended := s.b.LeaderChanged(), s.b.ending.Err() != nil
 		if leader, ok := s.leader(); ok {
 			s.announce(last, leader)
 			last = leader
 		}
+		if ended { // a leader resigns just before it ends
+			return
+		}
 		select {
 		case <-s.b.ending.Done():
-			return
 		case <-changed:
 		case <-tick.C:
 		}

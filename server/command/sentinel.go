@@ -48,9 +48,9 @@ func sentinel(s *session.Session, args [][]byte) {
 			wrongSentinelArgs(s, sub, args)
 		} else if sub == "myid" {
 			s.Reply.BulkString(s.Node.ID())
-		} else {
+		} else if master, ok := findMaster(s); ok {
 			s.Reply.Array(1)
-			masterRecord(s)
+			masterRecord(s, master)
 		}
 	case "get-master-addr-by-name", "master", "sentinels", "replicas", "slaves", "ckquorum":
 		if len(args) != 3 {
@@ -76,16 +76,19 @@ func aboutMaster(s *session.Session, sub, name string) {
 	known := name == s.Config.Get().SentinelName
 	switch {
 	case sub == "get-master-addr-by-name" && known:
-		master := s.Sentinel.Master(s.Client)
-		s.Reply.Array(2)
-		s.Reply.BulkString(master.Host)
-		s.Reply.BulkString(strconv.Itoa(master.Port))
+		if master, ok := findMaster(s); ok {
+			s.Reply.Array(2)
+			s.Reply.BulkString(master.Host)
+			s.Reply.BulkString(strconv.Itoa(master.Port))
+		}
 	case sub == "get-master-addr-by-name":
 		s.Reply.NullArray()
 	case !known:
 		s.Reply.Error("ERR No such master with that name") // clients compare the whole text
 	case sub == "master":
-		masterRecord(s)
+		if master, ok := findMaster(s); ok {
+			masterRecord(s, master)
+		}
 	case sub == "sentinels":
 		sentinelRecords(s)
 	case sub == "ckquorum":
@@ -95,9 +98,18 @@ func aboutMaster(s *session.Session, sub, name string) {
 	}
 }
 
-func masterRecord(s *session.Session) {
+// findMaster returns the master. If no node is known to work, for example while this one loads its log, it closes the
+// connection without a reply. All clients then ask the next sentinel, but some give up after an error or a null.
+func findMaster(s *session.Session) (master broker.Endpoint, ok bool) {
+	if master = s.Sentinel.Master(s.Client); master.Failed {
+		s.Closing = true
+	}
+	return master, !master.Failed
+}
+
+func masterRecord(s *session.Session, master broker.Endpoint) {
 	others := len(s.Sentinel.Others(s.Client))
-	record(s, s.Config.Get().SentinelName, s.Sentinel.Master(s.Client), "master",
+	record(s, s.Config.Get().SentinelName, master, "master",
 		"role-reported", "master", "num-slaves", "0", "num-other-sentinels", strconv.Itoa(others), "quorum", "1")
 }
 
@@ -139,11 +151,14 @@ func infoSentinelServer(s *session.Session, p func(string, any)) {
 }
 
 func infoSentinel(s *session.Session, p func(string, any)) {
-	master := s.Sentinel.Master(s.Client)
+	master, status := s.Sentinel.Master(s.Client), "ok"
+	if master.Failed {
+		status = "sdown"
+	}
 	p("sentinel_masters", 1)
 	p("sentinel_tilt", 0)
-	p("master0", fmt.Sprintf("name=%s,status=ok,address=%s:%d,slaves=0,sentinels=%d",
-		s.Config.Get().SentinelName, master.Host, master.Port, 1+len(s.Sentinel.Others(s.Client))))
+	p("master0", fmt.Sprintf("name=%s,status=%s,address=%s:%d,slaves=0,sentinels=%d",
+		s.Config.Get().SentinelName, status, master.Host, master.Port, 1+len(s.Sentinel.Others(s.Client))))
 }
 
 // redisMode returns the mode that INFO and HELLO report.

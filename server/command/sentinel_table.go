@@ -34,10 +34,11 @@ func sentinelCommands() map[string]func(*session.Session, [][]byte) {
 func NewSentinel() (*session.Commands, error) {
 	offered, table := sentinelCommands(), map[string]session.Command{}
 	for _, row := range catalog.Commands {
-		table[row.Name] = session.Command{Run: wrongPort}
-		if run := offered[row.Name]; run != nil {
-			table[row.Name] = session.Command{Run: run}
+		run := offered[row.Name]
+		if run == nil {
+			run = wrongPort
 		}
+		table[row.Name] = session.Command{Run: run, StaysHere: true} // the leader would run the command of the data port
 	}
 	commands, err := session.NewCommands(table, nil)
 	if err != nil {

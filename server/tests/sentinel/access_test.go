@@ -12,19 +12,20 @@ import (
 
 const noAuth = "-NOAUTH Authentication required.\r\n"
 
-// A client of the sentinel port has not sent the password for data. So it gets no other command.
+// A client of the sentinel port has not sent the password for data. So it gets no other command, here or at the leader.
 func TestOtherCommandsAreRefused(t *testing.T) {
 	t.Parallel()
-	srv, addr := start(t, "--requirepass", "data")
-	data, c := srv.Dial(t), servertest.Dial(t, addr)
-	require.Equal(t, okReply, data.Do("AUTH", "data"))
+	leader, others := startCluster(t)
+	data, c := others[0].data, servertest.Dial(t, others[0].sentinel)
+	require.Equal(t, ":1\r\n", data.Do("RPUSH", "q", "x"))
 	offered := servertest.Decode(t, c.Do("COMMAND", "LIST")).([]any)
 	require.ElementsMatch(t, strings.Fields("auth client command hello info ping psubscribe punsubscribe quit role sentinel subscribe unsubscribe"), offered)
 	for _, name := range servertest.Decode(t, data.Do("COMMAND", "LIST")).([]any) {
 		if !slices.Contains(offered, name) {
-			want := "-ERR unknown command '" + name.(string) + "': this is sentinel-port; send it to " + srv.Addr + "\r\n"
+			want := "-ERR unknown command '" + name.(string) + "': this is sentinel-port; send it to " + leader.Addr + "\r\n"
 			require.Equal(t, want, c.Do(name.(string)))
 			require.Equal(t, want, c.Do(name.(string), "q", "x", "0"))
+			require.Equal(t, want, c.Do(name.(string), "NOHANG", "FROM", "q"))
 		}
 	}
 	for _, sub := range []string{"LIST", "KILL TYPE normal", "PAUSE 1000", "NO-EVICT ON", "UNBLOCK 1"} {

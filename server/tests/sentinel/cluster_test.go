@@ -1,11 +1,15 @@
 package sentinel_test
 
 import (
+	"context"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server"
+	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -94,4 +98,26 @@ func TestDeputy(t *testing.T) {
 	require.Contains(t, c.Do("SUBSCRIBE", "+switch-master"), ":1\r\n")
 	servertest.Join(t, leader, srv)
 	require.Equal(t, bulks("message", "+switch-master", switched(srv.Addr, leader.Addr)), c.Raw())
+}
+
+// A node that loads its log knows no leader, and must not draw clients away from it.
+func TestWhileLoading(t *testing.T) {
+	t.Parallel()
+	set, err := config.Load([]string{"--bind", "127.0.0.1", "--port", "any", "--sentinel-port", "any", "--dir", t.TempDir(), "--appendonly", "yes"})
+	require.NoError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.DiscardHandler), Embedded: true, Loaded: func() { <-ctx.Done() }})
+	require.NoError(t, err)
+	done := make(chan error, 1)
+	go func() { done <- srv.Run(ctx) }()
+	defer func() {
+		stop()
+		require.NoError(t, <-done)
+	}()
+	for _, question := range []string{"GET-MASTER-ADDR-BY-NAME mymaster", "MASTER mymaster", "MASTERS"} {
+		c := servertest.Dial(t, local(srv.Sentinel.Port))
+		require.Contains(t, c.Info("sentinel", "master0"), "status=sdown")
+		c.Send("SENTINEL " + question + "\r\n")
+		c.Closed()
+	}
 }
