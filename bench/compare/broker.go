@@ -16,11 +16,12 @@ import (
 
 // broker is a running system. It has its own processes, or was started by somebody else.
 type broker struct {
-	s     System
-	addrs []string
-	procs []*bench.Process
-	dir   string
-	progs []bench.Program
+	s      System
+	addrs  []string
+	loaded []string // those of addrs that get the load
+	procs  []*bench.Process
+	dir    string
+	progs  []bench.Program
 
 	stopScraping context.CancelFunc // nil if nobody requests the metrics
 	scraping     sync.WaitGroup
@@ -33,7 +34,7 @@ const (
 
 // start starts a system. Its files are below dir.
 func (s System) start(ctx context.Context, dir, policy string, nodes int) (*broker, error) {
-	b := &broker{s: s, addrs: s.addr}
+	b := &broker{s: s, addrs: s.addr, loaded: s.addr}
 	if s.addr != nil {
 		return b, nil
 	}
@@ -43,6 +44,9 @@ func (s System) start(ctx context.Context, dir, policy string, nodes int) (*brok
 	}
 	if err == nil && nodes > 1 {
 		err = b.meet(ctx)
+	}
+	if b.loaded = b.addrs; err == nil && nodes > 1 && s.kind.at != allNodes {
+		err = b.aim(ctx)
 	}
 	if err != nil {
 		b.end()
@@ -147,6 +151,34 @@ func (b *broker) meet(ctx context.Context) error {
 		err = fmt.Errorf("compare: %s: a node %w, after %s", b.s.Name, missing, meetPatience)
 	}
 	return err
+}
+
+// aim chooses the leader or a follower for the load, as soon as all nodes agree on the leader.
+func (b *broker) aim(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, meetPatience)
+	defer cancel()
+	err := poll(ctx, func() (bool, error) {
+		leaders := map[string]bool{}
+		for _, addr := range b.addrs {
+			id, err := bench.Ask(ctx, addr, "CLUSTER", "MYID")
+			if err != nil {
+				return false, err
+			}
+			text, err := bench.Ask(ctx, addr, "CLUSTER", "INFO")
+			if err != nil {
+				return false, err
+			}
+			leader := bench.Field(text, "cluster_leader")
+			if leaders[leader] = true; (leader == id) == (b.s.kind.at == theLeader) {
+				b.loaded = []string{addr}
+			}
+		}
+		return len(leaders) == 1 && !leaders[""], nil
+	})
+	if err != nil {
+		return fmt.Errorf("compare: %s: the nodes name no common leader: %w", b.s.Name, err)
+	}
+	return nil
 }
 
 // poll calls done until it returns true or an error, or until ctx ends.

@@ -28,7 +28,7 @@ type Options struct {
 	Sizes    []int     // lengths of a body in bytes, default 128
 	Depths   []int     // see load.Options, default 1 and 16
 	Jobs     int       // jobs in each phase at depth 1, default 200,000; four times as many at other depths, but at most 1 GiB
-	Stored   int       // jobs of 128 bytes in "memory" and "recovery", default 1,000,000
+	Stored   int       // jobs of 128 bytes in "memory", "recovery" and "edits", default 1,000,000
 	Steps    []int     // in "growth", the numbers of stored jobs at which to measure, default 10,000 to 10,000,000
 	Wide     int       // in "breadth", the number of queues or connections, default 10,000
 	Waiting  int       // in "delivery", the number of waiting consumers, default 50
@@ -38,7 +38,7 @@ type Options struct {
 }
 
 // Parts are the possible measurements.
-var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth"}
+var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "edits"}
 
 // Report has the results of Run. Compare only figures of the same report, because the speed of a machine changes over
 // time.
@@ -58,6 +58,7 @@ type Report struct {
 	Recovery   []Recovery   `json:"recovery,omitempty"`
 	Growth     []Growth     `json:"growth,omitempty"`
 	Breadth    []Breadth    `json:"breadth,omitempty"`
+	Edits      []Edit       `json:"edits,omitempty"`
 }
 
 const (
@@ -96,6 +97,9 @@ func (o *Options) fill() error {
 	for _, s := range o.Systems {
 		if o.Nodes > 1 && !s.kind.cluster {
 			return fmt.Errorf("compare: %s has no clusters", s.Name)
+		}
+		if o.Nodes == 1 && s.kind.at == aFollower {
+			return fmt.Errorf("compare: %s needs at least two nodes", s.Name)
 		}
 	}
 	check := bounds.Of("compare").
@@ -157,6 +161,8 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 			r.Growth, err = m.growth(ctx)
 		case "breadth":
 			r.Breadth, err = m.breadth(ctx)
+		case "edits":
+			r.Edits, err = m.edits(ctx)
 		}
 	}
 	return r, err

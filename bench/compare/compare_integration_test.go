@@ -77,6 +77,25 @@ func TestNodes(t *testing.T) {
 	require.Len(t, r.Recovery, 1, "of one node: it is its own log that is loaded")
 }
 
+// Lists are measured at the leader and through another node.
+func TestForwarded(t *testing.T) {
+	t.Parallel()
+	all, err := ParseSystems("disqo-pops=" + servertest.Binary(t) + ",forwarded=" + servertest.Binary(t))
+	require.NoError(t, err)
+	o := Options{Systems: all, Parts: []string{"throughput", "edits"}, Dir: t.TempDir(), Runs: 1, Jobs: 200, Clients: 3, Stored: 100}
+	_, err = Run(t.Context(), o)
+	require.ErrorContains(t, err, "forwarded needs at least two nodes")
+	o.Nodes = 3
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Len(t, r.Throughput, 6)
+	require.Len(t, r.Edits, 4, "two commands for two systems")
+	for _, e := range r.Edits {
+		require.Positive(t, e.Ratio.Min)
+	}
+	require.Contains(t, r.String(), "LINSERT")
+}
+
 // A broker that already runs can be measured.
 func TestRunning(t *testing.T) {
 	t.Parallel()

@@ -21,8 +21,18 @@ type kind struct {
 	count    []string // command that returns the number of jobs, or INFO with the field registered_jobs; nil if there is none
 	cluster  bool     // CLUSTER MEET connects its nodes to a cluster
 	scraped  bool     // its metrics are requested each second
+	at       target
 	args     func(port int, dir, policy string) []string
 }
+
+// target says which nodes of a cluster get the load.
+type target uint8
+
+const (
+	allNodes target = iota
+	theLeader
+	aFollower
+)
 
 var kinds = map[string]kind{
 	"disqo":  {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: true, args: ample},
@@ -32,7 +42,8 @@ var kinds = map[string]kind{
 	}},
 	"list":       {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, args: redis},
 	"pops":       {protocol: "pops", program: "redis-server", count: []string{"LLEN", queue}, args: redis},
-	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, args: ample},
+	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: true, at: theLeader, args: ample},
+	"forwarded":  {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: true, at: aFollower, args: ample},
 	"stream":     {protocol: "stream", program: "redis-server", count: []string{"XLEN", queue}, args: redis},
 	"beanstalkd": {protocol: "beanstalkd", program: "beanstalkd", args: func(port int, dir, policy string) []string {
 		args := []string{"-l", host, "-p", strconv.Itoa(port)}

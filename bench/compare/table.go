@@ -41,6 +41,12 @@ func (r *Report) String() string {
 		}
 		fmt.Fprintf(&b, "%-12s %-20s %12.0f %12.0f %26s %26s\n", w.System, w.Case, w.Produce.Median, w.Consume.Median, w.ProduceRatio.short(), w.ConsumeRatio.short())
 	}
+	for i, e := range r.Edits {
+		if i == 0 {
+			fmt.Fprintf(&b, "\n%-12s %-8s %10s %32s %20s\n", "edits", "command", "elements", "us", "ratio")
+		}
+		fmt.Fprintf(&b, "%-12s %-8s %10d %32s %20s\n", e.System, e.Command, e.Elements, e.Micros.short(), e.Ratio.short())
+	}
 	return b.String()
 }
 

@@ -98,10 +98,10 @@ func (m *runner) phases(ctx context.Context, size, depth int) ([]Throughput, err
 // options returns the load options for a broker.
 func (m *runner) options(b *broker, size, depth, jobs int) load.Options {
 	o := load.Options{
-		Addrs: b.addrs, Protocol: b.s.kind.protocol, Queue: queue, Producers: m.o.Clients, Consumers: m.o.Clients,
+		Addrs: b.loaded, Protocol: b.s.kind.protocol, Queue: queue, Producers: m.o.Clients, Consumers: m.o.Clients,
 		Size: size, Depth: depth, Jobs: jobs,
 	}
-	if len(b.addrs) > 1 {
+	if len(b.addrs) > 1 && o.Protocol == "disque" {
 		o.Copies = len(b.addrs)
 	}
 	return o

@@ -136,6 +136,11 @@ func Results(report *compare.Report) (results []Result) {
 		add(r, "produce_ratio", w.ProduceRatio)
 		add(r, "consume_ratio", w.ConsumeRatio)
 	}
+	for _, e := range report.Edits {
+		r := about("edits", e.System, fmt.Sprint(e.Command, ", ", e.Elements, " elements"))
+		add(r, "us", e.Micros)
+		add(r, "ratio", e.Ratio)
+	}
 	return results
 }
 

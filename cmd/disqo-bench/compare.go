@@ -17,9 +17,10 @@ func compareSystems(ctx context.Context, args []string, stdout, stderr io.Writer
 prints what each reached and how many times that disqo reached.
 
 A system is [name:]kind[=path or @host:port]; the kinds are disqo, disque,
-list, pops and stream (of Redis), beanstalkd, disqo-pops, and scraped: disqo
-whose metrics are taken each second. pops are LPUSH and BRPOP, and list is a
-list with acknowledgements (LMOVE). What is not given a path is looked for in PATH.`, stderr)
+list, pops and stream (of Redis), beanstalkd, disqo-pops, forwarded, and
+scraped: disqo whose metrics are taken each second. pops are LPUSH and BRPOP,
+and list is a list with acknowledgements (LMOVE). In a cluster, disqo-pops uses
+the leader, and forwarded another node. What is not given a path is looked for in PATH.`, stderr)
 	server := f.String("server", "./disqo", "disqo's binary")
 	kind := f.String("as", "disqo", "how disqo is used: disqo, disqo-pops")
 	against := f.String("against", "", "systems to compare with, separated by commas: disque=/usr/bin/disque-server,list")
@@ -32,7 +33,7 @@ list with acknowledgements (LMOVE). What is not given a path is looked for in PA
 	f.Var((*integers)(&o.Sizes), "sizes", "bytes of a body, separated by commas (default 128)")
 	f.Var((*integers)(&o.Depths), "depths", "jobs in one write, fetch and acknowledgement (default 1,16)")
 	f.IntVar(&o.Jobs, "jobs", 200_000, "in each phase at depth 1; four times as many above")
-	f.IntVar(&o.Stored, "stored", 1_000_000, "in memory and recovery, jobs of 128 bytes")
+	f.IntVar(&o.Stored, "stored", 1_000_000, "in memory, recovery and edits, jobs of 128 bytes")
 	f.Var((*integers)(&o.Steps), "steps", "in growth, how many jobs there are (default 10000,100000,1000000,10000000)")
 	f.IntVar(&o.Wide, "wide", 10_000, "in breadth, queues, and connections")
 	f.IntVar(&o.Waiting, "waiting", 50, "in delivery, consumers that wait")
