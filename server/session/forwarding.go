@@ -184,7 +184,7 @@ func (s *Session) setBlocked(blocked bool) {
 // watchBlocked ends a wait at the leader for the reasons that end one here.
 func (s *Session) watchBlocked() {
 	l, why := &s.link, s.Client.Unblock.Load()
-	if s.Node.Leaving() || s.stopped && s.Client.HTTP {
+	if s.leavingEndsWait(!s.requests.line[0].cmd.isGetJob) || s.stopped && s.Client.HTTP {
 		why = broker.UnblockLeaving
 	}
 	switch {

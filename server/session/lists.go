@@ -107,7 +107,7 @@ func (s *Session) awaitElement(p *Pop) {
 		s.Reply.Null() // as in Redis; a BLMOVE that has waited replies with a null array
 	case s.InExec, waiting.Timeout == 0 && !p.Blocks:
 		p.none(&s.Reply)
-	case s.takesNoWaits():
+	case s.takesNoWaits(true):
 		s.Reply.Error(string(ErrLeaving))
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })

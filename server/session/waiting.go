@@ -49,7 +49,7 @@ func (s *Session) Get(req *GetJob) {
 		s.Fail(LimitFault(refusal))
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
-	case s.takesNoWaits():
+	case s.takesNoWaits(false):
 		s.Reply.Error(string(ErrLeaving))
 	default:
 		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
@@ -57,7 +57,13 @@ func (s *Session) Get(req *GetJob) {
 }
 
 // takesNoWaits reports whether the client must wait at another node. For a guest, its own node decides that.
-func (s *Session) takesNoWaits() bool { return s.guest == nil && (s.Node.Leaving() || s.stopped) }
+func (s *Session) takesNoWaits(pop bool) bool {
+	return s.guest == nil && (s.leavingEndsWait(pop) || s.stopped)
+}
+
+// leavingEndsWait reports whether a wait ends because the node leaves the cluster. A pop goes on waiting at the leader,
+// because programs for Redis do not know the error.
+func (s *Session) leavingEndsWait(pop bool) bool { return s.Node.Leaving() && (!pop || s.Node.Unled()) }
 
 // fetch replies with up to Count available jobs. It stops early if the reply becomes large.
 func (s *Session) fetch(req *GetJob) (got int, err error) {
@@ -312,7 +318,7 @@ func (s *Session) settleWaiter() bool {
 		return false
 	case sick != nil && w.takeClaim():
 		s.replyToWaiter(w, sickError(sick))
-	case s.Node.Leaving() && w.takeClaim():
+	case s.leavingEndsWait(w.pop != nil) && w.takeClaim():
 		s.replyToWaiter(w, string(ErrLeaving))
 	default:
 		return false

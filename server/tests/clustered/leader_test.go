@@ -291,3 +291,21 @@ func TestPauseOfAListHoldsAtAllNodes(t *testing.T) {
 	_, followers := s.roles()
 	requireReplies(t, followers[0], "1 out <nil> none a", "RPUSH q a", "PAUSE q out", "LPOP q", "PAUSE q none", "LPOP q")
 }
+
+// A client of Sentinel keeps its connection when the lead moves, and does not know the error LEAVING.
+func TestPopWaitsAtALeavingNode(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	old, others := s.leader(), s.followers()
+	before := s.block(old, "BLPOP before 0")
+	requireReplies(t, s.c[old], "OK", "CLUSTER LEAVING yes")
+	s.leader(others...)
+	s.eventually("the client waits at the new leader", func() bool {
+		return s.nodes[old].Broker.Node.LeaderlessSince() == 0 && infoNumber(t, s.c[old], "blocked_clients") == 1
+	})
+	after := s.block(old, "BLPOP after 0")
+	servertest.Replied(t, "-LEAVING ...", s.c[old].Do("GETJOB", "FROM", "after"))
+	requireReplies(t, s.c[others[0]], "1 1", "RPUSH before a", "RPUSH after b")
+	require.Equal(t, []any{"before", "a"}, servertest.Decode(t, before.Raw()))
+	require.Equal(t, []any{"after", "b"}, servertest.Decode(t, after.Raw()))
+}
