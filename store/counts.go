@@ -55,6 +55,10 @@ func (s *jobTable) count(h uint32, n int) {
 		s.counts.Jobs[ClassDead] += n
 		s.countDead(h, n > 0)
 		return
+	case Acked:
+		s.counts.Jobs[ClassAcked] += n
+		s.queues[j.queue].counts.Jobs[ClassAcked] += n
+		return
 	case Active:
 		if s.withConsumer(h, j) {
 			s.queues[j.queue].leased += n

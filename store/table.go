@@ -234,24 +234,23 @@ func (s *jobTable) removeFromOrder(h uint32, j *slot, q *queue) {
 func (s *jobTable) jobView(h uint32) *Job {
 	j := s.slots.get(h)
 	mem := s.arena.Get(j.body, j.chunk())
-	s.shown = Job{
-		ID: j.id, Queue: s.queues[j.queue].name, Body: mem, State: j.state, Repl: j.repl,
-		Nacks: j.nacks, Redeliveries: j.redeliveries, Retry: j.retry,
-		Created: j.ctime, Expires: j.etime, NextQueue: j.qtime, DeliverySeq: j.flags >> seqShift,
-		Holders: s.holders(h),
-	}
+	v := &s.shown // a literal would be built and then copied, which takes twice as long
+	v.ID, v.Queue, v.Body, v.State, v.Repl = j.id, s.queues[j.queue].name, mem, j.state, j.repl
+	v.Nacks, v.Redeliveries, v.Retry, v.DeliverySeq = j.nacks, j.redeliveries, j.retry, j.flags>>seqShift
+	v.Created, v.Expires, v.NextQueue, v.Holders = j.ctime, j.etime, j.qtime, s.holders(h)
+	v.Delay, v.Token, v.Attributes, v.Key, v.Confirmed = 0, 0, nil, "", Set{}
 	if a := s.slots.attributes(h); a != nil {
 		s.shownAttributes = a.view(&s.arena)
-		s.shown.Attributes = &s.shownAttributes
+		v.Attributes = &s.shownAttributes
 	}
 	if j.state == WaitRepl || j.state == Acked {
-		s.shown.Confirmed = s.confirmed(h)
+		v.Confirmed = s.confirmed(h)
 	}
 	if j.flags&flagDelay != 0 {
-		s.shown.Delay = binary.LittleEndian.Uint32(mem)
-		s.shown.Body = mem[delayBytes:]
+		v.Delay = binary.LittleEndian.Uint32(mem)
+		v.Body = mem[delayBytes:]
 	}
-	return &s.shown
+	return v
 }
 
 // putInQueue puts an active job into its queue, and returns the queue. The queue exists from then on.

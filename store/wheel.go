@@ -91,16 +91,18 @@ func (w *wheel) next() (at int64, ok bool) {
 
 // earliest returns the bucket that is due first and its time, or -1.
 func (w *wheel) earliest() (bucket int, at int64) {
-	for level := range wheelLevels {
-		if w.set[level] == 0 {
-			continue
-		}
-		i := bits.TrailingZeros64(w.set[level])
-		shift := level * wheelBits
-		upper := w.cur >> (shift + wheelBits) << (shift + wheelBits)
-		return level<<wheelBits | i, upper | int64(i)<<shift
+	level := 0
+	if w.set[0]|w.set[1]|w.set[2]|w.set[3] == 0 {
+		level = 4
 	}
-	return -1, 0
+	for level < wheelLevels && w.set[level] == 0 {
+		level++
+	}
+	if level == wheelLevels {
+		return -1, 0
+	}
+	i, shift := bits.TrailingZeros64(w.set[level]), uint(level*wheelBits)&63
+	return level<<wheelBits | i, (w.cur>>shift&^wheelMask | int64(i)) << shift
 }
 
 // advance moves the wheel to now, and calls fire for each timer that is due, after it has stopped the timer. It handles

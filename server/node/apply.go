@@ -281,7 +281,11 @@ func (n *Node) prepare(sh *shard, j *journal, now int64) {
 		sh.store.Detach()
 	}
 	sh.store.SetView(n.peers.view.Load())
-	sh.store.SetPressure(n.pressure())
+	if n.hasAmpleMemory() {
+		sh.store.SetPressure(store.MemoryEnough)
+	} else {
+		sh.store.SetPressure(n.pressure())
+	}
 	n.thawIfFrozen(sh, now)
 }
 

@@ -47,6 +47,9 @@ func (n *Node) AddGrowth(g *Growth, queue []byte, bodies [][]byte) {
 // HasMemory reports whether the node takes new elements of that size. Unlike ADDJOB, a push is not passed to other nodes
 // when memory is low, since that would tear the list apart.
 func (n *Node) HasMemory(g Growth) bool {
+	if n.usedAtMost.Load()+g.memory <= n.ampleUpTo.Load() {
+		return true
+	}
 	limit := n.maxMemory.Load()
 	fits := limit <= 0 || n.usedAtMost.Load()+g.memory <= limit || n.Used()+g.memory <= limit
 	return fits && n.MemoryLevel() == 0

@@ -1,6 +1,10 @@
 package node
 
-import "github.com/disqo/disqo/store"
+import (
+	"math"
+
+	"github.com/disqo/disqo/store"
+)
 
 // Memory levels, in per cent of the limit. Above lowPercent (level 1) a node holds no new jobs. Above fullPercent
 // (level 2) it also evicts jobs that can never be delivered again.
@@ -38,18 +42,27 @@ func (n *Node) noteUsed(sh *shard) {
 func (n *Node) memory() (used, limit int64) { return n.Used(), n.maxMemory.Load() }
 
 // SetMaxMemory sets the limit for Used in bytes. 0 means no limit.
-func (n *Node) SetMaxMemory(bytes int64) { n.maxMemory.Store(bytes) }
+func (n *Node) SetMaxMemory(bytes int64) {
+	n.maxMemory.Store(bytes)
+	if bytes <= 0 {
+		bytes = math.MaxInt64
+	}
+	n.ampleUpTo.Store(bytes / 100 * lowPercent)
+}
 
 // SetNoEviction disables or enables eviction.
 func (n *Node) SetNoEviction(on bool) { n.noEviction.Store(on) }
 
 // MemoryLevel returns the memory level: 0 if there is enough memory, 1 above 75 per cent, 2 above 95 per cent.
 func (n *Node) MemoryLevel() int {
-	if limit := n.maxMemory.Load(); limit <= 0 || n.usedAtMost.Load() <= limit/100*lowPercent {
+	if n.hasAmpleMemory() {
 		return 0
 	}
 	return memoryLevel(n.memory())
 }
+
+// hasAmpleMemory is the quick part of MemoryLevel. If it returns true, the level is 0.
+func (n *Node) hasAmpleMemory() bool { return n.usedAtMost.Load() <= n.ampleUpTo.Load() }
 
 // pressure returns what the shards must know about the memory.
 func (n *Node) pressure() store.Pressure {

@@ -34,6 +34,7 @@ type state struct {
 	emptyAt     atomic.Int64 // when the node started without jobs, ms; 0: it had some
 	complete    atomic.Bool  // the log had all jobs that the node ever had
 	maxMemory   atomic.Int64 // limit for Used, 0 if there is none
+	ampleUpTo   atomic.Int64 // what Used may be at memory level 0
 	noEviction  atomic.Bool
 	defaultRepl atomic.Int64 // see SetDefaults
 	defaultSync atomic.Int64
@@ -87,7 +88,7 @@ func New(o Options) (*Node, error) {
 	n.initPeers(o.Bus)
 	n.SetRepair(lostAfter, repairRate)
 	n.emptyAt.Store(n.clock.Now())
-	n.maxMemory.Store(o.MaxMemory)
+	n.SetMaxMemory(o.MaxMemory)
 	n.noEviction.Store(o.NoEviction)
 	for i := range n.shards {
 		n.shards[i].store = store.NewShard(n.clock.Now(), store.Limits{

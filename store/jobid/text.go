@@ -53,9 +53,20 @@ func read16(d []byte) int32 {
 	return int32(values16[d[0]])<<12 | int32(values16[d[1]])<<8 | int32(values16[d[2]])<<4 | int32(values16[d[3]])
 }
 
+// pairs16 and pairs64 have the two digits of each number of 8 and of 12 bits.
+var pairs16, pairs64 = (*[1 << 8][2]byte)(digitPairs(digits16)), (*[1 << 12][2]byte)(digitPairs(digits64))
+
+func digitPairs(digits string) [][2]byte {
+	pairs := make([][2]byte, len(digits)*len(digits))
+	for i := range pairs {
+		pairs[i] = [2]byte{digits[i/len(digits)], digits[i%len(digits)]}
+	}
+	return pairs
+}
+
 // write16 writes two bytes as four hexadecimal digits.
 func write16(d, b []byte) {
-	d[0], d[1], d[2], d[3] = digits16[b[0]>>4], digits16[b[0]&15], digits16[b[1]>>4], digits16[b[1]&15]
+	*(*[2]byte)(d), *(*[2]byte)(d[2:]) = pairs16[b[0]], pairs16[b[1]]
 }
 
 // AppendText appends the text form to dst.
@@ -68,7 +79,7 @@ func (id *ID) AppendText(dst []byte) []byte {
 	write16(t[36:], id[idTTL:])
 	for i := range idNode / 3 {
 		d, v := (*[4]byte)(t[11+4*i:]), binary.BigEndian.Uint32(id[3*i:])
-		d[0], d[1], d[2], d[3] = digits64[v>>26], digits64[v>>20&63], digits64[v>>14&63], digits64[v>>8&63]
+		*(*[2]byte)(d[:]), *(*[2]byte)(d[2:]) = pairs64[v>>20], pairs64[v>>8&0xfff]
 	}
 	return dst
 }
