@@ -47,6 +47,7 @@ func (s *jobTable) class(h uint32) Class {
 // queue knows their number. Active jobs are not counted: they are the rest.
 func (s *jobTable) count(h uint32, n int) {
 	j := s.slots.get(h)
+	var k Class
 	switch j.state {
 	case Queued:
 		s.counts.Jobs[ClassQueued] += n
@@ -56,24 +57,30 @@ func (s *jobTable) count(h uint32, n int) {
 		s.countDead(h, n > 0)
 		return
 	case Acked:
-		s.counts.Jobs[ClassAcked] += n
-		s.queues[j.queue].counts.Jobs[ClassAcked] += n
-		return
+		k = ClassAcked
+	case WaitRepl:
+		k = ClassWaiting
 	case Active:
+		c := s.slots.copies(h)
+		if c == nil && j.flags&(flagDelivered|flagQueuedOnce) == 0 { // as each new job is for a moment
+			k = ClassDelayed
+			break
+		}
 		if s.withConsumer(h, j) {
 			s.queues[j.queue].leased += n
 		}
-		if c := s.slots.copies(h); c != nil {
+		if c != nil {
 			s.countStandby(j, c, n)
 		}
 		if j.flags&flagQueuedOnce != 0 && s.slots.attributes(h) == nil {
 			return
 		}
+		if k = s.class(h); k == ClassActive {
+			return
+		}
 	}
-	if k := s.class(h); k != ClassActive {
-		s.counts.Jobs[k] += n
-		s.queues[j.queue].counts.Jobs[k] += n
-	}
+	s.counts.Jobs[k] += n
+	s.queues[j.queue].counts.Jobs[k] += n
 }
 
 // countsOf returns all counts of a queue.
