@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -147,6 +149,7 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 		}
 		return nil, nil
 	}
+	how.Since = cmp.Or(how.Since, now)
 	t := s.wait(q, w, how)
 	if q.deliverable() {
 		s.serveWaiters(now, q, fx)

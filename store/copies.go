@@ -288,6 +288,9 @@ func (c *copies) mayBeLeased(j *slot) bool {
 // node that has not heard the latest announcement yet, and its command must win all the same.
 const clientWeight = 16
 
+// followsClient reports whether announcement number a is so far ahead of b that a client's command lies between them.
+func followsClient(a, b uint32) bool { return int32(a-b) >= clientWeight }
+
 // preferClient makes the next announcement win because a client caused it.
 func (c *copies) preferClient() {
 	if c != nil {

@@ -36,14 +36,25 @@ type waitList struct {
 	len         int
 }
 
+// waitSlack is by how many milliseconds Taking.Since may be too early, because another node has measured it.
+const waitSlack = 2
+
+// push puts a ticket at the end, unless its consumer has waited at an earlier leader.
 func (l *waitList) push(t *Ticket) {
 	t.prev, t.next = l.last, nil
-	if l.last == nil {
+	for t.prev != nil && t.prev.how.Since > t.how.Since+waitSlack {
+		t.prev, t.next = t.prev.prev, t.prev
+	}
+	if t.prev == nil {
 		l.first = t
 	} else {
-		l.last.next = t
+		t.prev.next = t
 	}
-	l.last = t
+	if t.next == nil {
+		l.last = t
+	} else {
+		t.next.prev = t
+	}
 	l.len++
 }
 
@@ -62,7 +73,7 @@ func (l *waitList) remove(t *Ticket) {
 	l.len--
 }
 
-// wait puts a waiter at the end of a queue's line.
+// wait puts a waiter in a queue's line.
 func (s *jobTable) wait(q *queue, w Waiter, how Taking) *Ticket {
 	t := &Ticket{waiter: w, how: how, queue: q}
 	if q.waiters.first == nil {

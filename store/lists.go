@@ -42,6 +42,7 @@ type Taking struct {
 	More      int   // how many jobs it takes besides the first one, if they are queued
 	MoreBytes int   // it takes no further job when the bodies have this size
 	Move      *Move // instead of a delivery, its job is moved; see ServeMover
+	Since     int64 // when the consumer began to wait, in milliseconds; 0: now
 }
 
 // opposite returns the other end.

@@ -189,6 +189,29 @@ func TestFreeNackEndsLeaseElsewhere(t *testing.T) {
 	require.NotEqual(t, uint16(Self), s.slots.copies(s.index.Find(&id)).node, "the lease goes on")
 }
 
+// The node that delivered a job is away when its consumer gives it back. It must not go on with the lease.
+func TestLeaseEndsWhileItsNodeIsAway(t *testing.T) {
+	t.Parallel()
+	for name, how := range map[string]Refusal{"NACK": {Delay: -1}, "FREE": {Delay: -1, Free: true}, "DELAY": {Delay: 5}} {
+		for _, restarts := range []bool{false, true} {
+			m := newMesh(t, 3)
+			id, _ := m.nodes[0].add(m.spec("q", "a", 3, 3, 300))
+			m.pass(10)
+			require.Equal(t, []string{"a"}, m.nodes[0].fetch("q", 1))
+			m.pass(1000)
+			m.partition([]int{0}, []int{1, 2})
+			require.True(t, m.nodes[1].nack(id, &how))
+			m.pass(1000)
+			if m.heal(); restarts {
+				restartFromLog(m.nodes[0], Trust{Complete: true, Peers: true}, logSnapshot(m.nodes[0])...)
+			}
+			m.connect(0)
+			m.pass(7000)
+			require.Equal(t, []string{"active", "queued", "active"}, m.states(id), "%s, restart: %v", name, restarts)
+		}
+	}
+}
+
 // A node that has restarted announces a job with low numbers. The other holders still wait for the end of its lease.
 func TestLeaseWithLowerNumberIsRespected(t *testing.T) {
 	t.Parallel()

@@ -132,12 +132,13 @@ func (s *jobTable) NoteGathered(name []byte, round uint64, askedAt int64) {
 }
 
 // UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no
-// command uses them. GETJOB at a node without copies must still find their elements, and PAUSE must still end a pause.
+// command uses them. GETJOB at a node without copies must still find their elements, PAUSE must still end a pause, and all
+// jobs must expire together.
 func (s *jobTable) UnmarkedLists(now int64, n int) (names [][]byte) {
 	for range min(n, len(s.queues)) {
 		s.markAt = (s.markAt + 1) % len(s.queues)
 		q := s.queues[s.markAt]
-		if q == nil || q.list.elements == 0 && (q.pause == 0 || q.list.mark == nil) {
+		if q == nil || q.list.elements == 0 && q.list.expiresAt() == 0 && (q.pause == 0 || q.list.mark == nil) {
 			continue
 		}
 		if m := q.list.mark; m == nil || !s.trusts(now, m) && (!m.renewed || now-m.askedAt >= markTrusted+markRenewed) {

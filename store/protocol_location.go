@@ -288,6 +288,9 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
+	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) {
+		a.byClient = true // this node was away when the client ended or took over its lease
+	}
 	if a.kind == locationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
@@ -322,7 +325,8 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effects) {
 	j := s.slots.get(h)
 	until := min(now+min(a.Left, int64(j.retry)*1000), maxTime-1)
-	if a.firstHand() && !a.backingOff && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
+	ended := s.slots.attributes(h).backingOff() && followsClient(s.slots.copies(h).number, a.Number)
+	if a.firstHand() && !a.backingOff && !ended && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
 		s.reschedule(h, func() { j.qtime = until })
 		s.logState(h, false, fx)
 	}

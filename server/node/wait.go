@@ -21,7 +21,7 @@ type queueTicket struct {
 	ticket *store.Ticket
 }
 
-// Block puts w at the end of the waiting list of each queue. A queue that is named twice counts once. If Block finds a
+// Block puts w in the waiting list of each queue. A queue that is named twice counts once. If Block finds a
 // job, it delivers the job to w, wakes w, and skips the other queues.
 //
 // The caller must call Unblock when the wait is over, also after a delivery.

@@ -250,16 +250,17 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	s.spareWaiter = nil
 	w.reset()
 	w.silent, w.reply.Proto, w.database = s.replyMode >= skipping, s.Reply.Proto, s.database
+	if w.began = s.history.began; w.began == 0 {
+		w.began = s.Node.Now()
+	}
 	if set(w); timeout > 0 {
-		if w.began = s.history.began; w.began == 0 {
-			w.began = s.Node.Now()
-		}
 		w.until = w.began + timeout
 	}
 	how := w.extras.taking()
 	if w.pop != nil {
 		how = w.pop.taking(s.ReplyLimit())
 	}
+	how.Since = s.history.began
 	ticket, err := s.Node.Block(queues, how, w)
 	if err != nil {
 		s.releaseWait()

@@ -216,6 +216,25 @@ func TestLeaderStops(t *testing.T) {
 }
 
 // The first node has run longest, so it leads.
+func TestBlockedClientsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	leader, f := s.leader(), s.followers()
+	var waiters []*servertest.Client
+	for i := range 8 {
+		waiters = append(waiters, s.block(f[i%2], "BLPOP q 0"))
+		now, began := s.nodes[leader].Broker.Node.Now, s.nodes[leader].Broker.Node.Now()
+		s.eventually("the next one comes later than a message could take", func() bool { return now() > began+200 })
+	}
+	s.nodes[leader].Stop(t)
+	next := s.leader(f...)
+	s.eventually("all wait at the new leader", func() bool { return strings.Contains(s.c[next].Do("QSTAT", "q"), "blocked\r\n:8\r\n") })
+	s.c[next].Do(strings.Fields("RPUSH q 0 1 2 3 4 5 6 7")...)
+	for i, c := range waiters {
+		require.Equal(t, []any{"q", fmt.Sprint(i)}, servertest.Decode(t, c.Raw()))
+	}
+}
+
 func TestLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	list := startProcesses(t, 3)
