@@ -1,0 +1,233 @@
+//go:build integration
+
+package released
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// The parts of a list that nodes of 0.2 have stored are one list after a rolling upgrade. List commands work with each mix
+// of versions.
+func TestUpgradeJoinsLists(t *testing.T) {
+	t.Parallel()
+	withAndWithoutLog(t, func(t *testing.T, directives []string) {
+		old := releasedBinary(t, latest)
+		nodes := startCluster(t, directives, old, old, old)
+		lists := expectedLists{}
+		for range 2 {
+			for i, c := range nodes.dial(t) {
+				lists.push(t, c, i, "RPUSH", "both ends")
+				lists.push(t, c, i, "LPUSH", "both ends")
+				lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
+				lists.useAsQueues(t, c, i)
+			}
+		}
+		for _, n := range nodes {
+			for i, c := range nodes.dial(t) {
+				lists.useAsQueues(t, c, i)
+			}
+			n.restart(t, servertest.Binary(t))
+			nodes.awaitLinks(t)
+		}
+		clients := nodes.dial(t)
+		if slices.Equal(directives, withoutLog) { // 0.2 sends no direction with its copies, so the next push says it
+			for i, c := range clients {
+				lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
+			}
+		}
+		for name, want := range lists {
+			got := lrange(t, clients[0], name)
+			require.ElementsMatch(t, bodies(want), got, name)
+			for i, c := range clients {
+				require.Equal(t, got, lrange(t, c, name), "%s at node %d", name, i)
+				own := bodies(slices.DeleteFunc(slices.Clone(want), func(e element) bool { return e.node != i }))
+				require.Equal(t, own, among(got, own), "%s: the elements from node %d", name, i)
+			}
+			awaitOnlyCopiesOf(t, clients, name, got)
+		}
+	})
+}
+
+// Lists that were changed with commands which 0.2 lacks keep their elements when the cluster goes back to it. Each node then
+// has a part of each list, in the order of delivery. LRANGE cannot show that, because 0.2 forgets the direction of a list whose
+// elements change their node.
+func TestDowngradeKeepsLists(t *testing.T) {
+	t.Parallel()
+	withAndWithoutLog(t, func(t *testing.T, directives []string) {
+		today := servertest.Binary(t)
+		nodes := startCluster(t, directives, today, today, today)
+		lists := editLists(t, nodes.dial(t))
+		for _, n := range nodes {
+			n.restart(t, releasedBinary(t, latest))
+			nodes.awaitLinks(t)
+		}
+		clients := nodes.dial(t)
+		for name, want := range lists {
+			awaitOnlyCopiesOf(t, clients, name, want)
+			var parts [][]string
+			servertest.Until(t, "each element of "+name+" is in one queue", upgradeWithin, func() bool {
+				parts = nil
+				for _, c := range clients {
+					parts = append(parts, peek(t, c, name))
+				}
+				return slices.Equal(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(slices.Concat(parts...))))
+			})
+			for i, part := range parts {
+				require.Equal(t, among(want, part), part, "%s at node %d", name, i)
+			}
+		}
+	})
+}
+
+func withAndWithoutLog(t *testing.T, test func(t *testing.T, directives []string)) {
+	t.Run("with logs", func(t *testing.T) { t.Parallel(); test(t, withLog) })
+	t.Run("without logs", func(t *testing.T) { t.Parallel(); test(t, withoutLog) })
+}
+
+// editLists runs commands at the nodes in turn, and returns the lists that result, in the order of delivery.
+func editLists(t *testing.T, nodes []*servertest.Client) map[string][]string {
+	t.Helper()
+	for i, line := range []string{
+		"RPUSH right popped a replaced d removed e moved", "LINSERT right BEFORE d c", "LSET right 2 b", "LPOP right",
+		"LREM right 0 removed", "LMOVE right working RIGHT LEFT", "LPUSH right first", "EXPIRE right 3600",
+		"LPUSH left popped finished z x", "LINSERT left AFTER x y", "BRPOP left 0", "LMOVE left working RIGHT LEFT",
+		"LREM working 1 finished",
+		"LPUSH before 3 2 1", "RPUSH after overwritten", "RENAME before after",
+		"RPUSH expired a b", "PEXPIRE expired 1",
+		"RPUSH db3:right trimmed a b trimmed", "LTRIM db3:right 1 2",
+	} {
+		reply := nodes[i%len(nodes)].Do(strings.Fields(line)...)
+		require.NotEqual(t, byte('-'), reply[0], "%s: %s", line, reply)
+	}
+	awaitReply(t, nodes[0], ":0\r\n", "EXISTS", "expired")
+	lists := map[string][]string{
+		"right": {"first", "a", "b", "c", "d", "e"}, "left": {"x", "y", "z"}, "working": {"moved"},
+		"before": nil, "after": {"1", "2", "3"}, "expired": nil, "db3:right": {"a", "b"},
+	}
+	for name, want := range lists {
+		require.Equal(t, want, lrange(t, nodes[0], name), name)
+	}
+	slices.Reverse(lists["left"])
+	slices.Reverse(lists["after"])
+	return lists
+}
+
+// expectedLists has the elements of each list from left to right, by the name of its queue. Only the order of elements from
+// the same node is certain.
+type expectedLists map[string][]element
+
+type element struct {
+	body string
+	node int // where it was pushed or moved
+}
+
+// useAsQueues pushes to one end of some lists, and pops and moves at the other one.
+func (l expectedLists) useAsQueues(t *testing.T, c *servertest.Client, node int) {
+	t.Helper()
+	for _, db := range []string{"db3:", ""} {
+		l.push(t, c, node, "LPUSH", db+"left")
+		l.push(t, c, node, "RPUSH", db+"right")
+		l.take(t, db+"left", inDatabase(t, c, "RPOP", db+"left"))
+		l.take(t, db+"right", inDatabase(t, c, "LPOP", db+"right"))
+	}
+	moved := l.take(t, "left", inDatabase(t, c, "LMOVE", "left", "working", "RIGHT", "LEFT"))
+	l["working"] = slices.Insert(l["working"], 0, element{moved, node})
+	finished := l.take(t, "right", inDatabase(t, c, "LMOVE", "right", "working", "LEFT", "LEFT"))
+	require.EqualValues(t, 1, inDatabase(t, c, "LREM", "working", "1", finished))
+}
+
+// push adds a few elements with LPUSH or RPUSH.
+func (l expectedLists) push(t *testing.T, c *servertest.Client, node int, command, name string) {
+	t.Helper()
+	var added []string
+	for range 4 {
+		e, at := element{fmt.Sprintf("%s %d", name, pushes.Add(1)), node}, 0
+		if command == "RPUSH" {
+			at = len(l[name])
+		}
+		l[name], added = slices.Insert(l[name], at, e), append(added, e.body)
+	}
+	require.IsType(t, int64(0), inDatabase(t, c, command, name, added...))
+}
+
+// pushes makes the bodies of elements unique.
+var pushes atomic.Int64
+
+// take removes the element that a pop or a move has answered with, and returns it.
+func (l expectedLists) take(t *testing.T, name string, reply any) string {
+	t.Helper()
+	at := slices.IndexFunc(l[name], func(e element) bool { return e.body == reply })
+	require.GreaterOrEqual(t, at, 0, "%s has no element %v", name, reply)
+	l[name] = slices.Delete(l[name], at, at+1)
+	return reply.(string)
+}
+
+func bodies(elements []element) (all []string) {
+	for _, e := range elements {
+		all = append(all, e.body)
+	}
+	return all
+}
+
+// among returns those of the elements that are in set, in their order.
+func among(elements, set []string) (found []string) {
+	for _, e := range elements {
+		if slices.Contains(set, e) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// inDatabase runs a command for the list with that queue, after a SELECT if it is in database 3.
+func inDatabase(t *testing.T, c *servertest.Client, command, queue string, args ...string) any {
+	t.Helper()
+	name, other := strings.CutPrefix(queue, "db3:")
+	if other {
+		require.Equal(t, "+OK\r\n", c.Do("SELECT", "3"))
+		defer c.Do("SELECT", "0")
+	}
+	return servertest.Decode(t, c.Do(append([]string{command, name}, args...)...))
+}
+
+func lrange(t *testing.T, c *servertest.Client, queue string) (elements []string) {
+	t.Helper()
+	reply := inDatabase(t, c, "LRANGE", queue, "0", "-1")
+	require.IsType(t, []any{}, reply)
+	for _, e := range reply.([]any) {
+		elements = append(elements, e.(string))
+	}
+	return elements
+}
+
+// peek returns the elements that wait at a node, in the order of delivery.
+func peek(t *testing.T, c *servertest.Client, queue string) (elements []string) {
+	t.Helper()
+	for _, job := range servertest.Decode(t, c.Do("QPEEK", queue, "100")).([]any) {
+		elements = append(elements, job.([]any)[2].(string))
+	}
+	return elements
+}
+
+// awaitOnlyCopiesOf waits until the nodes have no other jobs in a queue than these elements. A copy of a finished element
+// could bring it back later.
+func awaitOnlyCopiesOf(t *testing.T, nodes []*servertest.Client, queue string, elements []string) {
+	t.Helper()
+	for i, c := range nodes {
+		servertest.Until(t, fmt.Sprintf("node %d has no finished element of %s", i, queue), upgradeWithin, func() bool {
+			reply := servertest.Decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all")).([]any)
+			return !slices.ContainsFunc(reply[1].([]any), func(job any) bool {
+				fields := job.([]any)
+				return !slices.Contains(elements, fields[slices.Index(fields, "body")+1].(string))
+			})
+		})
+	}
+}
