@@ -86,6 +86,10 @@ const (
 	flagInherited               // the job is stranded, and this node counts it for the cluster
 )
 
+// flagAckAwaited says of an acknowledged job that the node waits for its holders before it stops. Such a job has no lease, so the
+// bit is free.
+const flagAckAwaited = flagLeaseIntact
+
 // flagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
 const flagsOfStandby = flagUnclaimed | flagMayBeLeased | flagInherited
 

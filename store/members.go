@@ -154,11 +154,24 @@ func (s *Shard) Retire(now, pos int64, n int, keeps, first bool, fx *Effects) (n
 		s.entrustOrphanAcks(fx)
 	}
 	next = s.walk(pos, n, func(h uint32) {
-		if s.retireJob(now, h, keeps, first, fx) {
+		if s.retireJob(now, h, keeps, first, fx) && !(keeps && s.ackedSinceRetiring(h, first)) {
 			left++
 		}
 	})
 	return next, left
+}
+
+// ackedSinceRetiring reports whether a job was acknowledged after the first round of Retire, and so at another node. That node
+// tells the holders. If this one waited too, it would not stop while consumers elsewhere work through a backlog.
+func (s *jobTable) ackedSinceRetiring(h uint32, first bool) bool {
+	if s.slots.get(h).state != Acked {
+		return false
+	}
+	c := s.slots.copies(h)
+	if first {
+		c.flags |= flagAckAwaited
+	}
+	return c.flags&flagAckAwaited == 0
 }
 
 // TakeBack ends Retire. Jobs that were given to nodes that have not answered are put back into their queues. If no node

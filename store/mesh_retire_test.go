@@ -428,3 +428,28 @@ func TestOutdatedEnqueueIsIgnored(t *testing.T) {
 		}
 	}
 }
+
+// Consumers at another node go on with a backlog while a node stops with its log. It does not wait for their acknowledgements,
+// of which some are always on their way.
+func TestRetireDoesNotWaitForLaterAcks(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	busy, n := m.nodes[0], m.nodes[1]
+	var ids []ID
+	for range 50 {
+		id, _ := busy.add(m.spec("q", "b", 3, 3, 300))
+		ids = append(ids, id)
+	}
+	m.pass(100)
+	require.Len(t, busy.fetch("q", len(ids)), len(ids))
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	m.updateViews()
+	for round, id := range ids {
+		n.apply(func(s *Shard) {
+			_, left := s.Retire(m.now, 0, 1<<20, true, round == 0, &n.fx)
+			require.Zero(t, left, "round %d", round)
+		})
+		require.True(t, busy.ack(id))
+		m.pass(1)
+	}
+}
