@@ -14,6 +14,7 @@ import (
 // catchUp says how much the nodes with a new link have been sent.
 type catchUp struct {
 	lists     round[int]
+	tails     round[int]
 	entries   round[settings.Cursor]
 	locations round[int64]
 	missed    Set // nodes that sent something for which this one had no space; see Missed
@@ -37,11 +38,13 @@ func (r *round[Position]) begin() bool {
 
 func (c *catchUp) add(nodes Set) {
 	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
-	c.lists.next = c.lists.next.Or(nodes)
+	c.lists.next, c.tails.next = c.lists.next.Or(nodes), c.tails.next.Or(nodes)
 }
 
 // pending reports whether something is still to be sent.
-func (c *catchUp) pending() bool { return c.entries.begin() || c.lists.begin() || c.locations.begin() }
+func (c *catchUp) pending() bool {
+	return c.entries.begin() || c.lists.begin() || c.tails.begin() || c.locations.begin()
+}
 
 // locationStep is how many positions of jobs one CatchUp visits.
 const locationStep = 2048
@@ -56,11 +59,29 @@ func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 		r.at = s.resendExpiries(now, r.to, r.at, fx)
 		r.done = r.at < 0
 	}
+	if r := &s.catchUp.tails; r.begin() {
+		r.at = s.resendTails(now, r.to, r.at, fx)
+		r.done = r.at < 0
+	}
 	if r := &s.catchUp.locations; r.begin() {
 		r.at = s.walk(r.at, locationStep, func(h uint32) { s.resendLocation(now, r.to, h, fx) })
 		r.done = r.at < 0
 	}
 	return s.catchUp.pending()
+}
+
+// resendTails goes on with telling nodes the directions of lists. Their copies may be from version 0.2, which sends none, and
+// they need it when they take the lead. It returns the number of the queue to go on with, -1 at the end.
+func (s *protocol) resendTails(now int64, to Set, from int, fx *Effects) int {
+	for end := from + locationStep; from < len(s.queues); from++ {
+		if from == end || len(fx.Outbox.Buf) >= maxOutbox {
+			return from
+		}
+		if q := s.queues[from]; q != nil && q.list.tail != 0 && q.list.elements > 1 {
+			s.send(to.And(s.view.Current), &wire.List{Queue: []byte(q.name), Tail: uint8(q.list.tail), Sent: uint32(now)}, fx)
+		}
+	}
+	return -1
 }
 
 // resendLocation tells holders what they may have missed about a job: that this node has it, and its latest token. They may

@@ -14,8 +14,8 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The parts of a list that nodes of 0.2 have stored are one list after a rolling upgrade. List commands work with each mix
-// of versions.
+// The parts of a list that nodes of 0.2 have stored are one list after a rolling upgrade, and after the first leader has
+// failed. List commands work with each mix of versions.
 func TestUpgradeJoinsLists(t *testing.T) {
 	t.Parallel()
 	withAndWithoutLog(t, func(t *testing.T, directives []string) {
@@ -43,16 +43,10 @@ func TestUpgradeJoinsLists(t *testing.T) {
 				lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
 			}
 		}
-		for name, want := range lists {
-			got := lrange(t, clients[0], name)
-			require.ElementsMatch(t, bodies(want), got, name)
-			for i, c := range clients {
-				require.Equal(t, got, lrange(t, c, name), "%s at node %d", name, i)
-				own := bodies(slices.DeleteFunc(slices.Clone(want), func(e element) bool { return e.node != i }))
-				require.Equal(t, own, among(got, own), "%s: the elements from node %d", name, i)
-			}
-			awaitOnlyCopiesOf(t, clients, name, got)
-		}
+		lists.check(t, clients)
+		leader := slices.IndexFunc(clients, func(c *servertest.Client) bool { return c.Info("cluster", "cluster_is_leader") == "1" })
+		nodes[leader].Kill()
+		lists.check(t, slices.Delete(clients, leader, leader+1))
 	})
 }
 
@@ -127,6 +121,26 @@ type expectedLists map[string][]element
 type element struct {
 	body string
 	node int // where it was pushed or moved
+}
+
+// check verifies that all nodes answer with the same lists, and that those are the expected ones.
+func (l expectedLists) check(t *testing.T, nodes []*servertest.Client) {
+	t.Helper()
+	for name, want := range l {
+		got := lrange(t, nodes[0], name)
+		require.ElementsMatch(t, bodies(want), got, name)
+		for _, c := range nodes[1:] {
+			require.Equal(t, got, lrange(t, c, name), name)
+		}
+		byNode := map[int][]string{}
+		for _, e := range want {
+			byNode[e.node] = append(byNode[e.node], e.body)
+		}
+		for node, own := range byNode {
+			require.Equal(t, own, among(got, own), "%s: the elements from node %d", name, node)
+		}
+		awaitOnlyCopiesOf(t, nodes, name, got)
+	}
 }
 
 // useAsQueues pushes to one end of some lists, and pops and moves at the other one.
