@@ -95,6 +95,9 @@ func (s *sim) doStep(step *Step) {
 		s.faults.do(step, p)
 		return
 	}
+	if step.Op == opMove || step.Op == opAdd && chance(s.profile.lists, step.Arg, 36) {
+		p = s.leaderOf(p)
+	}
 	p.on(p.boot, func() {
 		if p.stopping {
 			return // a node that stops accepts no connections

@@ -47,7 +47,6 @@ func (n *faultInjector) kill(p *proc, down int64) {
 func (n *faultInjector) loseData(p *proc) []*job {
 	p.faults.note(dataLoss, n.s.now+newsTime)
 	p.promised = nil
-	n.s.clients.noteUntoldMoves(p)
 	return n.s.clients.heldBy(p)
 }
 
@@ -65,6 +64,7 @@ func (n *faultInjector) allConnected() bool {
 const (
 	stopTimeout    = 10 * second // a process that stops hands its jobs over for this long at most
 	stopPollTime   = 20          // milliseconds between two checks whether all jobs are handed over
+	resignPollTime = 2           // the same for the lead
 	disconnectTime = 50          // milliseconds until its clients have disconnected
 )
 
@@ -73,13 +73,30 @@ func (n *faultInjector) stop(p *proc, down int64, again func()) {
 	if !p.alive || p.stopping {
 		return
 	}
-	s := n.s
-	p.stopping, s.net.changed = true, true
+	until := n.s.now + stopTimeout
+	p.stopping = true
 	p.faults.begin(restarting)
 	for _, w := range p.waiters {
 		w.leave()
 	}
-	until := s.now + stopTimeout
+	var look func()
+	look = func() {
+		if n.s.now < until && !p.node.Resigned() {
+			p.in(resignPollTime, look)
+			return
+		}
+		n.handOver(p, max(until, n.s.now+second), down, again)
+	}
+	p.on(p.boot, func() {
+		p.node.BeginResigning()
+		look()
+	})
+}
+
+// handOver goes on with stop when the node does not lead any more.
+func (n *faultInjector) handOver(p *proc, until, down int64, again func()) {
+	s := n.s
+	p.retiring, s.net.changed = true, true
 	var look func()
 	look = func() {
 		left, whole := p.node.HandOverSome()
@@ -102,7 +119,6 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	var held []*job
 	if !p.logged {
 		p.emptiedAt = s.now
-		s.clients.noteUntoldMoves(p)
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
 			if j := s.clients.byID[v.ID]; j != nil {
 				j.faults.note(dataLoss, s.now+newsTime)
@@ -110,8 +126,7 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 			return true
 		})
 		held = slices.DeleteFunc(s.clients.heldBy(p), func(j *job) bool {
-			stale := j.movedAt > 0 && s.clients.hadFault(j) // the other copies may have the old id; see noteMissedMove
-			return !stale && s.clients.copiesElsewhere(j, p) >= j.sync-j.lost
+			return s.clients.copiesElsewhere(j, p) >= j.sync-j.lost
 		})
 	}
 	s.net.resetLinks(p)

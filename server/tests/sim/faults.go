@@ -231,7 +231,6 @@ func (n *faultInjector) forget(p *proc, ms int64) {
 	for _, j := range s.clients.heldBy(p) {
 		s.clients.countLoss(p, j)
 	}
-	s.clients.noteForgotten(p)
 	s.net.forgotten[p.num] = true
 	p.faults.begin(forgotten)
 	s.net.changed = true
@@ -240,7 +239,6 @@ func (n *faultInjector) forget(p *proc, ms int64) {
 
 func (n *faultInjector) endForget(p *proc) {
 	if n.s.net.forgotten[p.num] {
-		n.s.clients.noteForgotten(p) // copies were on their way when it was forgotten
 		delete(n.s.net.forgotten, p.num)
 		p.faults.end(forgotten, n.s.now)
 		n.s.net.changed = true

@@ -109,9 +109,6 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	}
 	j.ackSent = j.ackSent || orphan
 	c.checkOutcome(p, j, m.ID)
-	if j.movedAt > 0 {
-		c.noteMissedMove(p, j)
-	}
 }
 
 // checkOutcome checks that WAITJOB says done only for a job that a consumer has acknowledged.

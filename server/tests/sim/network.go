@@ -147,7 +147,7 @@ func (n *network) peersOf(p *proc) (list []node.Peer) {
 	for _, o := range n.s.procs {
 		if o != p && !n.forgotten[o.num] {
 			list = append(list, node.Peer{
-				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.stopping, Failed: n.unreachableSince(p, o) < n.s.now-nodeTimeout*5/4,
+				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.retiring, Failed: n.unreachableSince(p, o) < n.s.now-nodeTimeout*5/4,
 			})
 		}
 	}

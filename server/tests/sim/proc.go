@@ -32,6 +32,7 @@ type proc struct {
 	logFailed       bool  // its log has failed, so it is about to end
 	leaving         bool
 	stopping        bool          // it is about to end in good order
+	retiring        bool          // it has left the lead to another node, and closes its connections
 	waiters         []*waiter     // blocked clients, and some that are no longer blocked
 	postponed       []func()      // what a frozen process does when it continues
 	timersAt        int64         // when it looks at its timers next
@@ -92,7 +93,7 @@ func (p *proc) start() {
 	s := p.s
 	p.boot++
 	p.alive, p.frozen, p.logFailed, p.stopping, p.since = true, false, false, false, s.now
-	p.waiters = nil
+	p.waiters, p.retiring = nil, false
 	p.postponed, p.timersAt, p.timersNotBefore, p.slowDiskLag = nil, never, 0, 0
 	p.startedAt, p.clockBase = s.now, startTime+s.now+p.clockOffset
 	life := p.boot
@@ -107,6 +108,7 @@ func (p *proc) start() {
 		Bus: &node.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
+			Joins:     s.o.Nodes > 1 || p.num > 0 || p.boot > 1 && len(s.procs) > 1,
 			Published: p.receivePublished,
 			Address:   func() (string, int, int) { return "", 0, 0 },
 			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },

@@ -27,7 +27,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 	if spec.Repl > 1 && chance(50, a, 30) {
 		spec.Sync = uint16(1 + mix(a, 31)%uint64(spec.Repl))
 	}
-	if chance(w.lists, a, 36) && spec.Retry > 0 {
+	if chance(w.lists, a, 36) && spec.Retry > 0 && p.servesLists() {
 		spec.Side, spec.TTL, spec.Delay = store.Side(1+mix(a, 37)%2), store.Forever, 0
 	}
 	if chance(5, a, 32) {
