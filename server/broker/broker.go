@@ -115,6 +115,12 @@ func New(o Options) (*Broker, error) {
 	return b, nil
 }
 
+// Around returns a broker for a node that a simulation runs. It has no files, no cluster and no goroutine, so it serves only
+// commands about jobs and lists.
+func Around(n *node.Node, cfg *config.Set, log *slog.Logger) *Broker {
+	return &Broker{Config: cfg, Log: log, Node: n, Started: time.Now()}
+}
+
 // OpenNode creates the node.
 func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node, err = node.New(node.Options{

@@ -196,11 +196,14 @@ func (g *Guest) settle(upTo uint64) {
 func (g *Guest) WaitLogged() error { return g.s.WaitLogged() }
 
 // Deadline is Session.Deadline.
-func (g *Guest) Deadline() time.Time {
+func (g *Guest) Deadline() time.Time { return g.s.timeOf(g.Due()) }
+
+// Due is Session.Due.
+func (g *Guest) Due() int64 {
 	if !g.s.Halted() && !g.s.Owes() || g.sending > 0 || g.bounced {
-		return time.Time{}
+		return 0
 	}
-	return g.s.Deadline()
+	return g.s.Due()
 }
 
 // replyChunk is how many bytes of replies one message has at most.

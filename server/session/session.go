@@ -134,8 +134,10 @@ func (s *Session) Settle() bool {
 
 // Deadline returns when to call Settle if the session is not woken before. Zero means never. The time may be in the
 // past.
-func (s *Session) Deadline() (at time.Time) {
-	var until int64
+func (s *Session) Deadline() time.Time { return s.timeOf(s.Due()) }
+
+// Due is Deadline in milliseconds of the node's clock.
+func (s *Session) Due() (until int64) {
 	switch {
 	case s.waiter != nil:
 		until = s.waiter.until
@@ -151,6 +153,10 @@ func (s *Session) Deadline() (at time.Time) {
 	if s.nextAddTimeout != 0 && (until == 0 || s.nextAddTimeout < until) {
 		until = s.nextAddTimeout
 	}
+	return until
+}
+
+func (s *Session) timeOf(until int64) (at time.Time) {
 	if until == 0 {
 		return at
 	}

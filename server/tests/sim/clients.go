@@ -29,6 +29,7 @@ type clients struct {
 
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
+	elements   []*element     // of the clients of lists
 	probeRuns  map[string]int // how many jobs each schedule of a probe has added
 }
 
@@ -111,6 +112,8 @@ func (s *sim) doStep(step *Step) {
 			c.pause(p, step)
 		case opMove:
 			c.move(p, step)
+		case opList:
+			c.useList(p, step)
 		case opRead:
 			c.read(p, step)
 		case opKick:

@@ -107,10 +107,18 @@ func (n *faultInjector) handOver(p *proc, until, down int64, again func()) {
 		p.node.TakeBack()
 		n.closeNode(p, down, again)
 	}
-	p.in(disconnectTime, func() {
+	var retire func()
+	retire = func() {
+		if s.now < until && len(p.conns) > 0 {
+			p.in(stopPollTime, retire)
+			return
+		}
 		p.node.Retire()
 		look()
-	})
+	}
+	p.broker.BeginStopping()
+	p.wakeSessions()
+	p.in(disconnectTime, retire)
 }
 
 // closeNode ends a process that has handed over its jobs.

@@ -117,6 +117,7 @@ func (s *sim) drain() {
 			p.on(p.boot, func() { c.ack(p, j, delivery{id: j.id}) })
 		}
 	}
+	s.removeElements()
 	all, began := c.queues(), s.now
 	for empty := s.now; s.now-empty < emptyTime; {
 		c.kickAll()
@@ -165,7 +166,9 @@ func (s *sim) failDrain() {
 		}
 		var found *job
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			found = s.clients.byID[v.ID]
+			if found = s.clients.byID[v.ID]; found == nil {
+				s.failAfterEvent("drain", nil, "%d jobs remain, for example %v (%s, %v) in %s at node %d", left, v.ID, v.Body, v.State, v.Queue, p.num)
+			}
 			return found == nil
 		})
 		if found != nil {
@@ -204,8 +207,10 @@ func (s *sim) checkPause() {
 	}
 	_ = s.procs[0].node.SetPause(queue, store.PauseOut, true, &node.LogPos{})
 	s.advance(s.now + second)
+	leader := s.checkOneLeader(s.procs[:max(1, len(s.procs)-1)], takeoverTime)
 	s.addNode()
 	s.advance(s.now + settleTime)
+	s.checkLeaderStays(leader, "has got a new node")
 	for _, p := range s.procs {
 		if got := p.node.PauseState(queue); s.violates("pause", nil, got != store.PauseOut) {
 			s.fail("pause", nil, "a queue is paused for all nodes, but at node %d its pause is %v", p.num, got)

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -16,8 +17,16 @@ func (c *clients) writeHistory(j *job, format string, a ...any) {
 	}
 }
 
+// writeAll writes a line if the history of everything is wanted.
+func (s *sim) writeAll(format string, a ...any) {
+	if s.o.History != nil && s.o.Job < 0 {
+		fmt.Fprintf(s.o.History, "%9.3f s  %s\n", float64(s.now)/second, fmt.Sprintf(format, a...))
+	}
+}
+
 // writeEvent writes a line about a node or a fault, while the job whose history is wanted exists.
 func (c *clients) writeEvent(format string, a ...any) {
+	c.s.writeAll(format, a...)
 	if c.s.o.History == nil || c.s.o.Job < 1 || c.s.o.Job > len(c.jobs) {
 		return
 	}
@@ -31,6 +40,9 @@ func (c *clients) writeMessage(l *link, data []byte, arrives bool) {
 	if c.s.o.History == nil || l == nil {
 		return
 	}
+	if arrives && c.s.o.Job < 0 {
+		c.s.writeFrame(l, data)
+	}
 	for _, m := range messagesIn(data) {
 		switch j := c.byID[m.ID]; {
 		case j == nil:
@@ -41,6 +53,24 @@ func (c *clients) writeMessage(l *link, data []byte, arrives bool) {
 		default:
 			c.writeHistory(j, "node %d cannot send %v to node %d, which is not connected", l.from.num, m.Kind, l.to.num)
 		}
+	}
+}
+
+// writeFrame writes a line for each message that a node receives.
+func (s *sim) writeFrame(l *link, data []byte) {
+	write := func(what string) { s.writeAll("node %d receives %s from node %d", l.to.num, what, l.from.num) }
+	switch payload := data[replication.FrameOverhead:]; frameKind(data) {
+	case wire.KindLead:
+		m, _ := wire.DecodeLead(payload)
+		write(fmt.Sprintf("LEAD (%x, term %d, fitness %v, serves %t)", m.Leader[:4], m.Term, m.Fitness, m.Serves))
+	case wire.KindGather:
+		m, _ := wire.DecodeGather(payload)
+		write(fmt.Sprintf("GATHER (step %v, round %d, %q, %v)", m.Step, m.Round, m.Names, m.IDs))
+	case wire.KindForward:
+		write(fmt.Sprintf("FORWARD %q", payload))
+	}
+	for _, m := range messagesIn(data) {
+		write(fmt.Sprint(m.Kind, " ", m.ID, details(m)))
 	}
 }
 

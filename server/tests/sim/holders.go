@@ -99,7 +99,9 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: ack.Token})
 	}
 	_, keptAck := p.node.OrphanAck(&m.ID)
+	checkKept := c.expectKept(p, j)
 	receive()
+	checkKept()
 	if _, keeps := p.node.OrphanAck(&m.ID); bringsCopy(m.Kind) && keptAck && !keeps && !p.hasLive(m.ID) {
 		j.ackSent = true // the copy has met an acknowledgement, and its sender knew no later token
 	}

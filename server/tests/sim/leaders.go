@@ -1,6 +1,9 @@
 package sim
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // leaderOf returns the process to which a node forwards list commands. That is its own if it knows no other.
 func (s *sim) leaderOf(p *proc) *proc {
@@ -21,4 +24,42 @@ func (p *proc) servesLists() bool {
 	}
 	p.node.Leave()
 	return true
+}
+
+// checkOneLeader checks that some nodes agree on one of them as their leader, at the latest after some time. It returns that
+// node.
+func (s *sim) checkOneLeader(procs []*proc, within int64) (leader *proc) {
+	agree := func() bool {
+		leader = s.leaderOf(procs[0])
+		dissents := func(p *proc) bool { return s.leaderOf(p) != leader || p.node.LeaderlessSince() != 0 }
+		return slices.Contains(procs, leader) && !slices.ContainsFunc(procs, dissents)
+	}
+	if s.violates("one leader", nil, !s.waitUntil(within, agree)) {
+		s.fail("one leader", nil, "%d nodes that reach each other have no common leader: %s", len(procs), s.describeLeaders())
+	}
+	return leader
+}
+
+// checkLeaderStays checks that all nodes still have the same leader after an event.
+func (s *sim) checkLeaderStays(leader *proc, event string) {
+	if now := s.checkOneLeader(s.procs, takeoverTime); s.violates("leader stays", nil, now != leader) {
+		s.fail("leader stays", nil, "the cluster %s, and node %d has taken the lead from node %d", event, now.num, leader.num)
+	}
+}
+
+// describeLeaders returns whom each node follows.
+func (s *sim) describeLeaders() (text string) {
+	for _, p := range s.procs {
+		switch _, ok := p.node.Leader(); {
+		case !p.alive || p.frozen:
+			text += fmt.Sprintf("node %d does not run; ", p.num)
+		case !ok:
+			text += fmt.Sprintf("node %d has no leader; ", p.num)
+		case p.node.LeaderlessSince() != 0:
+			text += fmt.Sprintf("node %d waits for %d; ", p.num, s.leaderOf(p).num)
+		default:
+			text += fmt.Sprintf("node %d follows %d; ", p.num, s.leaderOf(p).num)
+		}
+	}
+	return text
 }

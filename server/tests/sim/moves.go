@@ -53,6 +53,20 @@ func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
 	}
 }
 
+// expectKept returns a check to call after a node has got a message about a job. If the job was moved and is not finished, the
+// node must still have a copy.
+func (c *clients) expectKept(p *proc, j *job) (check func()) {
+	hasCopy := func() bool { return slices.ContainsFunc(j.ids(), p.hasLive) }
+	if j.movedAt == 0 || j.orphanAck || j.ackSent || j.settled() || c.s.now+longestFault >= j.expires || !hasCopy() {
+		return func() {}
+	}
+	return func() {
+		if c.s.violates("move keeps copies", j, !hasCopy()) {
+			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
+		}
+	}
+}
+
 // ids returns all ids that a job has had.
 func (j *job) ids() []store.ID {
 	if slices.Contains(j.formerIDs, j.id) {

@@ -96,7 +96,10 @@ func (n *network) endCut(from, to int) {
 
 // linksBetween returns the links between two nodes: none, one or both.
 func (n *network) linksBetween(a, b int) (list []*link) {
-	for _, way := range [][2]*proc{{n.s.procs[a], n.s.procs[b]}, {n.s.procs[b], n.s.procs[a]}} {
+	byNumber := func(num int) *proc {
+		return n.s.procs[slices.IndexFunc(n.s.procs, func(p *proc) bool { return p.num == num })]
+	}
+	for _, way := range [][2]*proc{{byNumber(a), byNumber(b)}, {byNumber(b), byNumber(a)}} {
 		if way[0].alive {
 			if l := way[0].links.peers[way[1].id]; l != nil {
 				list = append(list, l)

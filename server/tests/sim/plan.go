@@ -26,6 +26,7 @@ const (
 	opPurge
 	opMove
 	opWait
+	opList
 	opRestart
 	opFlush
 	opRewrite
@@ -59,7 +60,7 @@ const (
 )
 
 var opNames = [numOps]string{
-	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB",
+	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
@@ -230,6 +231,9 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 			}
 			step(end, opHeal, 1)
 		}
+	}
+	if r.IntN(2) == 0 {
+		every(20, opList, 1)
 	}
 	slices.SortStableFunc(plan, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return plan

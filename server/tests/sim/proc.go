@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
@@ -22,6 +23,10 @@ type proc struct {
 	disk  *memfs.FS
 	node  *node.Node
 	links *links
+
+	broker *broker.Broker
+	conns  []*conn
+	guests []*guest
 
 	faults          faultLog
 	boot            int   // how often it was started; it identifies a run of the process
@@ -104,7 +109,7 @@ func (p *proc) start() {
 				p.logFailed = true
 			}
 		},
-		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor,
+		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
 		Bus: &node.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
@@ -122,6 +127,7 @@ func (p *proc) start() {
 		s.fail("start", nil, "node %d: %v", p.num, err)
 	}
 	p.node = n
+	p.serveSessions()
 	if p.logged && !p.openLog() {
 		return
 	}

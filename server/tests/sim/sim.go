@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
 
@@ -15,7 +16,7 @@ type Options struct {
 	Nodes   int           // default: 5 for every second seed, else 2 to 7
 	Time    time.Duration // of load and faults, default 10 minutes
 	Only    []int         // run only these steps of the plan, in ascending order; nil: all
-	Job     int           // the job whose history is written, counted from 1; 0: none
+	Job     int           // the job whose history is written, counted from 1; 0: none; -1: all messages and replies
 	Check   string        // only this check can fail; "": all
 	History io.Writer     // where the history is written
 }
@@ -91,6 +92,8 @@ type sim struct {
 	net     network
 	clients clients
 	faults  faultInjector
+
+	commands *session.Commands // of all sessions
 
 	verify  bool // check the invariants of the nodes
 	checks  int
@@ -188,6 +191,7 @@ func (s *sim) run() {
 	s.advance(s.o.Time.Milliseconds())
 	s.faults.heal()
 	s.checkQueued()
+	s.checkElements()
 	s.restartAll()
 	s.loseZone()
 	s.replaceAll()
@@ -198,6 +202,7 @@ func (s *sim) run() {
 	s.runProbes()
 	s.checkTakeover()
 	s.checkPause()
+	s.probeLists()
 	s.checkMemory()
 	s.checkNobodyWaits()
 }
@@ -218,6 +223,16 @@ func (s *sim) advance(at int64) {
 		e.do()
 	}
 	s.now = max(s.now, at)
+}
+
+// waitUntil moves the time forward until done is true, but by ms milliseconds at most. It reports whether done is true.
+func (s *sim) waitUntil(ms int64, done func() bool) bool {
+	for until := s.now + ms; !done(); s.advance(s.now + 1) {
+		if s.now >= until {
+			return false
+		}
+	}
+	return true
 }
 
 // in calls do after ms milliseconds.

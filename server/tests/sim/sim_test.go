@@ -18,7 +18,7 @@ var (
 	simTime  = flag.Duration("sim.time", 10*time.Minute, "simulated time of load and faults")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
-	simJob   = flag.Int("sim.job", 0, "TestSeed: print the history of this job, counted from 1")
+	simJob   = flag.Int("sim.job", 0, "TestSeed: print the history of this job, counted from 1; -1: all messages and replies")
 )
 
 // explainTime limits the search for the steps that cause a failure.

@@ -1,0 +1,145 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+)
+
+// This file has the programs that use lists while faults happen. They push to an inbox, and pop from it or move its elements
+// to a working list. Each step of the plan is one connection.
+
+const (
+	inbox       = "inbox"
+	workingList = "working"
+	patience    = 30 * second // then a client closes its connection
+)
+
+// element is what clients know about an element of these lists.
+type element struct {
+	pushedAt int64
+	holders  []*proc // when its push was confirmed
+	received bool
+}
+
+// useList connects a program to a node.
+func (c *clients) useList(p *proc, step *Step) {
+	cn, a := p.connect(), step.Arg
+	var handlers []func(reply string)
+	send := func(command string, handle func(reply string)) {
+		handlers = append(handlers, handle)
+		cn.send(command)
+	}
+	cn.onReply = func(reply string) {
+		if !isError(reply) {
+			handlers[0](reply)
+		}
+		if handlers = handlers[1:]; len(handlers) == 0 {
+			cn.hangUp()
+		}
+	}
+	for range mix(a, 1) % 4 {
+		body, e := elementBody(len(c.elements)), &element{pushedAt: c.s.now}
+		c.elements = append(c.elements, e)
+		send("LPUSH "+inbox+" "+body, func(string) { e.holders = c.s.holdersOf(body) })
+	}
+	send("LRANGE "+inbox+" 0 -1", c.s.checkPushedOnce)
+	for i := range mix(a, 2) % 4 {
+		if chance(50, a, 3, i) {
+			send("BRPOP "+inbox+" 2", c.noteReceived)
+			continue
+		}
+		send("BLMOVE "+inbox+" "+workingList+" RIGHT LEFT 2", func(reply string) {
+			if c.noteReceived(reply); reply != "nil" {
+				send("LREM "+workingList+" 1 "+reply, func(string) {})
+			}
+		})
+	}
+	if chance(20, a, 4) {
+		c.s.in(int64(mix(a, 5)%50), cn.hangUp)
+	}
+	c.s.in(patience, cn.hangUp)
+}
+
+func elementBody(number int) string { return fmt.Sprint("n", number) }
+
+// noteReceived notes the elements in a reply.
+func (c *clients) noteReceived(reply string) {
+	for _, word := range wordsIn(reply) {
+		var number int
+		if _, err := fmt.Sscanf(word, "n%d", &number); err == nil {
+			c.elements[number].received = true
+		}
+	}
+}
+
+// holdersOf returns the running nodes that have a job with this body.
+func (s *sim) holdersOf(body string) (holders []*proc) {
+	for _, p := range s.procs {
+		if !p.alive {
+			continue
+		}
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+			if v.State != store.Acked && string(v.Body) == body && !slices.Contains(holders, p) {
+				holders = append(holders, p)
+			}
+			return true
+		})
+	}
+	return holders
+}
+
+// checkPushedOnce checks the reply to LRANGE for a list that gets each element by one push.
+func (s *sim) checkPushedOnce(reply string) {
+	elements := slices.Sorted(slices.Values(wordsIn(reply)))
+	if all := len(elements); s.violates("pushed once", nil, len(slices.Compact(elements)) < all) {
+		s.failAfterEvent("pushed once", nil, "a list has an element twice: %s", reply)
+	}
+}
+
+// checkElements checks after the last fault that the leader has each confirmed element that no client has received.
+func (s *sim) checkElements() {
+	leader := s.checkOneLeader(s.procs, 0)
+	for number, e := range s.clients.elements {
+		if len(e.holders) == 0 {
+			continue
+		}
+		var holders []*proc
+		if !e.received {
+			holders = s.holdersOf(elementBody(number))
+		}
+		missing := !e.received && !slices.Contains(holders, leader)
+		if s.violates("element lost", nil, missing, s.mayLose(e).when(missing && len(holders) == 0)) {
+			s.fail("element lost", nil, "%s was pushed after %d ms, and the leader, node %d, does not have it; %d nodes do",
+				elementBody(number), e.pushedAt, leader.num, len(holders))
+		}
+	}
+}
+
+// mayLose returns an excuse if faults may have destroyed all copies that an element had when its push was confirmed.
+func (s *sim) mayLose(e *element) excuse {
+	keeps := func(p *proc) bool {
+		return p.emptiedAt < e.pushedAt && p.faults.since(dataLoss|unsyncedLoss|leaving, e.pushedAt) == ""
+	}
+	return copiesLost.when(!slices.ContainsFunc(e.holders, keeps) && s.faultAmong(s.procs, anyFault, e.pushedAt) != "")
+}
+
+// removeElements acknowledges the elements at each node, also those of pops whose leases last.
+func (s *sim) removeElements() {
+	for _, p := range s.procs {
+		var ids []store.ID
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+			if v.State != store.Acked && (v.Queue == inbox || v.Queue == workingList) {
+				ids = append(ids, v.ID)
+			}
+			return true
+		})
+		p.on(p.boot, func() {
+			for i := range ids {
+				_, _ = p.node.Ack(&ids[i], 0, &node.LogPos{})
+			}
+		})
+	}
+}

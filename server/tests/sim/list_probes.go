@@ -1,0 +1,185 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file checks that all nodes answer list commands as one Redis would, also while the leader stops and starts again. It
+// runs when the cluster has recovered, and has no excuses. list_failover.go goes on with faults.
+
+const (
+	replyTime  = nodeTimeout + takeoverTime // no command of these probes takes longer
+	returnTime = second                     // until an element that no client has got is in its list again
+	mixedList  = "mixed"
+)
+
+// listProbe has the lists of the probes.
+type listProbe struct {
+	*listModel
+	s     *sim
+	check string // that fails if a reply is wrong
+	avoid *proc  // clients do not connect to this node
+	conns map[*proc]*conn
+	mixed []string // the bodies in mixedList
+}
+
+func (s *sim) probeLists() {
+	l := &listProbe{listModel: newListModel(s.o.Seed), s: s, check: "one list", conns: map[*proc]*conn{}}
+	loss := s.profile.loss
+	s.profile.loss = 0 // the probes have limits for times
+	l.work(20)
+	l.restartLeader()
+	l.failOver()
+	l.check, l.avoid = "one list", nil
+	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete())
+	for _, p := range s.procs {
+		if c := l.conns[p]; c != nil {
+			c.hangUp()
+		}
+	}
+	s.profile.loss = loss
+}
+
+// drawNode draws a node that accepts clients.
+func (l *listProbe) drawNode() *proc {
+	open := slices.DeleteFunc(slices.Clone(l.s.procs), func(p *proc) bool { return p == l.avoid || !p.alive || p.frozen || p.stopping })
+	return open[l.rng.IntN(len(open))]
+}
+
+// at returns the connection to a node.
+func (l *listProbe) at(p *proc) *conn {
+	if c := l.conns[p]; c == nil || c.ended() {
+		l.conns[p] = p.connect()
+	}
+	return l.conns[p]
+}
+
+// await waits for so many replies, and takes them.
+func (l *listProbe) await(c *conn, count int) (replies []string) {
+	if !l.s.waitUntil(replyTime, func() bool { return len(c.replies) >= count }) {
+		l.s.fail(l.check, nil, "node %d has sent only %d of %d replies after %d ms: %q; %s", c.p.num, len(c.replies), count, replyTime, c.replies, l.s.describeLeaders())
+	}
+	replies, c.replies = c.replies[:count], c.replies[count:]
+	return replies
+}
+
+// ask sends a command to a node, and returns the reply.
+func (l *listProbe) ask(p *proc, command string) string {
+	c := l.at(p)
+	c.send(command)
+	return l.await(c, 1)[0]
+}
+
+// expect sends a pipeline to some node, and checks the replies.
+func (l *listProbe) expect(pipeline ...exchange) { l.expectAt(l.drawNode(), pipeline...) }
+
+func (l *listProbe) expectAt(p *proc, pipeline ...exchange) {
+	c := l.at(p)
+	for _, x := range pipeline {
+		c.send(x.command)
+	}
+	l.compare(c, pipeline...)
+}
+
+// compare checks the replies to commands that were sent.
+func (l *listProbe) compare(c *conn, pipeline ...exchange) {
+	for i, reply := range l.await(c, len(pipeline)) {
+		if x := pipeline[i]; l.s.violates(l.check, nil, reply != x.reply) {
+			l.s.fail(l.check, nil, "node %d answers %s with %s, and not with %s; before: %v; %s", c.p.num, x.command, reply, x.reply, pipeline[:i], l.s.describeLeaders())
+		}
+	}
+}
+
+// work does so many things that programs do with lists.
+func (l *listProbe) work(rounds int) {
+	for range rounds {
+		switch list, kind := l.drawList(), l.rng.IntN(12); {
+		case kind < 2:
+			l.waitForElement(list)
+		case kind == 2 && !list.expires:
+			l.leaveEarly(list)
+		case kind < 5:
+			l.mixWithJobs()
+		default:
+			l.expect(l.drawPipeline()...)
+		}
+	}
+}
+
+// waitForElement lets a client wait for an element that another one pushes.
+func (l *listProbe) waitForElement(list *modelList) {
+	l.expect(list.delete())
+	push := l.drawPush(list, 1)
+	take, c := l.drawBlocking(list), l.drawNode().connect()
+	c.send(take.command)
+	l.s.advance(l.s.now + l.rng.Int64N(200))
+	l.expect(push)
+	l.compare(c, take)
+	c.hangUp()
+}
+
+// leaveEarly lets a client close its connection before it has the reply to a pop. That takes no element.
+func (l *listProbe) leaveEarly(list *modelList) {
+	c := l.drawNode().connect()
+	c.deaf = true
+	c.send("B" + l.drawSide()[:1] + "POP " + list.name + " 0")
+	l.s.advance(l.s.now + l.rng.Int64N(40))
+	c.hangUp()
+	l.s.waitUntil(replyTime, c.ended)
+	l.s.advance(l.s.now + returnTime)
+	l.expect(list.read())
+}
+
+// mixWithJobs uses one queue with the commands for lists and with those for jobs. Clocks decide its order.
+func (l *listProbe) mixWithJobs() {
+	body := l.newElement()
+	if l.mixed = append(l.mixed, body); l.rng.IntN(2) == 0 {
+		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed))})
+	} else if reply := l.ask(l.drawNode(), "ADDJOB "+mixedList+" "+body+" 0"); l.s.violates(l.check, nil, isError(reply)) {
+		l.s.fail(l.check, nil, "ADDJOB to a list gets %s", reply)
+	}
+	l.expect(exchange{"LLEN " + mixedList, strconv.Itoa(len(l.mixed))})
+	if l.rng.IntN(3) > 0 {
+		l.takeMixed()
+	}
+}
+
+func (l *listProbe) takeMixed() {
+	p, command := l.drawNode(), []string{"RPOP ", "GETJOB NOHANG FROM "}[l.rng.IntN(2)]+mixedList
+	reply := l.ask(p, command)
+	words := wordsIn(reply)
+	at := slices.Index(l.mixed, words[len(words)-1])
+	if l.s.violates(l.check, nil, at < 0) {
+		l.s.fail(l.check, nil, "node %d answers %s with %s, but the list has %v; %s", p.num, command, reply, l.mixed, l.s.describeLeaders())
+	}
+	if l.mixed = slices.Delete(l.mixed, at, at+1); strings.HasPrefix(command, "GETJOB") {
+		l.ask(p, "ACKJOB "+words[1])
+	}
+}
+
+// restartLeader stops the leader in good order and starts it again, while clients of other nodes go on.
+func (l *listProbe) restartLeader() {
+	s := l.s
+	leader, idle := s.checkOneLeader(s.procs, 0), exchange{"BLPOP idle 0", "[idle awake]"}
+	l.check, l.avoid = "handover", leader
+	waiting := l.drawNode().connect()
+	waiting.send(idle.command)
+	boot := leader.boot
+	s.in(l.rng.Int64N(100), func() { s.faults.stop(leader, l.rng.Int64N(second), leader.start) })
+	for leader.boot == boot {
+		l.work(1)
+	}
+	successor := s.leaderOf(l.drawNode())
+	l.avoid = nil
+	l.work(10)
+	l.expect(append(l.readAll(), exchange{"RPUSH idle awake", "1"})...)
+	l.compare(waiting, idle)
+	waiting.hangUp()
+	for len(l.mixed) > 0 {
+		l.takeMixed()
+	}
+	s.waitForLinks()
+	s.checkLeaderStays(successor, "has started again")
+}

@@ -1,0 +1,247 @@
+package sim
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/command"
+	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/session"
+)
+
+// Clients of lists talk to real sessions. This file replaces package conn, which runs each session on a goroutine.
+
+var sessionConfig = sync.OnceValue(func() *config.Set {
+	cfg := config.Default()
+	cfg.ClusterNodeTimeout = nodeTimeout
+	return config.New(cfg)
+})
+
+// serveSessions is called when a process has its node.
+func (p *proc) serveSessions() {
+	if p.s.commands == nil {
+		p.s.commands, _ = command.New(nil) // only a rename can fail
+	}
+	p.broker, p.conns, p.guests = broker.Around(p.node, sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+}
+
+// wakeSessions is called when the leader has changed, or the process stops.
+func (p *proc) wakeSessions() {
+	for _, c := range p.conns {
+		c.wake()
+	}
+	for _, g := range p.guests {
+		g.wake()
+	}
+}
+
+// routine stands for the goroutine of a session.
+type routine struct {
+	p       *proc
+	life    int
+	work    func() // one round, which ends with whenLogged
+	running bool
+	woken   bool  // while it was running
+	over    bool  // the session is closed
+	alarm   int64 // the last time for which a wake was planned, by the node's clock
+}
+
+func (r *routine) wake() {
+	if r.woken = r.running; r.running || r.over {
+		return
+	}
+	r.running = true
+	r.p.s.in(0, func() {
+		r.p.on(r.life, func() {
+			r.woken = false
+			r.work()
+		})
+	})
+}
+
+// whenLogged ends a round when its replies may be sent. answer sends them, and reports whether the next round can begin at
+// once. due returns when it must begin at the latest.
+func (r *routine) whenLogged(wait func() error, answer func() (more bool), due func() int64) {
+	r.p.in(r.p.diskLatency(), func() {
+		if wait() != nil {
+			return // the process is about to end
+		}
+		more := answer()
+		if r.running = false; more || r.woken {
+			r.wake()
+		} else if at := due(); at > r.p.clock() && at != r.alarm {
+			r.alarm = at
+			r.p.in(r.p.simTime(at)+2-r.p.s.now, r.wake)
+		}
+	})
+}
+
+// guest runs the commands that another node forwards.
+type guest struct {
+	routine
+	s *session.Guest
+}
+
+func (p *proc) acceptGuest(stream *forward.Stream) (wake func()) {
+	g := &guest{routine: routine{p: p, life: p.boot}}
+	g.s = session.NewGuest(p.broker, p.s.commands, stream, g.wake)
+	g.work = func() {
+		g.s.Work()
+		g.whenLogged(g.s.WaitLogged, g.answer, g.s.Due)
+	}
+	p.guests = append(p.guests, g)
+	return g.wake
+}
+
+func (g *guest) answer() (more bool) {
+	if more = g.s.Answer(); g.s.Over() {
+		g.over = true
+		g.s.Close()
+		g.p.guests = slices.DeleteFunc(g.p.guests, func(o *guest) bool { return o == g })
+	}
+	return more
+}
+
+// conn is the connection of a client to a node.
+type conn struct {
+	routine
+	s      session.Session
+	client broker.Client
+
+	input         []string // commands that are not executed yet
+	sent, arrived uint64   // bytes of replies
+	deaf          bool     // no further reply arrives
+	eof           bool     // the client has closed the connection
+
+	partial []byte             // the beginning of the next reply
+	replies []string           // that have arrived, as replyText writes them
+	onReply func(reply string) // may be nil
+}
+
+// connect returns a new connection. The process must run.
+func (p *proc) connect() *conn {
+	c := &conn{routine: routine{p: p, life: p.boot}}
+	c.work = c.run
+	c.client.OnWake(c.wake, nil)
+	c.s.Init(p.broker, p.s.commands, &c.client, c.wake)
+	p.conns = append(p.conns, c)
+	return c
+}
+
+// send sends a pipeline. The words of each command are separated by spaces.
+func (c *conn) send(commands ...string) {
+	c.p.s.writeAll("a client sends %q to node %d", commands, c.p.num)
+	c.input = append(c.input, commands...)
+	c.wake()
+}
+
+// hangUp closes the connection at the client.
+func (c *conn) hangUp() {
+	c.deaf, c.eof = true, true
+	c.wake()
+}
+
+// ended reports whether the node has closed the connection, or its process has ended.
+func (c *conn) ended() bool { return c.over || !c.p.alive || c.p.boot != c.life }
+
+func (c *conn) run() {
+	s := &c.s
+	if c.eof && s.Waits() || c.client.Killed.Load() {
+		c.close()
+		return
+	}
+	s.Settle()
+	s.BeginBatch(time.Now())
+	s.Confirm(c.arrived)
+	if s.Parked() && !s.Closing && !s.Halt() {
+		s.ExecuteParked()
+	}
+	for len(c.input) > 0 && !s.Closing && !s.Halt() {
+		s.Execute(bytes.Fields([]byte(c.input[0])))
+		c.input = c.input[1:]
+	}
+	s.Flush()
+	c.whenLogged(s.WaitLogged, c.answer, s.Due)
+}
+
+func (c *conn) answer() (more bool) {
+	s := &c.s
+	ready := s.Ready()
+	if c.sent += uint64(len(ready)); !c.deaf && len(ready) > 0 {
+		c.arrived = c.sent
+		c.receive(ready)
+		c.p.in(receiptTime, c.wake)
+	}
+	s.Sent(len(ready), session.BusyBytes)
+	if s.Settle() {
+		return true
+	}
+	if c.eof {
+		s.LimitCopiesWait(stopTimeout)
+	}
+	if c.p.broker.Stopping() {
+		s.Stop()
+	}
+	if (s.Closing || c.eof && !s.MustWait()) && !s.Owes() || c.eof && s.Waits() {
+		c.close()
+	}
+	return false
+}
+
+// receiptTime is when a node looks whether its replies have arrived, in milliseconds.
+const receiptTime = 5
+
+// receive gives bytes to the client.
+func (c *conn) receive(b []byte) {
+	for c.partial = append(c.partial, b...); resp.ReplySize(c.partial) > 0; {
+		var text string
+		text, c.partial = replyText(c.partial)
+		c.p.s.writeAll("node %d replies %s", c.p.num, text)
+		c.p.s.hash.bytes([]byte(text))
+		if c.replies = append(c.replies, text); c.onReply != nil {
+			c.onReply(text)
+		}
+	}
+}
+
+func (c *conn) close() {
+	c.over = true
+	c.s.Close(c.sent, c.arrived)
+	c.p.conns = slices.DeleteFunc(c.p.conns, func(o *conn) bool { return o == c })
+}
+
+// replyText returns the first reply in b in a short form: 3, OK, nil, [a b], or an error with its minus sign.
+func replyText(b []byte) (text string, rest []byte) {
+	kind, n, rest, _ := resp.CutHead(b)
+	switch line := string(b[:len(b)-len(rest)-2]); {
+	case kind == '-':
+		return line, rest
+	case kind == '+' || kind == ':':
+		return line[1:], rest
+	case n < 0:
+		return "nil", rest
+	case kind == '$':
+		return string(rest[:n]), rest[n+2:]
+	}
+	parts := make([]string, n)
+	for i := range parts {
+		parts[i], rest = replyText(rest)
+	}
+	return arrayText(parts), rest
+}
+
+func arrayText(parts []string) string { return "[" + strings.Join(parts, " ") + "]" }
+
+// wordsIn returns the strings in the text of a reply, however they are nested.
+func wordsIn(reply string) []string {
+	return strings.FieldsFunc(reply, func(r rune) bool { return r == ' ' || r == '[' || r == ']' })
+}
+
+func isError(reply string) bool { return strings.HasPrefix(reply, "-") && reply != "-1" }
