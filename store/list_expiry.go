@@ -175,8 +175,9 @@ func (s *protocol) resendExpiries(now int64, to Set, from int, fx *Effects) int 
 // EXPIRETIME stays the same after a takeover.
 const clocksAgree = 1000
 
-// onList takes over what another node knows about a list.
-func (s *protocol) onList(now int64, m *wire.List, fx *Effects) {
+// onList takes over what another node knows about a list. A follower believes its leader, whatever the stamps say: it may
+// still have one of an earlier life of the list, which the leader has forgotten.
+func (s *protocol) onList(now int64, from uint16, m *wire.List, fx *Effects) {
 	q := s.lookup(m.Queue)
 	if q == nil || q.refs == 0 || m.Element != (ID{}) && !s.lives(&m.Element) {
 		return
@@ -185,7 +186,8 @@ func (s *protocol) onList(now int64, m *wire.List, fx *Effects) {
 		s.setTail(q, tail, fx)
 		s.recordList(q, fx)
 	}
-	if e := q.list.expiry; m.Stamp == 0 || e != nil && m.Stamp <= e.stamp {
+	believed := s.view.Role == Follower && from == s.view.Leader
+	if e := q.list.expiry; m.Stamp == 0 || e != nil && m.Stamp <= e.stamp && (!believed || m.Stamp == e.stamp && m.Expires == e.at) {
 		return
 	}
 	at := m.Expires

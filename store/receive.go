@@ -101,7 +101,7 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 	case *wire.Ended:
 		s.onEnded(from, m, fx)
 	case *wire.List:
-		s.onList(now, m, fx)
+		s.onList(now, from, m, fx)
 	case *wire.GiveBack:
 		s.GiveBack(now, &m.ID, m.Lease, m.Turn, fx)
 	case *wire.Schedule:
