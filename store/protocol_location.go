@@ -338,6 +338,8 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	// newer. NACK FREE counts nothing, so only its number shows that it is new.
 	newCommand := a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries || later(a.Number, c.number)
 	forced := a.byClient && (newCommand || !c.leased(j, now))
+	// An earlier leader may have missed that an element was given back. It must not take it out of the list again.
+	forced = forced || a.firstHand() && later(a.Number, c.number) && c.leased(j, now) && !s.view.Role.leads() && s.isGathered(h)
 	j.raiseCounts(a.Counts)
 	switch {
 	case !forced && c.leased(j, now):

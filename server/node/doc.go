@@ -40,6 +40,7 @@
 //	peers_retire.go     hand jobs over before the process ends
 //	leader.go           the election of the leader, which serves all lists
 //	leader_commands.go  run a command at the leader
+//	leader_returns.go   jobs that return while the leader changes
 //	leader_rounds.go    the leader asks its followers
 //	leader_gather.go    it gathers the elements of all lists
 //	leader_answers.go   a follower answers

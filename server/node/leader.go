@@ -46,6 +46,7 @@ type lead struct {
 	gather   gatherer
 
 	answers answers
+	returns returns
 }
 
 // term identifies the time in which a node leads.

@@ -83,11 +83,6 @@ func (n *Node) NoteFetch() {
 // HasFetched reports whether NoteFetch was called.
 func (n *Node) HasFetched() bool { return n.lead.fetched.Load() }
 
-// GiveBack is Return for a job that the leader has delivered to a client of this node.
-func (n *Node) GiveBack(id *store.ID, lease int64, turn uint8) {
-	_ = n.onJob(id, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.GiveBackToLeader(now, id, lease, turn, fx) })
-}
-
 // OpenStream returns a stream to the leader, or nil if this node cannot forward commands now.
 func (n *Node) OpenStream(wake func()) *forward.Stream { return n.lead.streams.Open(wake) }
 

@@ -125,6 +125,7 @@ func (n *Node) keepLists() {
 // workOnLists goes on with gathering, and with the answers to the leader. It runs on the goroutine of the timers.
 func (n *Node) workOnLists() {
 	n.lead.due.Store(never)
+	n.giveBackWaiting()
 	n.endIdleRounds()
 	for range workSteps {
 		gathers := n.gatherStep()

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"sync"
+
+	"github.com/disqo/disqo/store"
+)
+
+// A job that the leader has delivered returns there if it does not reach its client. While the leader changes, no node may
+// know of that delivery. So the client's node keeps the job's id until a leader has gathered the lists.
+
+// returnsMax is how many ids are kept. Further jobs may have to wait for the end of their leases.
+const returnsMax = 100_000
+
+type returns struct {
+	mu      sync.Mutex
+	waiting []returned
+}
+
+type returned struct {
+	id    store.ID
+	lease int64
+	turn  uint8
+}
+
+// GiveBack is Return for a job that the leader has delivered to a client of this node.
+func (n *Node) GiveBack(id *store.ID, lease int64, turn uint8) {
+	r, job := &n.lead.returns, returned{*id, lease, turn}
+	r.mu.Lock()
+	waits := n.LeaderlessSince() != 0 && len(r.waiting) < returnsMax
+	if waits {
+		r.waiting = append(r.waiting, job)
+	}
+	r.mu.Unlock()
+	if !waits {
+		n.giveBack(&job)
+	}
+}
+
+func (n *Node) giveBack(r *returned) {
+	_ = n.onJob(&r.id, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.GiveBackToLeader(now, &r.id, r.lease, r.turn, fx) })
+}
+
+// giveBackWaiting returns the jobs that have waited for a leader, if there is one.
+func (n *Node) giveBackWaiting() {
+	if n.LeaderlessSince() != 0 {
+		return
+	}
+	r := &n.lead.returns
+	r.mu.Lock()
+	jobs := r.waiting
+	r.waiting = nil
+	r.mu.Unlock()
+	for i := range jobs {
+		n.giveBack(&jobs[i])
+	}
+}
