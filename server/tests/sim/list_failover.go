@@ -82,7 +82,7 @@ func (l *listProbe) loseLeader() {
 	s := l.s
 	leader := s.checkOneLeader(s.procs, 0)
 	l.check, l.avoid = "failover", leader
-	l.work(5)
+	l.workAndClear(5)
 	l.scatter(leader)
 	pusher := l.pushUntilCopied(leader)
 	limit, began := int64(nodeTimeout+takeoverTime), s.now
@@ -212,5 +212,5 @@ func (l *listProbe) restartAll() {
 	s.waitUntil(replyTime, func() bool { return s.alive() > 0 })
 	l.expect(l.readAll()...)
 	s.waitForLinks()
-	l.work(5)
+	l.workAndClear(5)
 }

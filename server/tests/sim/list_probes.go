@@ -29,7 +29,7 @@ func (s *sim) probeLists() {
 	l := &listProbe{listModel: newListModel(s.o.Seed), s: s, check: "one list", conns: map[*proc]*conn{}}
 	loss := s.profile.loss
 	s.profile.loss = 0 // the probes have limits for times
-	l.work(20)
+	l.workAndClear(20)
 	l.restartLeader()
 	l.failOver()
 	l.check, l.avoid = "one list", nil
@@ -108,6 +108,13 @@ func (l *listProbe) work(rounds int) {
 	}
 }
 
+// workAndClear is work before a pause. A queue without elements would not stay a list for that long.
+func (l *listProbe) workAndClear(rounds int) {
+	for l.work(rounds); len(l.mixed) > 0; {
+		l.takeMixed()
+	}
+}
+
 // waitForElement lets a client wait for an element that another one pushes.
 func (l *listProbe) waitForElement(list *modelList) {
 	l.expect(list.delete())
@@ -147,7 +154,10 @@ func (l *listProbe) mixWithJobs() {
 }
 
 func (l *listProbe) takeMixed() {
-	p, command := l.drawNode(), []string{"RPOP ", "GETJOB NOHANG FROM "}[l.rng.IntN(2)]+mixedList
+	p, command := l.drawNode(), "RPOP "+mixedList
+	if hasJoined := l.s.now > p.since+catchUpTime; hasJoined && l.rng.IntN(2) == 0 { // NOHANG does not wait for a leader
+		command = "GETJOB NOHANG FROM " + mixedList
+	}
 	reply := l.ask(p, command)
 	words := wordsIn(reply)
 	at := slices.Index(l.mixed, words[len(words)-1])
@@ -173,13 +183,10 @@ func (l *listProbe) restartLeader() {
 	}
 	successor := s.leaderOf(l.drawNode())
 	l.avoid = nil
-	l.work(10)
+	l.workAndClear(10)
 	l.expect(append(l.readAll(), exchange{"RPUSH idle awake", "1"})...)
 	l.compare(waiting, idle)
 	waiting.hangUp()
-	for len(l.mixed) > 0 {
-		l.takeMixed()
-	}
 	s.waitForLinks()
 	s.checkLeaderStays(successor, "has started again")
 }

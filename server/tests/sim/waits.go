@@ -1,6 +1,9 @@
 package sim
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file checks that a consumer does not wait while another node has a job for it.
 
@@ -28,12 +31,12 @@ func (c *clients) checkWaits() {
 		for _, w := range c.waitsFor(queue) {
 			since[w] = cmp.Or(c.waitsSince[w], s.now)
 			why := cmp.Or(
-				s.faultAmong([]*proc{w.waits, w.has}, anyFault|restarting|leaving|lowMemory, s.now-longestWait),
+				s.faultAmong(s.wayOf(w), anyFault|restarting|leaving|lowMemory, s.now-longestWait),
 				faultNames[misdelivery.index()].when(c.lostRequests[w]),
 			)
 			if waited := s.now - since[w]; s.violates("waits", nil, waited > longestWait, why) {
-				s.fail("waits", nil, "a consumer waits at node %d for a job of %s, and node %d has had one for %d ms",
-					w.waits.num, w.queue, w.has.num, waited)
+				s.fail("waits", nil, "a consumer waits at node %d for a job of %s, and node %d has had one for %d ms; %s",
+					w.waits.num, w.queue, w.has.num, waited, s.describeLeaders())
 			}
 		}
 	}
@@ -57,8 +60,19 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 	}
 	for _, waits := range waiting {
 		for _, has := range having {
-			list = append(list, wait{string(queue), waits, has})
+			w := wait{string(queue), waits, has}
+			if !slices.ContainsFunc(c.s.wayOf(w), func(p *proc) bool { return p.alive && p.node.PauseState(queue) != 0 }) {
+				list = append(list, w)
+			}
 		}
 	}
 	return list
+}
+
+// wayOf returns the nodes through which a job comes to a consumer. For the jobs of a list, the leader is one of them.
+func (s *sim) wayOf(w wait) []*proc {
+	if w.has.node.IsList([]byte(w.queue)) {
+		return []*proc{w.waits, w.has, s.leaderOf(w.has)}
+	}
+	return []*proc{w.waits, w.has}
 }
