@@ -177,6 +177,12 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 	return !s.isTakingOver(q)
 }
 
+// AwaitsCopies reports whether jobs of a queue wait for their copies here.
+func (s *jobTable) AwaitsCopies(name []byte) bool {
+	q := s.lookup(name)
+	return q != nil && q.counts.Jobs[ClassWaiting] > 0
+}
+
 // isTakingOver reports whether this node may be about to queue jobs of a node that is gone.
 func (s *protocol) isTakingOver(q *queue) bool {
 	asked := func(job askedJob) bool { return s.isAt(job.strandedJob, askedAll) && s.slots.get(job.h).queue == q.num }

@@ -13,6 +13,10 @@ import (
 const (
 	offerBatches = 8    // changes whose ids share a message
 	namesBatch   = 1024 // queues whose names do
+
+	// addsWait is how long a node that is asked for a queue waits for ADDJOBs that have begun, in milliseconds. Their producers
+	// expect the leader to have the jobs when they get a reply.
+	addsWait = 250
 )
 
 // answers has the work that the leader waits for.
@@ -26,6 +30,7 @@ type answers struct {
 type task struct {
 	from     uint16 // the leader, which may be this node
 	epoch    uint64
+	askedAt  int64
 	question wire.Gather
 	shard    int
 	pos      int64
@@ -42,7 +47,7 @@ func (n *Node) asks(from uint16) bool {
 
 // answer begins to answer a question. A node that does not follow its sender any more has told it so.
 func (n *Node) answer(from uint16, question *wire.Gather) {
-	t, a := &task{from: from, epoch: n.Epoch(), question: *question}, &n.lead.answers
+	t, a := &task{from: from, epoch: n.Epoch(), askedAt: n.clock.Now(), question: *question}, &n.lead.answers
 	if !n.asks(from) {
 		return
 	}
@@ -132,6 +137,7 @@ func (n *Node) yield(t *task) bool {
 		done := true // also if the log has no space
 		_ = n.apply(n.byQueue(name), forJobs(store.MostGiven), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			done = s.Yield(now, name, t.question.Keep, fx) && !slices.ContainsFunc(fx.Outbox.Mail, func(m store.Mail) bool { return m.Safe })
+			done = done && !(s.AwaitsCopies(name) && now < t.askedAt+addsWait)
 		})
 		if !done {
 			left = append(left, name)

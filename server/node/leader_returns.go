@@ -38,7 +38,9 @@ func (n *Node) GiveBack(id *store.ID, lease int64, turn uint8) {
 }
 
 func (n *Node) giveBack(r *returned) {
-	_ = n.onJob(&r.id, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.GiveBackToLeader(now, &r.id, r.lease, r.turn, fx) })
+	_ = n.onJob(&r.id, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		s.GiveBackToLeader(now, &r.id, r.lease, r.turn, fx)
+	})
 }
 
 // giveBackWaiting returns the jobs that have waited for a leader, if there is one.
