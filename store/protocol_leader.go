@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"slices"
 
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -154,6 +155,8 @@ func (s *jobTable) UnmarkedLists(now int64, n int) (names [][]byte) {
 func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool) {
 	q := s.lookup(name)
 	switch {
+	case planted.Is(planted.NoYield):
+		return true
 	case s.view.Role.leads():
 	case keep:
 		s.setMark(name, &mark{until: now + markLasts})

@@ -194,7 +194,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 // If there is no place for the new id, the old one stays, and the sender repeats the message.
 func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
 	h := from.index.Find(&m.OldID)
-	if h != 0 && to.index.Find(&m.ID) == 0 && from.holdsBody(h) {
+	if h != 0 && to.index.Find(&m.ID) == 0 && from.holdsBody(h) && !planted.Is(planted.DroppedMove) {
 		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(h)
 		if moved.Job.Body = old.Body; old.Attributes != nil {
 			moved.Attributes = renewed(old.Attributes)

@@ -151,6 +151,9 @@ func (e *Election) chooseLeader(f *Facts) (best *Node) {
 
 // stays reports whether leader a stays when it meets leader b.
 func stays(a, b *Node) bool {
+	if planted.Is(planted.Usurper) {
+		return a.Status.Term > b.Status.Term
+	}
 	return cmp.Or(cmp.Compare(b.Status.Followers, a.Status.Followers), cmp.Compare(a.Status.Term, b.Status.Term), bytes.Compare(a.ID[:], b.ID[:])) < 0
 }
 

@@ -71,6 +71,9 @@ const (
 	NoGather             // a follower does not offer its elements
 	RepeatedPush         // a forwarded push whose fate is unknown is sent again
 	EarlyPopAck          // the leader acknowledges a forwarded pop when it sends the reply
+	NoYield              // a follower keeps the jobs that ADDJOB has added to a list
+	Usurper              // of two leaders that meet, the later one stays
+	DroppedMove          // a holder drops the old id of a moved job without storing the new one
 	numBugs
 )
 
@@ -85,7 +88,7 @@ var names = [numBugs]string{
 	"own jobs first",
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",
-	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack",
+	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move",
 }
 
 // String returns the fault in a few words.

@@ -6,8 +6,8 @@
 //	go test ./server/tests/sim -run '^TestSeed$' -v -sim.seed 42 -sim.job 3    # the history of its third job
 //
 // All nodes run in one goroutine. These parts are real: server/node with its timers and its recovery, the store, the
-// messages between nodes, and the log. These are simulated: the clocks, the network, the disks (aof/memfs), the news of
-// dead nodes that gossip would bring, the clients, and the kernel that kills and freezes processes.
+// messages between nodes, the log, and the sessions of list clients. These are simulated: the clocks, the network, the disks
+// (aof/memfs), the news of dead nodes that gossip would bring, the clients, and the kernel that kills and freezes processes.
 //
 // From the seed comes a plan: a list of steps, which are commands of clients and faults. The seed also decides how
 // frequent each kind of fault is, so some seeds have many kills and no partitions, and others the opposite. This is
@@ -37,6 +37,9 @@
 //	tokens.go     the checks of tokens
 //	unique.go     jobs with a key
 //	moves.go      LMOVE
+//	sessions.go   runs real sessions for the clients of lists
+//	list_clients.go  programs that use lists during the faults
+//	leaders.go    the checks that the nodes agree on a leader
 //	dead.go       jobs that fail: NACK, BURY, KICK
 //	purges.go     QPURGE
 //	outcomes.go   WAITJOB
@@ -50,6 +53,9 @@
 //	end.go        the checks after the last fault
 //	probes.go     checks that need an empty cluster
 //	takeover.go   the checks of what becomes of a failed node's jobs
+//	list_model.go the lists of one Redis
+//	list_probes.go   compares the replies of the cluster with it
+//	list_failover.go the same when nodes or the network fail
 //	replaced.go   loses all nodes for good, one after the other
 //	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash

@@ -50,10 +50,14 @@ var proofs = map[string][]proof{
 		{"each run", planted.SharedRun}, {"each run", planted.ResetSchedule}, {"run once", planted.KeylessRun},
 		{"many schedules", planted.StuckSchedules},
 	},
-	"Missed runs":  {{"run has job", planted.EarlyRun}, {"burst", planted.Burst}},
-	"Transactions": {{"transaction", planted.EarlyServe}},
-	"Moves":        {{"old queue", planted.HalfMove}},
-	"Channels":     {{"published", planted.RepeatedPublish}},
+	"Missed runs":     {{"run has job", planted.EarlyRun}, {"burst", planted.Burst}},
+	"Transactions":    {{"transaction", planted.EarlyServe}},
+	"Moves":           {{"old queue", planted.HalfMove}, {"move keeps copies", planted.DroppedMove}},
+	"One list":        {{"one list", planted.NoYield}, {"handover", planted.EagerLeader}},
+	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}, {"element lost", planted.NoGather}},
+	"Two leaders":     {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.NoGather}},
+	"Forwarding":      {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}},
+	"Channels":        {{"published", planted.RepeatedPublish}},
 }
 
 // Each promise of the manual is a list item that begins with its title in bold.

@@ -141,13 +141,15 @@ func (l *listProbe) leaveEarly(list *modelList) {
 
 // mixWithJobs uses one queue with the commands for lists and with those for jobs. Clocks decide its order.
 func (l *listProbe) mixWithJobs() {
-	body := l.newElement()
+	body, options := l.newElement(), " 0"
+	if len(l.s.procs) == 2 { // the only other node may be stopping, and refuse a copy
+		options += " ASYNC"
+	}
 	if l.mixed = append(l.mixed, body); l.rng.IntN(2) == 0 {
 		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed))})
-	} else if reply := l.ask(l.drawNode(), "ADDJOB "+mixedList+" "+body+" 0"); l.s.violates(l.check, nil, isError(reply)) {
+	} else if reply := l.ask(l.drawNode(), "ADDJOB "+mixedList+" "+body+options); l.s.violates(l.check, nil, isError(reply)) {
 		l.s.fail(l.check, nil, "ADDJOB to a list gets %s", reply)
 	}
-	l.expect(exchange{"LLEN " + mixedList, strconv.Itoa(len(l.mixed))})
 	if l.rng.IntN(3) > 0 {
 		l.takeMixed()
 	}
@@ -155,6 +157,7 @@ func (l *listProbe) mixWithJobs() {
 
 func (l *listProbe) takeMixed() {
 	p, command := l.drawNode(), "RPOP "+mixedList
+	l.expect(exchange{"LLEN " + mixedList, strconv.Itoa(len(l.mixed))})
 	if hasJoined := l.s.now > p.since+catchUpTime; hasJoined && l.rng.IntN(2) == 0 { // NOHANG does not wait for a leader
 		command = "GETJOB NOHANG FROM " + mixedList
 	}

@@ -113,7 +113,7 @@ func (p *proc) start() {
 		Bus: &node.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
-			Joins:     s.o.Nodes > 1 || p.num > 0 || p.boot > 1 && len(s.procs) > 1,
+			Joins:     max(s.o.Nodes, len(s.procs)) > 1,
 			Published: p.receivePublished,
 			Address:   func() (string, int, int) { return "", 0, 0 },
 			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },

@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
 // This file checks that a consumer does not wait while another node has a job for it.
 
@@ -44,7 +41,7 @@ func (c *clients) checkWaits() {
 }
 
 // waitsFor returns the pairs of nodes of which one has a waiting consumer of a queue, and the other one has jobs. It leaves
-// out nodes that have paused the queue.
+// out nodes that have paused the queue, and lists that the leader has paused.
 func (c *clients) waitsFor(queue []byte) (list []wait) {
 	var waiting, having []*proc
 	for _, p := range c.s.procs {
@@ -60,19 +57,19 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 	}
 	for _, waits := range waiting {
 		for _, has := range having {
-			w := wait{string(queue), waits, has}
-			if !slices.ContainsFunc(c.s.wayOf(w), func(p *proc) bool { return p.alive && p.node.PauseState(queue) != 0 }) {
-				list = append(list, w)
+			if leader := c.s.leaderOf(has); !has.node.IsList(queue) || !leader.alive || leader.node.PauseState(queue) == 0 {
+				list = append(list, wait{string(queue), waits, has})
 			}
 		}
 	}
 	return list
 }
 
-// wayOf returns the nodes through which a job comes to a consumer. For the jobs of a list, the leader is one of them.
+// wayOf returns the nodes on which it depends whether a job comes to a consumer. That of a list comes through the leader,
+// which may first wait for answers of all others.
 func (s *sim) wayOf(w wait) []*proc {
 	if w.has.node.IsList([]byte(w.queue)) {
-		return []*proc{w.waits, w.has, s.leaderOf(w.has)}
+		return s.procs
 	}
 	return []*proc{w.waits, w.has}
 }
