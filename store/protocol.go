@@ -66,6 +66,7 @@ type protocol struct {
 	catchUp       catchUp
 	expiry        entryExpiry
 	strays        []*queue // queues whose jobs must go to the leader
+	drainedUntil  int64    // until then, a job that this node does not know may be one that it has left to others
 	passAt        int64    // the leader has refused a job, and gets none before this time
 }
 

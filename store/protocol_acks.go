@@ -211,6 +211,9 @@ func (s *protocol) onGotAck(now int64, from uint16, m *wire.GotAck, fx *Effects)
 		s.addHolders(h, SetOf(from), fx)
 	} else {
 		s.noteUnknown(h)
+		if next, moved := s.Successor(&m.ID); moved {
+			fx.Moved = append(fx.Moved, Moved{Old: m.ID, New: next, To: SetOf(from), Missed: true})
+		}
 	}
 	if s.confirm(h, from); s.pending(h).Empty() {
 		s.collect(now, h, fx)
@@ -298,7 +301,7 @@ func (s *protocol) sendAcked(h uint32, to Set, fx *Effects) {
 		return
 	}
 	if note := s.arena.Get(j.body, j.chunk()); len(note) == len(ID{}) {
-		fx.Moved = append(fx.Moved, Moved{j.id, ID(note), to})
+		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: ID(note), To: to})
 		return
 	}
 	s.sendAfterLog(to, &wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil}, fx)

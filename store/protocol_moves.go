@@ -167,14 +167,29 @@ func (s *jobTable) Redirect(id, latest *ID) {
 type Moved struct {
 	Old, New ID
 	To       Set
+
+	// Missed says that the one node in To does not know Old, which is about to be forgotten. If it has an earlier id, that will
+	// seem finished then. So it needs a whole copy first.
+	Missed bool
 }
 
 // TellMoved tells nodes that a job was moved. from has the old id, and to the new one, which must be the latest; see
 // Successor. If the job is finished by now, it tells them only that the old id is acknowledged.
 func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
+	if m.Missed {
+		if to.lives(&m.New) && m.To.In(to.holders(newH)) {
+			to.slots.copies(newH).noteGiven(m.To.At(0))
+			to.sendCopy(now, newH, m.To, fx)
+		}
+		return
+	}
 	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
 		return // the timer of the old id repeats the message
+	}
+	if newH == 0 && now < to.drainedUntil { // it may not be finished, and in two lists is better than in none
+		from.drop(now, h, fx)
+		return
 	}
 	if !to.lives(&m.New) {
 		from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
