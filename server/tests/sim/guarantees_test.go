@@ -54,9 +54,9 @@ var proofs = map[string][]proof{
 	"Transactions":    {{"transaction", planted.EarlyServe}},
 	"Moves":           {{"old queue", planted.HalfMove}, {"move keeps copies", planted.DroppedMove}},
 	"One list":        {{"one list", planted.NoYield}, {"handover", planted.EagerLeader}},
-	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}, {"element lost", planted.NoGather}},
+	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}},
 	"Two leaders":     {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.NoGather}},
-	"Forwarding":      {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}},
+	"Forwarding":      {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}, {"element lost", planted.EarlyPopAck}},
 	"Channels":        {{"published", planted.RepeatedPublish}},
 }
 
