@@ -178,7 +178,7 @@ type Moved struct {
 func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
 	if m.Missed {
-		if to.lives(&m.New) && m.To.In(to.holders(newH)) {
+		if to.lives(&m.New) && !m.New.AtMostOnce() && m.To.In(to.holders(newH)) {
 			to.slots.copies(newH).noteGiven(m.To.At(0))
 			to.sendCopy(now, newH, m.To, fx)
 		}
