@@ -99,31 +99,45 @@ func (s *sim) checkPushedOnce(reply string) {
 	}
 }
 
-// checkElements checks after the last fault that the leader has each confirmed element that no client has received.
+// checkElements checks after the last fault that each confirmed element exists that no client has received, and that only the
+// leader has elements in its queues.
 func (s *sim) checkElements() {
 	leader := s.checkOneLeader(s.procs, 0)
+	exists := map[string]bool{}
+	for _, p := range s.procs {
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+			j := s.clients.byID[v.ID]
+			if v.State == store.Acked || !ofListClient(v) && (j == nil || j.spec == nil || j.spec.Side == 0) {
+				return true
+			}
+			if exists[string(v.Body)] = true; s.violates("at leader", j, v.State == store.Queued && p != leader) {
+				s.failAfterEvent("at leader", j, "node %d leads, but node %d has %v in its list %s", leader.num, p.num, v.ID, v.Queue)
+			}
+			return true
+		})
+	}
 	for number, e := range s.clients.elements {
-		if len(e.holders) == 0 {
-			continue
+		lost := !e.received && !exists[elementBody(number)]
+		if len(e.holders) > 0 && s.violates("element lost", nil, lost, s.mayLose(e).when(lost)) {
+			s.fail("element lost", nil, "%s was pushed after %d ms. No client has received it, and no node has it", elementBody(number), e.pushedAt)
 		}
-		var holders []*proc
-		if !e.received {
-			holders = s.holdersOf(elementBody(number))
-		}
-		missing := !e.received && !slices.Contains(holders, leader)
-		if s.violates("element lost", nil, missing, s.mayLose(e).when(missing && len(holders) == 0)) {
-			s.fail("element lost", nil, "%s was pushed after %d ms, and the leader, node %d, does not have it; %d nodes do",
-				elementBody(number), e.pushedAt, leader.num, len(holders))
-		}
+	}
+	if s.failure != nil {
+		panic(stop{})
 	}
 }
 
-// mayLose returns an excuse if faults may have destroyed all copies that an element had when its push was confirmed.
+func ofListClient(v *store.Job) bool { return v.Queue == inbox || v.Queue == workingList }
+
+// mayLose returns an excuse if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.
 func (s *sim) mayLose(e *element) excuse {
+	const sync = 2
+	intact := func(p *proc) bool { return p.faults.since(dataLoss|unsyncedLoss, e.pushedAt) == "" }
 	keeps := func(p *proc) bool {
-		return p.emptiedAt < e.pushedAt && p.faults.since(dataLoss|unsyncedLoss|leaving, e.pushedAt) == ""
+		return intact(p) && p.emptiedAt < e.pushedAt && p.faults.since(leaving, e.pushedAt) == ""
 	}
-	return copiesLost.when(!slices.ContainsFunc(e.holders, keeps) && s.faultAmong(s.procs, anyFault, e.pushedAt) != "")
+	damaged := slices.DeleteFunc(slices.Clone(s.procs), intact)
+	return copiesLost.when(len(damaged) >= sync || !slices.ContainsFunc(e.holders, keeps) && s.faultAmong(s.procs, anyFault, e.pushedAt) != "")
 }
 
 // removeElements acknowledges the elements at each node, also those of pops whose leases last.
@@ -131,7 +145,7 @@ func (s *sim) removeElements() {
 	for _, p := range s.procs {
 		var ids []store.ID
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			if v.State != store.Acked && (v.Queue == inbox || v.Queue == workingList) {
+			if v.State != store.Acked && ofListClient(v) {
 				ids = append(ids, v.ID)
 			}
 			return true

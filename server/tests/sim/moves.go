@@ -57,7 +57,7 @@ func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
 // node must still have a copy, unless the others have enough.
 func (c *clients) expectKept(p *proc, j *job) (check func()) {
 	hasCopy := func() bool { return slices.ContainsFunc(j.ids(), p.hasLive) }
-	if j.movedAt == 0 || j.orphanAck || j.ackSent || j.settled() || c.s.now+longestFault >= j.expires || !hasCopy() {
+	if j.movedAt == 0 || j.atMostOnce || j.orphanAck || j.ackSent || j.settled() || c.s.now+longestFault >= j.expires || !hasCopy() {
 		return func() {}
 	}
 	return func() {
