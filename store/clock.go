@@ -64,12 +64,13 @@ func (s *jobTable) logTime(ms int64) int64 {
 // jobViewInLogTime is jobView with times of the log's clock.
 func (s *jobTable) jobViewInLogTime(h uint32) *Job {
 	j := s.jobView(h)
-	if s.shift != 0 {
-		j.Created = max(0, j.Created-s.shift*1e6)
-		j.Expires, j.NextQueue = s.logTime(j.Expires), s.logTime(j.NextQueue)
+	if j.NextQueue = s.logTime(j.NextQueue); s.shift != 0 && !s.keepsPosition(s.slots.get(h)) {
+		j.Created, j.Expires = max(0, j.Created-s.shift*1e6), s.logTime(j.Expires)
 	}
 	return j
 }
+
+func (s *jobTable) keepsPosition(j *slot) bool { return s.keepsPositions && j.isElement() }
 
 // toNodeTime converts the times of a job that was read from the log to this node's clock.
 func (s *jobTable) toNodeTime(h uint32) {
@@ -80,8 +81,12 @@ func (s *jobTable) toNodeTime(h uint32) {
 	s.countElement(s.queues[j.queue], j, -1)
 	defer s.countElement(s.queues[j.queue], j, 1)
 	s.reschedule(h, func() {
-		j.ctime = max(0, j.ctime+s.shift*1e6)
-		j.etime = min(max(1, j.etime+s.shift), maxTime-1)
+		if s.keepsPosition(j) {
+			s.newest = max(s.newest, j.added())
+		} else {
+			j.ctime = max(0, j.ctime+s.shift*1e6)
+			j.etime = min(max(1, j.etime+s.shift), maxTime-1)
+		}
 		if j.qtime != 0 {
 			j.qtime = min(max(1, j.qtime+s.shift), maxTime-1)
 		}

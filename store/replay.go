@@ -234,7 +234,7 @@ func (t *Settled) Add(o Settled) {
 // The others are asked before it is queued again.
 func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *Settled) (next int64) {
 	if pos == 0 && trust.Shift != 0 {
-		s.shift = trust.Shift
+		s.shift, s.keepsPositions = trust.Shift, trust.Peers
 		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
 	}
 	next = s.walk(pos, n, func(h uint32) { s.settleJob(now, h, trust, fx, sum) })

@@ -43,7 +43,12 @@ type jobTable struct {
 	liveBytes tally  // bytes of records that are still needed, by segment
 	loading   bool   // from the first Replay to the end of Settle: queued jobs are not in their queue's order yet
 	shift     int64  // ms by which this node's clock is ahead of the log's
-	clock     loggedClock
+
+	// keepsPositions says that shift does not apply to the creation time of an element. That is its position in its list, which
+	// must be the same at all holders.
+	keepsPositions bool
+
+	clock loggedClock
 
 	settings  settings.Table  // what is valid for all nodes
 	rewritten settings.Cursor // how far Rewrite is with it
