@@ -207,7 +207,7 @@ func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
 // mayPass reports whether the leader takes jobs now. For a node that is about to stop, see canServe.
 func (s *protocol) mayPass(now int64) bool {
 	v := s.view
-	return s.follows(v.Leader) && now >= s.passAt && v.Linked.Or(v.Leavers).Has(v.Leader) && !v.Ending
+	return s.follows(v.Leader) && now >= s.passAt && v.Linked.Or(v.Leavers).Has(v.Leader) && !v.Ending && !planted.Is(planted.NoStrays)
 }
 
 func (s *protocol) noteStrays(q *queue) {

@@ -74,6 +74,7 @@ const (
 	NoYield              // a follower keeps the jobs that ADDJOB has added to a list
 	Usurper              // of two leaders that meet, the later one stays
 	DroppedMove          // a holder drops the old id of a moved job without storing the new one
+	NoStrays             // a follower keeps the elements that return to its queues
 	numBugs
 )
 
@@ -88,7 +89,7 @@ var names = [numBugs]string{
 	"own jobs first",
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",
-	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move",
+	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move", "no strays",
 }
 
 // String returns the fault in a few words.

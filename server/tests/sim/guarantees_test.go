@@ -53,9 +53,9 @@ var proofs = map[string][]proof{
 	"Missed runs":     {{"run has job", planted.EarlyRun}, {"burst", planted.Burst}},
 	"Transactions":    {{"transaction", planted.EarlyServe}},
 	"Moves":           {{"old queue", planted.HalfMove}, {"move keeps copies", planted.DroppedMove}},
-	"One list":        {{"one list", planted.NoYield}, {"handover", planted.EagerLeader}},
+	"One list":        {{"one list", planted.NoYield}, {"handover", planted.NoYield}},
 	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}},
-	"Two leaders":     {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.NoGather}},
+	"Two leaders":     {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.TwoLeaders}, {"at leader", planted.NoStrays}},
 	"Forwarding":      {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}, {"element lost", planted.EarlyPopAck}},
 	"Channels":        {{"published", planted.RepeatedPublish}},
 }

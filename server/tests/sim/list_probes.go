@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // This file checks that all nodes answer list commands as one Redis would, also while the leader stops and starts again. It
@@ -143,7 +142,7 @@ func (l *listProbe) leaveEarly(list *modelList) {
 func (l *listProbe) mixWithJobs() {
 	body, options := l.newElement(), " 0"
 	if len(l.s.procs) == 2 { // the only other node may be stopping, and refuse a copy
-		options += " ASYNC"
+		options += " REPLICATE 1"
 	}
 	if l.mixed = append(l.mixed, body); l.rng.IntN(2) == 0 {
 		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed))})
@@ -167,7 +166,8 @@ func (l *listProbe) takeMixed() {
 	if l.s.violates(l.check, nil, at < 0) {
 		l.s.fail(l.check, nil, "node %d answers %s with %s, but the list has %v; %s", p.num, command, reply, l.mixed, l.s.describeLeaders())
 	}
-	if l.mixed = slices.Delete(l.mixed, at, at+1); strings.HasPrefix(command, "GETJOB") {
+	at = max(at, 0) // this check may be switched off
+	if l.mixed = slices.Delete(l.mixed, at, at+1); len(words) == 3 {
 		l.ask(p, "ACKJOB "+words[1])
 	}
 }
