@@ -29,6 +29,8 @@ type expiry struct {
 type expiries struct {
 	lists *btree.BTreeG[*queue] // the next one first; nil until there is one
 	next  int64                 // its time; 0: there is none
+
+	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
 
 func expiresBefore(a, b *queue) bool {
@@ -93,6 +95,8 @@ func (s *protocol) changeExpiry(now int64, q *queue, at int64, fx *Effects) {
 	stamp := max(now, s.lastCtime/1e6, s.newest/1e6) // no job of the list was added later
 	if e := q.list.expiry; e != nil {
 		stamp = max(stamp, e.stamp+1)
+	} else {
+		stamp = max(stamp, s.expiries.dropped+1)
 	}
 	s.storeExpiry(q, at, stamp, fx)
 	s.sendList(now, q, ID{}, s.view.Current, fx)
@@ -116,7 +120,7 @@ func (s *jobTable) dropExpiry(q *queue, fx *Effects) {
 		}
 	}
 	s.noteExpiryRecord(q, 0)
-	q.list.expiry = nil
+	s.expiries.dropped, q.list.expiry = max(s.expiries.dropped, q.list.expiry.stamp), nil
 }
 
 // ExpireLists deletes up to n jobs of lists whose time has come, and reports whether more are due. It spares jobs that were
@@ -141,13 +145,14 @@ func (s *Shard) ExpireLists(now int64, n int, fx *Effects) (more bool) {
 	return false
 }
 
-// sendList tells nodes about a list. element is the id of a job that they must have, or zeros.
+// sendList tells nodes about a list. element is the id of a job that they must have, or zeros. The message waits for the
+// log, so that it does not overtake the news of a job that was moved to the list.
 func (s *protocol) sendList(now int64, q *queue, element ID, to Set, fx *Effects) {
 	m := &wire.List{Queue: []byte(q.name), Tail: uint8(q.list.tail), Sent: uint32(now), Element: element}
 	if e := q.list.expiry; e != nil {
 		m.Expires, m.Stamp = min(e.at, maxTime-1), e.stamp
 	}
-	s.send(to.And(s.view.Current), m, fx)
+	s.sendAfterLog(to.And(s.view.Current), m, fx)
 }
 
 // sendExpiryAfter is called after a job was sent to nodes, which may have had none of its list.

@@ -136,10 +136,12 @@ func (s *jobTable) placeFirst(q *queue, jobs *line.Line, j *slot) {
 
 // learnList is called with each copy that this node takes. If it takes the list over, that must have the same direction
 // and expiry time. The latest job knows best, but a list that has jobs here keeps its direction.
-func (s *jobTable) learnList(q *queue, job *wire.Job, fx *Effects) {
+func (s *jobTable) learnList(q *queue, from uint16, job *wire.Job, fx *Effects) {
 	l, added := &q.list, max(job.Pushed, job.Created/1e6)
-	if e := l.expiry; e != nil && e.at != 0 && !job.Expiring && added > e.stamp && !s.view.Role.decides() {
-		s.storeExpiry(q, 0, added, fx)
+	if e := l.expiry; e != nil && e.at != 0 && !job.Expiring && !s.view.Role.decides() {
+		if added > e.stamp || s.follows(from) { // RENAME brings jobs that are older than the expiry of the list that it replaces
+			s.storeExpiry(q, 0, e.stamp, fx)
+		}
 	}
 	tail := Side(job.Tail)
 	if tail != Left && tail != Right {

@@ -286,7 +286,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 		}
 	}
 	s.insert(h, j, q)
-	s.learnList(q, job, fx)
+	s.learnList(q, from, job, fx)
 	s.noteArrival(&m.ID, fx)
 	if isDead(generationOf(m.Attributes)) && j.retry > 0 {
 		s.markDead(now, h)

@@ -200,6 +200,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	to.addHolders(newH, m.To, fx)
 	to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
 	from.sendAfterLog(m.To, &wire.Moved{ID: m.New, OldID: m.Old, Job: job, Holders: from.holders(h)}, fx)
+	to.sendExpiryAfter(now, newH, m.To, fx)
 	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
 		to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
 	}
