@@ -9,8 +9,8 @@ import "encoding/binary"
 type Version struct {
 	// Change is a number that grows with each change. Only numbers of the same process can be compared.
 	Change uint64
-	// Digest stands for the jobs in the list and its expiry time, and is the same at each node that serves the list. It does
-	// not show changes that were undone.
+	// Digest stands for the jobs in the list, its expiry time and its change count, and is the same at each node that serves
+	// the list. It shows changes that were undone, unless the leader that made them has crashed.
 	Digest uint64
 }
 
@@ -21,6 +21,38 @@ type version struct{ changedAt, digest uint64 }
 type changes struct {
 	last      uint64
 	forgotten uint64 // the latest change of any queue that was dropped
+
+	counts   [changeBuckets]uint64 // of the changes by all leaders so far
+	counting bool                  // the lists are here; gathering them is no change
+}
+
+// changeBuckets is the number of change counts of a shard. Lists share them by their hashes, because a list need not exist
+// to be watched. So after a handover, a change of another list seldom makes an EXEC fail.
+const changeBuckets = 256
+
+func (c *changes) count(hash uint16) {
+	if c.counting {
+		c.counts[hash%changeBuckets]++
+	}
+}
+
+// ChangeCounts returns what the next leader needs for the versions of lists.
+func (s *jobTable) ChangeCounts() (b []byte) {
+	for _, n := range s.changes.counts {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+// MergeChangeCounts takes over the ChangeCounts of another node where they are higher.
+func (s *jobTable) MergeChangeCounts(b []byte) {
+	for i, own := range s.changes.counts {
+		n, size := binary.Uvarint(b)
+		if size <= 0 {
+			return
+		}
+		s.changes.counts[i], b = max(own, n), b[size:]
+	}
 }
 
 func (c *changes) forget(q *queue) { c.forgotten = max(c.forgotten, q.list.version.changedAt) }
@@ -33,6 +65,7 @@ func (c *changes) forgetAll() {
 // noteChange is called when a job enters or leaves its queue.
 func (s *jobTable) noteChange(q *queue, j *slot) {
 	s.changes.last++
+	s.changes.count(j.id.Hash())
 	v := &q.list.version
 	v.changedAt, v.digest = s.changes.last, v.digest^binary.LittleEndian.Uint64(j.id[8:])
 }
@@ -41,16 +74,17 @@ func (s *jobTable) noteChange(q *queue, j *slot) {
 func (s *jobTable) Touch(name []byte) {
 	if s.Len(name) > 0 {
 		s.changes.last++
+		s.changes.count(Hash16(name))
 		s.lookup(name).list.version.changedAt = s.changes.last
 	}
 }
 
 // Version returns the version of a list. Change is that of the shard.
 func (s *jobTable) Version(name []byte) Version {
-	v := Version{Change: s.changes.last}
+	v := Version{Change: s.changes.last, Digest: s.changes.counts[Hash16(name)%changeBuckets] << 32}
 	if s.Len(name) > 0 {
 		l := &s.lookup(name).list
-		if v.Digest = l.version.digest; l.expiresAt() != 0 {
+		if v.Digest ^= l.version.digest; l.expiresAt() != 0 {
 			v.Digest ^= uint64(l.expiry.stamp)
 		}
 	}

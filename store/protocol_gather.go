@@ -26,6 +26,7 @@ func (s *jobTable) isGathered(h uint32) bool {
 // Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
 // returns the position to continue from, -1 at the end, and ids with those to offer. PassStrays must follow the last call.
 func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx *Effects) (int64, []ID) {
+	s.changes.counting = false
 	if !s.HasLists() || !s.follows(s.view.Leader) || planted.Is(planted.NoGather) {
 		return -1, ids
 	}
@@ -152,6 +153,7 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
 func (s *Shard) ServeLists(now int64, n int, fx *Effects) (more bool) {
+	s.changes.counting = true
 	var unserved []*queue
 	for q := s.waited; q != nil; q = q.waitedNext {
 		if q.unserved && q.deliverable() && len(unserved) < n {

@@ -95,6 +95,7 @@ func (n *Node) answerStep() (worked, waits bool) {
 		}
 		done, went := n.taskStep(t, passes, sends)
 		if worked = worked || went; done {
+			n.sendChangeCounts(t)
 			n.sendAnswered(t, n.journal.Load())
 		}
 		return done

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The methods in this file are about a list as a whole: when it expires, and whether it has changed.
@@ -49,14 +50,33 @@ func (n *Node) Version(name []byte) (v Version) {
 	return v
 }
 
-// ChangedSince reports whether a list has changed since it had a version. If that is from another leader, only the contents
-// count.
+// ChangedSince reports whether a list has changed since it had a version. If that is from another leader, the digests
+// decide.
 func (n *Node) ChangedSince(name []byte, v Version) (changed bool) {
 	if now := n.Version(name); now.Source != v.Source {
 		return now.Digest != v.Digest
 	}
 	n.readSettled(n.byQueue(name), func(s *store.Shard) { changed = s.ChangedSince(name, v.Version) })
 	return changed
+}
+
+// sendChangeCounts is called when a question is answered. If the leader gathers all lists, it gets their versions too.
+func (n *Node) sendChangeCounts(t *task) {
+	if t.question.Step != wire.AskAll {
+		return
+	}
+	m := &wire.Gather{Step: wire.Counted}
+	for i := range n.shards {
+		n.shards[i].read(func(s *store.Shard) { m.Names = append(m.Names, s.ChangeCounts()) })
+	}
+	n.sendGather(store.SetOf(t.from), m, nil)
+}
+
+// receiveChangeCounts takes over the change counts of a follower, which may have been the leader.
+func (n *Node) receiveChangeCounts(counts [][]byte) {
+	for i := range min(len(counts), len(n.shards)) {
+		n.applyUnlogged(&n.shards[i], func(s *store.Shard, _ int64, _ *store.Effects) { s.MergeChangeCounts(counts[i]) })
+	}
 }
 
 // Touch counts as a change of a list, if it has jobs.

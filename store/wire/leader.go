@@ -81,6 +81,7 @@ const (
 	Offer                     // this node holds the elements in IDs, and leaves them to the leader
 	Named                     // the queues in Names have jobs here
 	Answered
+	Counted // Names has the change counts of each shard, for WATCH
 	steps
 )
 
