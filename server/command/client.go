@@ -207,6 +207,23 @@ func clientUnblock(s *session.Session, rest [][]byte) {
 	ends := c != nil && (u.Every() || c.UserName() == u.Name) && c.Blocked.Load() && c.Unblock.CompareAndSwap(0, how)
 	if replyBool(s, ends); ends {
 		c.Wake()
+		awaitUnblocked(s, c)
+	}
+}
+
+// unblockWait is how long CLIENT UNBLOCK waits for the leader at most.
+const unblockWait = time.Second
+
+// awaitUnblocked waits until the leader has ended the wait of a client. Otherwise a push after CLIENT UNBLOCK could still
+// serve that client.
+func awaitUnblocked(s *session.Session, c *broker.Client) {
+	if s.Node.Unled() || s.Node.Leads() {
+		return
+	}
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(unblockWait); c.Blocked.Load() && c.Unblock.Load() != 0 && time.Now().Before(end); {
+		<-tick.C
 	}
 }
 
