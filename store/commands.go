@@ -167,9 +167,9 @@ func (s *Shard) Serve(now int64, name []byte, fx *Effects) {
 }
 
 // Unblock takes a ticket out of its line, if it still stands there.
-func (s *Shard) Unblock(t *Ticket) {
+func (s *Shard) Unblock(t *Ticket, fx *Effects) {
 	if t.queue != nil {
-		s.leave(t.queue, t)
+		s.endWait(t.queue, t, fx)
 	}
 }
 

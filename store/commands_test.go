@@ -223,7 +223,7 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 		require.NoError(t, err)
 		ws, ts = append(ws, w), append(ts, tk)
 	}
-	r.s.Unblock(ts[1])
+	r.s.Unblock(ts[1], &r.fx)
 	ws[2].Claim() // this waiter has left, but its ticket is still in the line
 	for i, want := range []int{0, 3, 4} {
 		r.add(r.spec("q", fmt.Sprint(i)))
@@ -231,7 +231,7 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 	}
 	require.Empty(t, ws[1].body)
 	require.Empty(t, ws[2].body)
-	r.s.Unblock(ts[0])
+	r.s.Unblock(ts[0], &r.fx)
 	r.add(r.spec("q", "left"))
 	require.Equal(t, []string{"left"}, r.fetch("q", 9))
 	w := &testWaiter{}

@@ -103,6 +103,17 @@ func (s *jobTable) leave(q *queue, t *Ticket) {
 	q.waitedNext, q.waitedPrev = nil, nil
 }
 
+// endWait is leave for a consumer that is served or gives up. The request of a list ends with its last waiter. Otherwise
+// the next leader would hand an element over for nobody, and list commands would miss it until it is back.
+func (s *protocol) endWait(q *queue, t *Ticket, fx *Effects) {
+	if s.leave(q, t); q.imports == nil || q.waiters.len > 0 || s.view.Role == Unled {
+		return
+	}
+	if s.isList(q) || t.how.Side != 0 || t.how.Move != nil {
+		s.cancelRequest(q, fx)
+	}
+}
+
 // serveWaiters delivers jobs of a queue to its waiting consumers, and then to other nodes that asked for some. After
 // each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served.
 func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
@@ -119,7 +130,7 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 			q.unserved, fx.Movers = true, append(fx.Movers, t)
 			return
 		}
-		s.leave(q, t)
+		s.endWait(q, t, fx)
 		if t.waiter.Claim() || planted.Is(planted.DoubleHandOff) {
 			s.deliver(now, q, t.how, t.waiter, fx)
 		}

@@ -91,7 +91,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effects) {
 	m := t.how.Move
 	if q := t.queue; q != nil && q.waiters.first == t && q.deliverable() {
-		from.leave(q, t)
+		from.endWait(q, t, fx)
 		if t.waiter.Claim() {
 			if m.Err = refused; refused == nil {
 				_, m.Err = MoveJob(now, from, to, m, t.waiter.Deliver, fx)

@@ -57,7 +57,7 @@ func (n *Node) Block(queues [][]byte, how store.Taking, w Waiter) (*Ticket, erro
 func (n *Node) Unblock(tk *Ticket) {
 	for _, t := range tk.tickets {
 		n.applyUnlogged(t.sh,
-			func(s *store.Shard, _ int64, _ *store.Effects) { s.Unblock(t.ticket) })
+			func(s *store.Shard, _ int64, fx *store.Effects) { s.Unblock(t.ticket, fx) })
 	}
 	tk.tickets = nil
 }
