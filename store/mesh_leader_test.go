@@ -1,0 +1,56 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// lead makes one of two nodes the leader.
+func (m *mesh) lead(leader int) {
+	for i, n := range m.nodes {
+		v := *n.s.view
+		if v.Role, v.Current = Leader, v.Linked; i != leader {
+			v.Role, v.Leader = Follower, v.Linked.At(0)
+		}
+		n.s.SetView(&v)
+	}
+}
+
+// A pop that has waited at one leader takes no element away from the next one.
+func TestRequestOfAListEndsWithItsWaiter(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	former, next := m.nodes[0], m.nodes[1]
+	var ticket *Ticket
+	former.apply(func(s *Shard) {
+		var err error
+		ticket, err = s.Block(m.now, listName, Taking{Side: Left}, &testWaiter{}, &former.fx)
+		require.NoError(t, err)
+	})
+	m.pass(5)
+	require.Len(t, next.s.demand, 1)
+	former.apply(func(s *Shard) { s.Unblock(ticket, &former.fx) })
+	m.pass(5)
+	m.lead(1)
+	next.push("q")
+	require.Equal(t, 1, next.s.Len(listName))
+}
+
+// RENAME puts elements into a list that are older than the expiry time of its earlier life.
+func TestOldElementEndsAnExpiryAtAFollower(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	leader, follower := m.nodes[0], m.nodes[1]
+	leader.push("q")
+	leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+60_000, &leader.fx) })
+	m.pass(5)
+	q := follower.s.lookup(listName)
+	require.NotZero(t, q.list.expiresAt())
+	follower.apply(func(s *Shard) { s.learnList(q, s.view.Leader, &wire.Job{Pushed: m.now - 1000}, &follower.fx) })
+	require.Zero(t, q.list.expiresAt())
+}
