@@ -1,187 +1,206 @@
 package linear
 
 import (
+	"cmp"
 	"maps"
+	"reflect"
 	"slices"
-	"strconv"
-	"strings"
+
+	"github.com/anishathalye/porcupine"
 )
 
-// lists is the state of the model. A list is never changed in place, so a shallow copy is a snapshot.
-type lists map[string][]string
-
-func (l lists) equal(other lists) bool { return maps.EqualFunc(l, other, slices.Equal) }
-
-func (l lists) set(name string, elements []string) {
-	if l[name] = elements; len(elements) == 0 {
-		delete(l, name)
-	}
+// model is one Redis. The input of a step is a call, and the output is its reply.
+var model = porcupine.Model{
+	Init:  func() any { return state{dbs: [databases]database{newDatabase(), newDatabase()}} },
+	Equal: func(a, b any) bool { return a.(state).equal(b.(state)) },
+	Step: func(before, input, output any) (bool, any) {
+		s, in := before.(state), input.(call)
+		if s.clients[in.client].calls != in.number { // the calls of a pipeline overlap in time, but have an order
+			return false, nil
+		}
+		s.clients[in.client].calls++
+		for i, db := range s.dbs {
+			s.dbs[i] = database{maps.Clone(db.lists), maps.Clone(db.expires)}
+		}
+		ok := s.step(in, output)
+		return ok, s
+	},
 }
 
-func (l lists) push(name string, left bool, elements ...string) {
-	for _, e := range elements {
-		if left {
-			l[name] = slices.Concat([]string{e}, l[name])
-		} else {
-			l[name] = slices.Concat(l[name], []string{e})
+const databases = 2
+
+type state struct {
+	dbs     [databases]database
+	clients [clients]client
+}
+
+type database struct {
+	lists   lists
+	expires map[string]int // in Unix seconds
+}
+
+func newDatabase() database { return database{lists{}, map[string]int{}} }
+
+type client struct {
+	calls   int
+	watched uint8 // see bit
+	dirty   bool  // a watched list has changed
+}
+
+// bit stands for a list in client.watched.
+func bit(db int, name string) uint8 { return 1 << (db*len(names) + slices.Index(names, name)) }
+
+func (s state) equal(other state) bool {
+	same := func(a, b database) bool { return a.lists.equal(b.lists) && maps.Equal(a.expires, b.expires) }
+	return s.clients == other.clients && slices.EqualFunc(s.dbs[:], other.dbs[:], same)
+}
+
+// step executes a call, and reports whether it has this reply.
+func (s *state) step(in call, reply any) bool {
+	if !in.multi {
+		c := servedFrom(in.commands[0], reply)
+		return sameReply(c, s.execute(in, c), reply)
+	}
+	dirty := s.clients[in.client].dirty
+	s.execute(in, []string{"UNWATCH"})
+	if dirty {
+		return reply == nil
+	}
+	replies, _ := reply.([]any)
+	return slices.EqualFunc(in.commands, replies, func(c []string, reply any) bool { return sameReply(c, s.execute(in, c), reply) })
+}
+
+func sameReply(c []string, want, got any) bool {
+	if keys, ok := got.([]any); ok && c[0] == "KEYS" { // in any order
+		missing := func(name any) bool { return !slices.Contains(keys, name) }
+		return len(keys) == len(want.([]any)) && !slices.ContainsFunc(want.([]any), missing)
+	}
+	return reflect.DeepEqual(want, got)
+}
+
+// servedFrom returns a blocking pop that names only the list which has served it. If an EXEC fills several of its lists,
+// Redis serves it from the one that was filled first, not from the one that it has named first.
+func servedFrom(c []string, reply any) []string {
+	named, ok := reply.([]any)
+	if !ok || c[0][0] != 'B' {
+		return c
+	}
+	c = slices.Clone(c)
+	for i, word := range c {
+		if slices.Contains(names, word) {
+			c[i] = named[0].(string)
 		}
 	}
+	return c
 }
 
-func (l lists) pop(name string, left bool, count int) (taken []any) {
-	for ; count > 0 && len(l[name]) > 0; count-- {
-		all := l[name]
-		if left {
-			taken = append(taken, all[0])
-			l.set(name, all[1:])
-		} else {
-			taken = append(taken, all[len(all)-1])
-			l.set(name, all[:len(all)-1])
+// execute executes a command of a call, and returns its reply.
+func (s *state) execute(in call, c []string) any {
+	switch self := &s.clients[in.client]; c[0] {
+	case "WATCH":
+		self.watched |= bit(in.db, c[1]) | bit(in.db, c[2])
+	case "UNWATCH":
+		self.watched, self.dirty = 0, false
+	case "FLUSHDB":
+		s.flush(in.db)
+	case "FLUSHALL":
+		for db := range databases {
+			s.flush(db)
 		}
-	}
-	return taken
-}
-
-// between returns the elements from one position to another.
-func (l lists) between(name, start, stop string) []string {
-	all, first, last := l[name], number(start), number(stop)
-	if first < 0 {
-		first = max(0, first+len(all))
-	}
-	if last < 0 {
-		last += len(all)
-	}
-	if last = min(last, len(all)-1); first > last {
-		return nil
-	}
-	return all[first : last+1]
-}
-
-func (l lists) move(from, to string, fromLeft, toLeft bool) any {
-	taken := l.pop(from, fromLeft, 1)
-	if taken == nil {
-		return nil
-	}
-	l.push(to, toLeft, taken[0].(string))
-	return taken[0]
-}
-
-// popFirst takes elements of the first list that has some.
-func (l lists) popFirst(names []string, left bool, count int) (name string, taken []any) {
-	for _, name := range names {
-		if taken = l.pop(name, left, count); taken != nil {
-			return name, taken
-		}
-	}
-	return "", nil
-}
-
-func (l lists) remove(name string, count int, element string) (removed int64) {
-	all := slices.Clone(l[name])
-	if count < 0 {
-		slices.Reverse(all)
-	}
-	all = slices.DeleteFunc(all, func(e string) bool {
-		if e != element || count != 0 && removed == int64(max(count, -count)) {
-			return false
-		}
-		removed++
-		return true
-	})
-	if count < 0 {
-		slices.Reverse(all)
-	}
-	l.set(name, all)
-	return removed
-}
-
-func number(word string) int {
-	n, _ := strconv.Atoi(word)
-	return n
-}
-
-func array(elements []string) []any {
-	out := []any{}
-	for _, e := range elements {
-		out = append(out, e)
-	}
-	return out
-}
-
-// execute executes a command in one of the forms that workload makes, and returns its reply.
-func (l lists) execute(c []string) any {
-	name, left := c[0], strings.HasPrefix(strings.TrimPrefix(c[0], "B"), "L")
-	switch name {
-	case "LPUSH", "RPUSH", "LPUSHX", "RPUSHX":
-		if !strings.HasSuffix(name, "X") || len(l[c[1]]) > 0 {
-			l.push(c[1], left, c[2:]...)
-		}
-		return int64(len(l[c[1]]))
-	case "LPOP", "RPOP":
-		if len(l[c[1]]) == 0 {
-			return nil
-		} else if len(c) == 2 {
-			return l.pop(c[1], left, 1)[0]
-		}
-		return l.pop(c[1], left, number(c[2]))
-	case "BLPOP", "BRPOP":
-		if from, taken := l.popFirst(c[1:len(c)-1], left, 1); taken != nil {
-			return []any{from, taken[0]}
-		}
-	case "LMPOP", "BLMPOP":
-		c = c[len(c)-5:] // list list side COUNT n
-		if from, taken := l.popFirst(c[:2], c[2] == "LEFT", number(c[4])); taken != nil {
-			return []any{from, taken}
-		}
-	case "LMOVE", "BLMOVE":
-		return l.move(c[1], c[2], c[3] == "LEFT", c[4] == "LEFT")
-	case "RPOPLPUSH", "BRPOPLPUSH":
-		return l.move(c[1], c[2], false, true)
-	case "LREM":
-		return l.remove(c[1], number(c[2]), c[3])
-	case "LTRIM":
-		l.set(c[1], l.between(c[1], c[2], c[3]))
-		return "OK"
-	case "DEL", "UNLINK":
-		existed := l.read([]string{"EXISTS", c[1], c[2]})
-		l.set(c[1], nil)
-		l.set(c[2], nil)
-		return existed
 	default:
-		return l.read(c)
+		reply, touched := s.dbs[in.db].execute(c)
+		s.touch(in.db, touched)
+		return reply
 	}
-	return nil
+	return "OK"
 }
 
-// read is execute for the commands that change nothing.
-func (l lists) read(c []string) any {
-	switch c[0] {
-	case "LLEN":
-		return int64(len(l[c[1]]))
-	case "LRANGE":
-		return array(l.between(c[1], c[2], c[3]))
-	case "LINDEX":
-		if found := l.between(c[1], c[2], c[2]); len(found) > 0 {
-			return found[0]
+func (s *state) flush(db int) {
+	s.touch(db, slices.Collect(maps.Keys(s.dbs[db].lists)))
+	s.dbs[db] = newDatabase()
+}
+
+// touch makes the next EXEC fail for the clients that watch one of these lists.
+func (s *state) touch(db int, names []string) {
+	for _, name := range names {
+		for i, c := range s.clients {
+			s.clients[i].dirty = c.dirty || c.watched&bit(db, name) != 0
 		}
-	case "LPOS": // RANK -1 COUNT 0
-		found := []any{}
-		for at, e := range slices.Backward(l[c[1]]) {
-			if e == c[2] {
-				found = append(found, int64(at))
-			}
-		}
-		return found
-	case "EXISTS":
-		return int64(min(1, len(l[c[1]])) + min(1, len(l[c[2]])))
-	case "TYPE":
-		return []string{"none", "list"}[min(1, len(l[c[1]]))]
-	case "DBSIZE":
-		return int64(len(l))
-	case "KEYS":
-		return array(slices.Sorted(maps.Keys(l)))
-	case "ECHO":
-		return c[1]
 	}
-	return nil
+}
+
+// execute returns the reply to a command, and the lists that it has changed in the sense of WATCH.
+func (db database) execute(c []string) (reply any, touched []string) {
+	switch c[0] {
+	case "RENAME", "RENAMENX":
+		return db.rename(c[1], c[2], c[0] == "RENAMENX")
+	case "EXPIREAT":
+		return db.expire(c[1], number(c[2]), c[len(c)-1])
+	case "PERSIST":
+		if db.expires[c[1]] == 0 {
+			return int64(0), nil
+		}
+		delete(db.expires, c[1])
+		return int64(1), c[1:]
+	case "EXPIRETIME":
+		if db.lists[c[1]] == nil {
+			return int64(-2), nil
+		}
+		return int64(cmp.Or(db.expires[c[1]], -1)), nil
+	}
+	before := maps.Clone(db.lists)
+	reply = db.lists.execute(c)
+	for _, name := range names {
+		if !slices.Equal(before[name], db.lists[name]) || rewrites(c, reply) && name == c[1] && before[name] != nil {
+			touched = append(touched, name)
+		}
+		if db.lists[name] == nil {
+			delete(db.expires, name)
+		}
+	}
+	return reply, touched
+}
+
+// rewrites reports whether a command counts as a change of its first list even if that has the same elements afterwards.
+func rewrites(c []string, reply any) bool {
+	_, succeeded := reply.(string)
+	return succeeded && slices.Contains([]string{"LTRIM", "LSET", "LMOVE", "BLMOVE"}, c[0])
+}
+
+func (db database) rename(from, to string, onlyNew bool) (reply any, touched []string) {
+	switch {
+	case db.lists[from] == nil:
+		return errNoKey, nil
+	case onlyNew && db.lists[to] != nil:
+		return int64(0), nil
+	case from == to:
+		return "OK", nil
+	}
+	elements, at := db.lists[from], db.expires[from]
+	db.remove(from)
+	db.remove(to)
+	if db.lists[to] = elements; at != 0 {
+		db.expires[to] = at
+	}
+	if onlyNew {
+		return int64(1), []string{from, to}
+	}
+	return "OK", []string{from, to}
+}
+
+func (db database) expire(name string, at int, condition string) (reply any, touched []string) {
+	old, expires := db.expires[name]
+	refused := map[string]bool{"NX": expires, "XX": !expires, "GT": !expires || at <= old, "LT": expires && at >= old}
+	if db.lists[name] == nil || refused[condition] {
+		return int64(0), nil
+	}
+	if db.expires[name] = at; at == 1 {
+		db.remove(name)
+	}
+	return int64(1), []string{name}
+}
+
+func (db database) remove(name string) {
+	delete(db.lists, name)
+	delete(db.expires, name)
 }
