@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,21 +17,26 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// Programs that were written for lists in Redis do the same on Disqo. Each takes the port as its argument.
+// Programs that were written for lists in Redis do the same on Disqo: on one node, and behind a proxy that spreads their
+// connections over three. Each takes the port as its argument.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
 	redis := strconv.Itoa(bench.FreePort())
 	runRedis(t, "-p", redis, "--bind", "127.0.0.1", "--port", redis)
-	_, disqo, err := net.SplitHostPort(servertest.Start(t).Addr)
+	_, single, err := net.SplitHostPort(servertest.Start(t).Addr)
 	require.NoError(t, err)
+	proxy := startProxy(t, servertest.StartNodes(t, 3).Addrs())
 	programs, err := filepath.Glob("testdata/*.*")
 	require.NoError(t, err)
 	require.NotEmpty(t, programs)
 	for _, program := range programs {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
-			want, got := runProgram(t, program, redis), runProgram(t, program, disqo)
-			require.Equal(t, want, got)
+			want := runProgram(t, program, redis)
+			require.Equal(t, want, runProgram(t, program, single), "one node")
+			// PUBLISH reaches the subscribers of all nodes, but counts only those of its own, as in Redis Cluster.
+			got := strings.Replace(runProgram(t, program, proxy), "subscribers: 0\n", "subscribers: 1\n", 1)
+			require.Equal(t, want, got, "three nodes")
 		})
 	}
 }

@@ -1,0 +1,11 @@
+//go:build integration
+
+package redis
+
+import (
+	"testing"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+func TestMain(m *testing.M) { servertest.Main(m) }
