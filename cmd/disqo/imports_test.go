@@ -73,7 +73,7 @@ var rules = map[string]rule{
 	// Only node changes jobs. stats and schedule import store for its types, and never get a *store.Shard.
 	"server/stats":           {ours: []string{"server/rendezvous", "replication", "store"}},
 	"server/schedule":        {ours: []string{"server/cron", "store", "store/planted", "cluster/admission"}, others: []string{btree}, tests: []string{"store/jobid"}},
-	"server/node":            {ours: []string{"server/election", "server/forward", "server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
+	"server/node":            {ours: []string{"server/election", "server/forward", "server/glob", "server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},

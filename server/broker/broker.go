@@ -135,6 +135,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	b.PubSub.OnChange = b.subscribersChanged
 	b.Node.SetReclaim(cfg.AutoAOFRewritePercentage, cfg.AutoAOFRewriteMinSize)
 	b.loading.Store(cfg.AppendOnly || cfg.AOFEnqueueJobsOnce)
 	b.Node.SetRepair(time.Duration(cfg.ReplaceLostAfter)*time.Second, cfg.ReplaceRate)

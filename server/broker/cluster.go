@@ -93,15 +93,16 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 // bus returns the functions that the node uses to reach other nodes. The node uses them only after OpenBus.
 func (b *Broker) bus(cfg *config.Config) *node.Bus {
 	return &node.Bus{
-		Name:      cfg.ClusterName,
-		Zone:      cfg.Zone,
-		Joins:     len(cfg.Join)+len(b.Identity.Peers()) > 0,
-		Dial:      b.dialPeer,
-		Heard:     func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
-		Published: func(channel, message []byte) { b.publishHere(channel, message) },
-		Address:   b.busAddress,
-		Timeout:   b.nodeTimeout,
-		Log:       b.Log,
+		Name:             cfg.ClusterName,
+		Zone:             cfg.Zone,
+		Joins:            len(cfg.Join)+len(b.Identity.Peers()) > 0,
+		Dial:             b.dialPeer,
+		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
+		Published:        func(channel, message []byte) { b.publishHere(channel, message) },
+		EachSubscription: b.eachSubscription,
+		Address:          b.busAddress,
+		Timeout:          b.nodeTimeout,
+		Log:              b.Log,
 	}
 }
 

@@ -95,11 +95,30 @@ func withQueue(queue string) pubsub.Audience {
 	return func(_ pubsub.Kind, r pubsub.Rights) bool { return r.Queues(queues) }
 }
 
-// Publish sends a message to the subscribers of a channel at all nodes. It returns how many of this node get it.
+// Publish sends a message to the subscribers of a channel at all nodes. It returns how many get it.
 func (b *Broker) Publish(channel, message []byte) (receivers int) {
 	receivers = b.publishHere(channel, message)
 	b.Node.Publish(channel, message)
-	return receivers
+	return receivers + b.Node.SubscribersElsewhere(channel)
+}
+
+// CountsElsewhere reports whether a PUBLISH at another node may count the subscribers of a name.
+func CountsElsewhere(kind pubsub.Kind, name string) bool {
+	return kind == pubsub.Pattern || kind == pubsub.Channel && !OwnsChannel([]byte(name))
+}
+
+// subscribersChanged implements pubsub.Hub.OnChange.
+func (b *Broker) subscribersChanged(kind pubsub.Kind, name string, clients int) {
+	if CountsElsewhere(kind, name) {
+		b.Node.TellSubscribers(kind == pubsub.Pattern, name, clients)
+	}
+}
+
+// eachSubscription implements node.Bus.EachSubscription.
+func (b *Broker) eachSubscription(begin func(), yield func(pattern bool, name string, clients int) bool) {
+	b.PubSub.Each(begin, func(kind pubsub.Kind, name string, clients int) bool {
+		return !CountsElsewhere(kind, name) || yield(kind == pubsub.Pattern, name, clients)
+	})
 }
 
 // publishHere sends a message to the subscribers of this node, and returns how many get it.

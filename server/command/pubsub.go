@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// PUBLISH channel message. The reply counts the subscribers of this node only, as in Redis Cluster.
+// PUBLISH channel message.
 func publish(s *session.Session, args [][]byte) {
 	channel, message := args[1], args[2]
 	switch size := len(channel) + len(message); {

@@ -46,6 +46,7 @@
 //	leader_answers.go   a follower answers
 //	health.go           what the owner needs to find out and to act if the node cannot work
 //	publish.go          pass published messages on to the other nodes
+//	publish_counts.go   how many subscribers they have
 //	publish_confirm.go  check dead-letter notices of nodes that let clients forge them
 //	lookup.go           ask the other nodes which queue has a job
 //	lookup_by_hash.go   the same for nodes that do not know LOOKUP

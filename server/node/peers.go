@@ -30,6 +30,9 @@ type Bus struct {
 	Heard func(id, host string, port, busPort int)
 	// Published is called with each message that a peer has published. The bytes are valid during the call. It may be nil.
 	Published func(channel, message []byte)
+	// EachSubscription calls begin, and then yield with each channel and pattern of this node's clients, until that returns
+	// false. It may be nil.
+	EachSubscription func(begin func(), yield func(pattern bool, name string, clients int) bool)
 	// Address returns the address of this node for its peers.
 	Address func() (host string, port, busPort int)
 	// Timeout returns how long a peer may be silent before it is suspected to be dead.
@@ -97,6 +100,7 @@ type peers struct {
 
 	publishing  sync.Mutex   // held by Publish
 	unpublished atomic.Int64 // see Unpublished
+	audiences   audiences
 }
 
 // member is a peer with what this node knows about it.

@@ -79,6 +79,8 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.stats.Receive(from, payload)
 	case wire.KindPublish:
 		err = n.receivePublished(from, peer.number, payload)
+	case wire.KindSubscribers:
+		err = n.receiveCount(from, payload)
 	case wire.KindForward:
 		err = n.lead.streams.Receive(peer.number, payload)
 	case wire.KindLead:

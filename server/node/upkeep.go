@@ -50,6 +50,7 @@ func (n *Node) upkeep() {
 	n.updateView()
 	n.takeOver()
 	n.keepLists()
+	n.keepAudiences()
 	if n.peers.resumeNeeded.Swap(false) {
 		n.relink()
 		n.resumeCopies()

@@ -79,6 +79,9 @@ func (s *Subscriber) Total() int {
 // Hub has all subscriptions of a node. The zero value is ready to use. Its methods may be called from any goroutine.
 // All subscribers get messages in the same order.
 type Hub struct {
+	// OnChange is called under the lock when the number of subscribers of a name has changed. It may be nil.
+	OnChange func(kind Kind, name string, clients int)
+
 	mu          sync.Mutex
 	subscribers [kinds]map[string]map[*Subscriber]struct{} // by the name of the channel or pattern; no empty maps
 	matchers    map[string]matcher                         // for each pattern among the subscribers
@@ -130,7 +133,28 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string) error {
 		}
 	}
 	h.subscribers[kind][name][s] = struct{}{}
+	h.changed(kind, name)
 	return nil
+}
+
+func (h *Hub) changed(kind Kind, name string) {
+	if h.OnChange != nil {
+		h.OnChange(kind, name, len(h.subscribers[kind][name]))
+	}
+}
+
+// Each calls begin, and then yield with each name that has subscribers, until that returns false. Nothing changes meanwhile.
+func (h *Hub) Each(begin func(), yield func(kind Kind, name string, clients int) bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	begin()
+	for kind, names := range h.subscribers {
+		for name, clients := range names {
+			if !yield(Kind(kind), name, len(clients)) {
+				return
+			}
+		}
+	}
 }
 
 // Unsubscribe removes a subscription, if the client has it. When it returns, push was called for the last message.
@@ -159,6 +183,7 @@ func (h *Hub) remove(s *Subscriber, kind Kind, name string) {
 			delete(h.matchers, name)
 		}
 	}
+	h.changed(kind, name)
 }
 
 // Leave removes all subscriptions of a client.

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
@@ -35,6 +36,14 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 		s.confirm(command, name)
 	}
 	s.mayGetPushes(from)
+	s.awaitPeers(kind, names)
+}
+
+// awaitPeers delays the reply until a PUBLISH at another node counts the present subscribers of these names.
+func (s *Session) awaitPeers(kind pubsub.Kind, names [][]byte) {
+	if slices.ContainsFunc(names, func(name []byte) bool { return broker.CountsElsewhere(kind, string(name)) }) {
+		s.Node.AwaitSubscribers()
+	}
 }
 
 // presentRights returns the rights that the client has now. It is safe for concurrent use.
@@ -101,6 +110,7 @@ func (s *Session) Unsubscribe(command string, kind pubsub.Kind, names [][]byte) 
 	if len(names) == 0 {
 		s.confirm(command, nil)
 	}
+	s.awaitPeers(kind, names)
 }
 
 // confirm writes the reply for one name; nil is null. As in Redis, CLIENT REPLY does not suppress it.

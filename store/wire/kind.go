@@ -47,6 +47,7 @@ const (
 	KindForward // package server/forward encodes it
 	KindList
 	KindGiveBack
+	KindSubscribers // package server/node encodes it
 	endOfKinds
 )
 
@@ -100,6 +101,7 @@ var kinds = [endOfKinds]struct {
 	KindForward:     {"FORWARD", 0},
 	KindList:        {"LIST", partTime | partName | partOtherID},
 	KindGiveBack:    {"GIVEBACK", partTime},
+	KindSubscribers: {"SUBSCRIBERS", 0},
 }
 
 // Known reports whether this version knows the kind.

@@ -34,18 +34,20 @@ func TestMessagesReachAllNodes(t *testing.T) {
 	var subscribers []*servertest.Client
 	for _, n := range s.nodes[:2] {
 		subscribers = append(subscribers, subscribe(t, n, "news"))
+		subscribe(t, n, "probe")
 	}
 	publish := func(round string) {
 		t.Helper()
 		const n = 500
-		for from, receivers := range []string{":1\r\n", ":1\r\n", ":0\r\n"} { // only the subscribers of the node are counted
+		for from := range s.c {
+			s.eventually("the node knows the subscribers", func() bool { return s.c[from].Do("PUBLISH", "probe", "") == ":2\r\n" })
 			var b strings.Builder
 			for i := range n {
 				b.Write(servertest.Command("PUBLISH", "news", fmt.Sprint(round, from, " ", i)))
 			}
 			s.c[from].Send(b.String())
 			for range n {
-				require.Equal(t, receivers, s.c[from].Raw())
+				require.Equal(t, ":2\r\n", s.c[from].Raw())
 			}
 			for _, c := range subscribers {
 				for i := range n {
@@ -57,6 +59,27 @@ func TestMessagesReachAllNodes(t *testing.T) {
 	publish("before")
 	restart()
 	publish("after")
+}
+
+func TestPublishCountsTheSubscribersOfAllNodes(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	counts := func(want string) {
+		t.Helper()
+		for _, c := range s.c {
+			s.eventually("PUBLISH says "+want, func() bool { return c.Do("PUBLISH", "news", "") == want+"\r\n" })
+		}
+	}
+	a, b, patterns := subscribe(t, s.nodes[0], "news"), subscribe(t, s.nodes[0], "news"), s.nodes[1].Dial(t)
+	patterns.Do("PSUBSCRIBE", "n*", "ne?s", "old*")
+	counts(":4")
+	a.Send("UNSUBSCRIBE\r\n")
+	counts(":3")
+	require.NoError(t, b.Conn.Close())
+	counts(":2")
+	s.nodes[1].Stop(t)
+	s.c = []*servertest.Client{s.c[0], s.c[2]}
+	counts(":0")
 }
 
 // A RESP3 client gets messages while its ADDJOB waits for copies. They do not damage the reply to EXEC.

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -34,9 +33,7 @@ func TestPrograms(t *testing.T) {
 			t.Parallel()
 			want := runProgram(t, program, redis)
 			require.Equal(t, want, runProgram(t, program, single), "one node")
-			// PUBLISH reaches the subscribers of all nodes, but counts only those of its own, as in Redis Cluster.
-			got := strings.Replace(runProgram(t, program, proxy), "subscribers: 0\n", "subscribers: 1\n", 1)
-			require.Equal(t, want, got, "three nodes")
+			require.Equal(t, want, runProgram(t, program, proxy), "three nodes")
 		})
 	}
 }
