@@ -23,6 +23,9 @@ const (
 const (
 	drainQuiet = 50 * time.Millisecond
 	drainMax   = 500 * time.Millisecond
+
+	// drainQuiet is divided among so many reads. If the process did not run until the deadline of one, that read ignores the input.
+	drainReads = 5
 )
 
 // The states of the goroutine of a connection. Wake needs them to wake it.
@@ -306,9 +309,11 @@ func (c *Conn) drainInput() (got bool) {
 		return false
 	}
 	var err error
-	for end := now.Add(drainQuiet); !got && err == nil && now.Before(end); now = time.Now() {
-		c.woken.Store(false) // the call of Wake for the stop may come late
-		got, err = c.sleep(end)
+	for range drainReads {
+		for end := time.Now().Add(drainQuiet / drainReads); !got && err == nil && time.Now().Before(end); {
+			c.woken.Store(false) // the call of Wake for the stop may come late
+			got, err = c.sleep(end)
+		}
 	}
 	return got
 }
