@@ -68,10 +68,10 @@ func TestOldExpiryDeletesNoLaterElement(t *testing.T) {
 	r.pass(10)
 	r.pushTo("q", Right, "late")
 	m := &wire.List{Queue: listName, Expires: t0 + 5000, Sent: uint32(r.now), Stamp: t0 + 1, Element: r.id("q", false)}
-	r.s.onList(r.now, m, &r.fx)
+	r.s.onList(r.now, 1, m, &r.fx)
 	require.Zero(t, r.s.ExpiresAt(listName), "the lists have no job in common")
 	m.Element = early
-	r.s.onList(r.now, m, &r.fx)
+	r.s.onList(r.now, 1, m, &r.fx)
 	r.pass(0)
 	require.Equal(t, []string{"late"}, r.fromLeft("q"))
 	require.Zero(t, r.s.ExpiresAt(listName))
@@ -82,7 +82,7 @@ func TestExpiryFromAnotherClock(t *testing.T) {
 	r := newTestShard(t)
 	r.pushTo("q", Right, "a")
 	for i, ahead := range []int64{3, 60_000, -60_000} {
-		r.s.onList(r.now, &wire.List{Queue: listName, Expires: t0 + ahead + 5000, Sent: uint32(t0 + ahead), Stamp: t0 + int64(i)}, &r.fx)
+		r.s.onList(r.now, 1, &wire.List{Queue: listName, Expires: t0 + ahead + 5000, Sent: uint32(t0 + ahead), Stamp: t0 + int64(i)}, &r.fx)
 		require.InDelta(t, t0+5000, r.s.ExpiresAt(listName), 3)
 	}
 }

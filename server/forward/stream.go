@@ -3,6 +3,7 @@ package forward
 import (
 	"encoding/binary"
 	"slices"
+	"sync/atomic"
 )
 
 const (
@@ -26,6 +27,8 @@ type Stream struct {
 	mux  *Mux
 	key  key
 	wake func()
+
+	ended atomic.Bool // state is not Open
 
 	// Of the owner.
 	draft   []byte // messages that are not flushed
@@ -171,6 +174,9 @@ func (s *Stream) Poll() (state State, signal, last []byte) {
 	return s.state, signal, s.closing
 }
 
+// Ended reports whether the stream is closed or broken. Any goroutine may call it, and it takes no lock.
+func (s *Stream) Ended() bool { return s.ended.Load() }
+
 // Close ends the stream with a last word of a few bytes. Messages that are not sent yet are dropped.
 func (s *Stream) Close(last []byte) {
 	s.mux.mu.Lock()
@@ -248,6 +254,7 @@ func (s *Stream) remove(why State) {
 		return
 	}
 	s.state, s.out, s.from = why, nil, 0
+	s.ended.Store(true)
 	if delete(s.mux.streams, s.key); s.key.guest {
 		s.mux.guests--
 	}

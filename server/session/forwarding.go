@@ -336,8 +336,8 @@ func (s *Session) closeStream(gone bool) {
 	if l.stream == nil {
 		return
 	}
-	s.setBlocked(false)
 	l.stream.Close(appendNumbers(nil, l.seen, numberOf(gone)))
+	s.setBlocked(false)
 	*l, s.requests.sent = link{}, 0
 }
 

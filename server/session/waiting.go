@@ -136,6 +136,7 @@ func (s *Session) SetArrayLen(from, head, n int) (moved uint64) {
 // yet.
 type waiter struct {
 	client   *broker.Client // it gets no job when it is killed or unblocked
+	guest    *Guest         // nor when its stream has ended; nil for a client of this node
 	claimed  atomic.Bool
 	done     atomic.Bool // the reply is complete
 	wake     func()      // does not change
@@ -160,7 +161,8 @@ type waiter struct {
 
 // Claim implements node.Waiter.
 func (w *waiter) Claim() bool {
-	return !w.client.Killed.Load() && w.client.Unblock.Load() == 0 && w.takeClaim()
+	gone := w.client.Killed.Load() || w.guest != nil && w.guest.stream.Ended()
+	return !gone && w.client.Unblock.Load() == 0 && w.takeClaim()
 }
 
 // takeClaim sets claimed, even if the client was killed. It returns false if it was already set.
@@ -245,7 +247,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	w := s.spareWaiter
 	if w == nil {
-		w = &waiter{wake: s.wake, client: s.Client}
+		w = &waiter{wake: s.wake, client: s.Client, guest: s.guest}
 	}
 	s.spareWaiter = nil
 	w.reset()

@@ -161,7 +161,7 @@ func TestBlockedPopThroughAFollower(t *testing.T) {
 		s.eventually("it is unblocked", func() bool { return s.c[f[0]].Do("CLIENT", "UNBLOCK", id, how) == ":1\r\n" })
 		require.Equal(t, want, c.Raw())
 	}
-	waiting := s.block(f[1], "BLPOP none 0")
+	waiting := s.block(f[1], "GETJOB FROM none")
 	s.c[f[1]].Do("CLUSTER", "LEAVING", "yes")
 	require.Contains(t, waiting.Raw(), "-LEAVING")
 }
