@@ -100,7 +100,7 @@ func (s *protocol) leaveToLeader(now int64, h uint32, fx *Effects) {
 }
 
 // Wanted is called at the leader with ids that a follower offers. It appends those to wanted that this node does not know.
-func (s *Shard) Wanted(from uint16, ids, wanted []ID, fx *Effects) []ID {
+func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []ID {
 	for i := range ids {
 		s.Expect(&ids[i])
 	}
@@ -111,7 +111,9 @@ func (s *Shard) Wanted(from uint16, ids, wanted []ID, fx *Effects) []ID {
 		case s.slots.get(h).state == Acked:
 			s.answerAcked(h, SetOf(from), from, fx)
 		default:
-			s.addHolders(h, SetOf(from), fx)
+			if s.addHolders(h, SetOf(from), fx); !s.isGathered(h) {
+				s.strand(now, h) // Claim passes it over, because it has attributes that the follower does not know
+			}
 		}
 	}
 	return wanted

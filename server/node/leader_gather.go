@@ -213,8 +213,8 @@ func (n *Node) receiveOffer(from uint16, m *wire.Gather) {
 	for ids := m.IDs; len(ids) > 0 && n.Leads(); {
 		sh, batch := n.firstBatch(ids)
 		ids = ids[len(batch):]
-		failed = firstError(failed, n.apply(sh, forJobs(len(batch)), &LogPos{}, func(s *store.Shard, _ int64, fx *store.Effects) {
-			wanted = s.Wanted(from, batch, wanted, fx)
+		failed = firstError(failed, n.apply(sh, forJobs(len(batch)), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			wanted = s.Wanted(now, from, batch, wanted, fx)
 		}))
 	}
 	if failed != nil {
