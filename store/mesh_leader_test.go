@@ -54,3 +54,27 @@ func TestOldElementEndsAnExpiryAtAFollower(t *testing.T) {
 	follower.apply(func(s *Shard) { s.learnList(q, s.view.Leader, &wire.Job{Pushed: m.now - 1000}, &follower.fx) })
 	require.Zero(t, q.list.expiresAt())
 }
+
+// A follower leaves an element to the leader, and does not know that it has attributes there.
+func TestOfferedElementWithAttributesIsQueued(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	follower, leader := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "element", 2, 2, 300)
+	sp.TTL = Forever
+	follower.add(sp)
+	m.pass(5)
+	m.lead(1)
+	var ids []ID
+	follower.apply(func(s *Shard) { _, ids = s.Offer(m.now, 0, 1<<20, &wire.Gather{Step: wire.AskAll}, nil, &follower.fx) })
+	require.Len(t, ids, 1)
+	leader.apply(func(s *Shard) {
+		h := s.index.Find(&ids[0])
+		s.reschedule(h, func() { s.addAttributes(h) })
+		require.Empty(t, s.Wanted(m.now, leader.numberOf(0), ids, nil, &leader.fx))
+		s.Claim(m.now, 0, 1<<20, &leader.fx)
+	})
+	m.run(2000)
+	require.Equal(t, []string{"active", "queued"}, m.states(ids[0]))
+}
