@@ -199,3 +199,22 @@ func TestMoveWhileProducerWaits(t *testing.T) {
 	m.pass(10)
 	require.Equal(t, map[ID]error{id: ErrRemoved}, m.nodes[0].added)
 }
+
+// A node has dropped its surplus copy of a moved job. It must not take the job for finished.
+func TestSurplusCopyOfAMovedJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	old, _ := m.nodes[0].add(m.spec("a", "body", 3, 3, 300))
+	m.pass(5)
+	m.partition([]int{0}, []int{2})
+	require.True(t, m.nodes[0].move("a", "b"))
+	m.pass(5)
+	n := m.nodes[1]
+	n.apply(func(s *Shard) {
+		id, _ := s.Successor(&old)
+		s.dropCopy(m.now, s.index.Find(&id), &n.fx)
+		TellMoved(m.now, s, s, &Moved{Old: old, New: id, To: SetOf(n.numberOf(2))}, &n.fx)
+	})
+	m.pass(5)
+	require.Equal(t, map[string]int{"a": 1, "b": 1}, m.where())
+}

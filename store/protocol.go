@@ -65,9 +65,10 @@ type protocol struct {
 	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
 	catchUp       catchUp
 	expiry        entryExpiry
-	strays        []*queue // queues whose jobs must go to the leader
-	drainedUntil  int64    // until then, a job that this node does not know may be one that it has left to others
-	passAt        int64    // the leader has refused a job, and gets none before this time
+	strays        []*queue   // queues whose jobs must go to the leader
+	drainedUntil  int64      // until then, a job that this node does not know may be one that it has left to others
+	droppedCopies Deliveries // so are these, whose copies were surplus
+	passAt        int64      // the leader has refused a job, and gets none before this time
 }
 
 func (s *protocol) init(now int64) {

@@ -187,7 +187,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
 		return // the timer of the old id repeats the message
 	}
-	if newH == 0 && now < to.drainedUntil { // it may not be finished, and in two lists is better than in none
+	if newH == 0 && (now < to.drainedUntil || to.droppedCopies.Has(&m.New, 0)) { // it may not be finished, and in two lists is better than in none
 		from.drop(now, h, fx)
 		return
 	}

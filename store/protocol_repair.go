@@ -332,6 +332,7 @@ func (s *protocol) onlyHolds(h uint32) bool {
 // dropCopy forgets a job that other nodes hold, and tells them.
 func (s *protocol) dropCopy(now int64, h uint32, fx *Effects) {
 	s.sendAfterLog(s.others(h), &wire.Dropped{ID: s.slots.get(h).id, Holders: s.others(h)}, fx)
+	s.droppedCopies.Add(&s.slots.get(h).id, 0)
 	s.drop(now, h, fx)
 }
 
