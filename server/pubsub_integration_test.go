@@ -25,7 +25,7 @@ func TestLargestMessagesReachAllNodes(t *testing.T) {
 	for range 3 {
 		require.Equal(t, queued, c.Do("PUBLISH", "files", largest))
 	}
-	require.Equal(t, "*3\r\n:1\r\n:1\r\n:1\r\n", c.Do("EXEC"))
+	require.Equal(t, "*3\r\n:2\r\n:2\r\n:2\r\n", c.Do("EXEC"))
 	want := pushed(2, "message", "files", largest)
 	for _, s := range subscribers {
 		for range 3 {
