@@ -125,6 +125,11 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.answerRollCall(from, m)
 	case *wire.Staying:
 		n.handOver.roll.note(from, m)
+	case *wire.GotAck:
+		if n.ending.Load() {
+			n.handOver.roll.noteEcho(from, m.ID)
+		}
+		n.applyMessage(sh, from, e)
 	case *wire.KeptKey:
 		n.receiveKey(sh, m)
 	case *wire.NeedKeys:

@@ -137,7 +137,7 @@ func TestScaleDownToAFullNode(t *testing.T) {
 	require.Equal(t, missing, c.nodes[1].JobsOnlyHere())
 }
 
-// A peer of version 0.2 is not asked. It stays as far as gossip knows, and gets copies.
+// A peer of version 0.2 stays as far as gossip knows, and gets copies.
 func TestScaleDownToAnOlderNode(t *testing.T) {
 	t.Parallel()
 	c := newLoggedCluster(t, 3)
@@ -150,9 +150,12 @@ func TestScaleDownToAnOlderNode(t *testing.T) {
 // A node has asked for jobs, and stops. An at-most-once job that is added elsewhere around that moment is not lost.
 func TestAtMostOnceJobForANodeThatStops(t *testing.T) {
 	t.Parallel()
-	for _, before := range []bool{true, false} {
-		c := newLoggedCluster(t, 2)
+	for i := range 4 {
+		c, before := newLoggedCluster(t, 2), i%2 == 0
 		stays, stops := c.nodes[0], c.nodes[1]
+		if i >= 2 {
+			stays.kinds = uint8(wire.KindSchedule) // of version 0.2
+		}
 		ticket, err := stops.Block([][]byte{[]byte("q")}, store.Taking{}, consumer{})
 		require.NoError(t, err)
 		c.run(time.Second)

@@ -29,19 +29,25 @@ type rollCall struct {
 	askedAt  int64     // ms
 	answered store.Set // in this round
 	stay     store.Set // by their latest answers
+	echo     store.ID  // for peers of version 0.2; see store.Shard.AskForEcho
 }
 
 // callRoll asks the peers that have not answered. It returns those that stay, and whether it has waited long enough for
-// the rest. A linked peer of version 0.2 cannot answer, and stays as far as gossip knows.
+// the rest. A linked peer of version 0.2 cannot say that, and stays as far as gossip knows.
 func (n *Node) callRoll() (stay store.Set, over bool) {
 	n.updateView()
 	r, v, now := &n.handOver.roll, n.peers.view.Load(), n.clock.Now()
-	asked := n.knowing(v.Linked.Or(v.Leavers).Or(v.Congested), wire.KindStop)
+	all := v.Linked.Or(v.Leavers).Or(v.Congested)
+	asked := n.knowing(all, wire.KindStop)
+	old := all.Minus(asked)
 	r.mu.Lock()
 	if r.beganAt == 0 {
 		r.beganAt = now
 	}
-	round, silent := r.round, asked.Minus(r.answered)
+	if !old.Empty() && r.echo == (store.ID{}) {
+		r.echo = n.newID(0, 1, false)
+	}
+	round, echo, silent := r.round, r.echo, all.Minus(r.answered)
 	due := !silent.Empty() && now-r.askedAt >= rollCallAgain
 	if due {
 		r.askedAt = now
@@ -49,8 +55,15 @@ func (n *Node) callRoll() (stay store.Set, over bool) {
 	stay, over = r.stay.Or(v.Linked.Minus(asked)).And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
 	r.mu.Unlock()
 	if due {
-		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
-		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskWhoStays(silent, round, fx) })
+		n.onEachShard(func(s *store.Shard, _ int64, fx *store.Effects) { // changes that began earlier have posted their messages
+			if !old.Empty() {
+				s.CancelRequests(fx)
+			}
+		})
+		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) {
+			s.AskWhoStays(silent.Minus(old), round, fx)
+			s.AskForEcho(silent.And(old), echo, fx)
+		})
 	}
 	return stay, over
 }
@@ -68,7 +81,7 @@ func (n *Node) awaitRollCall() {
 func (r *rollCall) repeat() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.round, r.beganAt, r.askedAt, r.answered = r.round+1, 0, 0, store.Set{}
+	r.round, r.beganAt, r.askedAt, r.answered, r.echo = r.round+1, 0, 0, store.Set{}, store.ID{}
 }
 
 // answerRollCall forgets that a peer which stops needs jobs, and tells it whether this node stays.
@@ -86,5 +99,14 @@ func (r *rollCall) note(from uint16, m *wire.Staying) {
 	}
 	if r.answered, r.stay = r.answered.With(from), r.stay.Without(from); m.Stays {
 		r.stay = r.stay.With(from)
+	}
+}
+
+// noteEcho is called with each GOTACK while the node stops. It may be the answer of a peer of version 0.2.
+func (r *rollCall) noteEcho(from uint16, id store.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if id == r.echo {
+		r.answered = r.answered.With(from)
 	}
 }
