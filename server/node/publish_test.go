@@ -42,6 +42,31 @@ func TestMalformedPublish(t *testing.T) {
 	}
 }
 
+// A peer hears of all subscribers over a new link, and then of each change.
+func TestSubscribersElsewhere(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2)
+	a, b, news := c.nodes[0], c.nodes[1], []byte("news")
+	a.peers.bus.EachSubscription = func(begin func(), yield func(bool, string, int) bool) {
+		begin()
+		yield(false, "news", 2)
+	}
+	c.run(time.Second)
+	require.Equal(t, 2, b.SubscribersElsewhere(news))
+	a.TellSubscribers(true, "n*", 3)
+	a.TellSubscribers(false, "news", 0)
+	c.run(time.Second)
+	require.Equal(t, 3, b.SubscribersElsewhere(news))
+	require.Zero(t, b.SubscribersElsewhere([]byte("other")))
+	b.resets++
+	c.run(time.Second)
+	require.Equal(t, 2, b.SubscribersElsewhere(news))
+
+	b.receive(nodeID(a.ID()), 1, byte(wire.KindSubscribers), make([]byte, countHead-1))
+	invalid, _ := b.BadMessages()
+	require.Equal(t, int64(1), invalid)
+}
+
 // A node of version 0.2 passes on what its clients publish on the broker's channels. Only true notices arrive.
 func TestForgedEndsAreDropped(t *testing.T) {
 	t.Parallel()
