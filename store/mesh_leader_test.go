@@ -78,3 +78,20 @@ func TestOfferedElementWithAttributesIsQueued(t *testing.T) {
 	m.run(2000)
 	require.Equal(t, []string{"active", "queued"}, m.states(ids[0]))
 }
+
+// The leader forgets the expiry time with the last job of a list. A follower that still has one must not keep the time.
+func TestExpiryEndsWithTheLeadersLastJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	leader, follower := m.nodes[0], m.nodes[1]
+	id, _ := leader.add(m.spec("q", "element", 2, 2, 300))
+	m.pass(5)
+	leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+60_000, &leader.fx) })
+	m.pass(5)
+	q := follower.s.lookup(listName)
+	require.NotZero(t, q.list.expiresAt())
+	leader.apply(func(s *Shard) { s.drop(m.now, s.index.Find(&id), &leader.fx) })
+	m.pass(5)
+	require.Zero(t, q.list.expiresAt())
+}

@@ -88,6 +88,9 @@ func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 		s.freeKey(&j.id, fx)
 		s.withdraw(h, fx)
 	}
+	if q := s.queues[s.slots.get(h).queue]; q.list.expiry != nil && q.refs == 1 && s.view.Role == Leader {
+		s.changeExpiry(now, q, 0, fx) // followers may still have jobs of the list, and must not keep its time
+	}
 	s.noteForgotten(now, &s.slots.get(h).id)
 	s.remove(h, fx)
 }
