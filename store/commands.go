@@ -49,7 +49,7 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 			return nil, false, err
 		}
 	}
-	if q.list.expiry != nil {
+	if q.list.expiry != nil && (spec.Side != 0 || s.view.Role.decides()) {
 		s.beginAnew(now, q, fx)
 	}
 	h, j := s.slots.alloc()

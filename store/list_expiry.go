@@ -80,9 +80,10 @@ func (s *Shard) SetExpiry(now int64, name []byte, at int64, fx *Effects) {
 	}
 }
 
-// beginAnew is called before a job is added to a queue that has an expiry.
+// beginAnew is called before a job is added to a list that is served here and has an expiry. The node may have resigned since
+// the command began.
 func (s *protocol) beginAnew(now int64, q *queue, fx *Effects) {
-	if empty := !q.live || q.jobs.Len() == 0; empty && s.view.Role.decides() {
+	if !q.live || q.jobs.Len() == 0 {
 		s.changeExpiry(now, q, 0, fx)
 	}
 }

@@ -95,3 +95,19 @@ func TestExpiryEndsWithTheLeadersLastJob(t *testing.T) {
 	m.pass(5)
 	require.Zero(t, q.list.expiresAt())
 }
+
+// A push that began before its node resigned still ends the expiry time of an empty list.
+func TestPushAtAResignedLeaderEndsAnExpiry(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	n := m.nodes[0]
+	n.push("q")
+	n.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+60_000, &n.fx) })
+	require.Len(t, n.fetch("q", 1), 1)
+	v := *n.s.view
+	v.Role = Undecided
+	n.s.SetView(&v)
+	n.push("q")
+	require.Zero(t, n.s.ExpiresAt(listName))
+}
