@@ -166,15 +166,14 @@ func (s *protocol) sendExpiryAfter(now int64, h uint32, to Set, fx *Effects) {
 // resendExpiries goes on with telling nodes with a new link the times that they may have missed. It returns the number of
 // the queue to go on with, -1 at the end.
 func (s *protocol) resendExpiries(now int64, to Set, from int, fx *Effects) int {
-	for end := from + locationStep; from < len(s.queues) && s.view.Role.decides(); from++ {
-		if from == end || len(fx.Outbox.Buf) >= maxOutbox {
-			return from
-		}
-		if q := s.queues[from]; q != nil && q.list.expiry != nil {
+	if !s.view.Role.decides() {
+		return -1
+	}
+	return s.walkQueues(from, fx, func(q *queue) {
+		if q.list.expiry != nil {
 			s.sendList(now, q, ID{}, to, fx)
 		}
-	}
-	return -1
+	})
 }
 
 // clocksAgree is by how many milliseconds another clock may seem to differ. Within that, times are taken as they are, so

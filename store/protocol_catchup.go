@@ -73,12 +73,22 @@ func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 // resendTails goes on with telling nodes the directions of lists. Their copies may be from version 0.2, which sends none, and
 // they need it when they take the lead. It returns the number of the queue to go on with, -1 at the end.
 func (s *protocol) resendTails(now int64, to Set, from int, fx *Effects) int {
+	return s.walkQueues(from, fx, func(q *queue) {
+		if q.list.tail != 0 && q.list.elements > 1 {
+			s.send(to.And(s.view.Current), &wire.List{Queue: []byte(q.name), Tail: uint8(q.list.tail), Sent: uint32(now)}, fx)
+		}
+	})
+}
+
+// walkQueues visits the queues of one step of catching up, or fewer if the outbox is full. It returns the number of the queue
+// to go on with, -1 at the end.
+func (s *protocol) walkQueues(from int, fx *Effects, visit func(*queue)) int {
 	for end := from + locationStep; from < len(s.queues); from++ {
 		if from == end || len(fx.Outbox.Buf) >= maxOutbox {
 			return from
 		}
-		if q := s.queues[from]; q != nil && q.list.tail != 0 && q.list.elements > 1 {
-			s.send(to.And(s.view.Current), &wire.List{Queue: []byte(q.name), Tail: uint8(q.list.tail), Sent: uint32(now)}, fx)
+		if q := s.queues[from]; q != nil {
+			visit(q)
 		}
 	}
 	return -1
