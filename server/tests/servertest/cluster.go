@@ -114,6 +114,9 @@ func JoinAt(t testing.TB, addrs ...string) {
 		clients[0].Meet(c)
 	}
 	Whole(t, clients...)
+	for _, c := range clients { // a node saves its peers in the background, and the test may kill it at once
+		require.Equal(t, "+OK\r\n", c.Do("CLUSTER", "SAVECONFIG"))
+	}
 }
 
 // Meet sends CLUSTER MEET for the node of another client. It waits until its own node has loaded its log.
