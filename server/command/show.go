@@ -1,0 +1,113 @@
+package command
+
+import (
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/session"
+)
+
+// The number of elements in the replies to SHOW and SHOW FULL.
+const (
+	showPlain = 30
+	showAll   = showPlain + 16 // and two for a key
+)
+
+// showFull writes all fields of a job, including its attributes.
+func showFull(s *session.Session, j *node.Job) {
+	elements := showAll
+	if j.Key != "" {
+		elements += 2
+	}
+	showJob(s, j, true, elements)
+	a := node.Attributes{Priority: node.DefaultPriority}
+	if j.Attributes != nil {
+		a = *j.Attributes
+	}
+	r := &s.Reply
+	for _, f := range [...]struct {
+		name  string
+		value int64
+	}{
+		{"priority", int64(a.Priority)},
+		{"max-tries", int64(a.MaxTries)},
+		{"tries", int64(a.Tries)},
+		{"backoff-base", int64(a.BackoffFirst)},
+		{"backoff-max", int64(a.BackoffMax)},
+		{"backing-off", int64(bit(a.BackingOff))},
+		{"generation", int64(a.Generation)},
+	} {
+		r.BulkString(f.name)
+		r.Int(f.value)
+	}
+	r.BulkString("reason")
+	if len(a.Reason) == 0 {
+		r.Null()
+	} else {
+		r.Bulk(a.Reason)
+	}
+	if j.Key != "" {
+		r.BulkString("unique")
+		r.BulkString(j.Key)
+	}
+}
+
+// showJob writes the fields of a job in the same order as Disque. elements is the length of the array; the caller may
+// add more fields. known is false if the node has only the acknowledgement of the job. Queue and body are then null.
+func showJob(s *session.Session, j *node.Job, known bool, elements int) {
+	content := func(write func()) {
+		if known {
+			write()
+		} else {
+			s.Reply.Null()
+		}
+	}
+	now := s.Node.Now()
+	r := &s.Reply
+	r.Array(elements)
+	r.BulkString("id")
+	session.WriteID(r, &j.ID)
+	r.BulkString("queue")
+	content(func() { r.BulkString(s.ShownName(j.Queue)) })
+	r.BulkString("state")
+	r.BulkString(j.State.String())
+	for _, f := range [...]struct {
+		name  string
+		value int64
+	}{
+		{"repl", int64(j.Repl)},
+		{"ttl", max(0, (j.Expires-now+999)/1000)},
+		{"ctime", j.Created},
+		{"delay", int64(j.Delay)},
+		{"retry", int64(j.Retry)},
+		{"nacks", int64(j.Nacks)},
+		{"additional-deliveries", int64(j.Redeliveries)},
+	} {
+		r.BulkString(f.name)
+		r.Int(f.value)
+	}
+	r.BulkString("nodes-delivered")
+	writeNodes(s, j.Holders)
+	r.BulkString("nodes-confirmed")
+	writeNodes(s, j.Confirmed)
+	requeue := j.Requeue(now)
+	r.BulkString("next-requeue-within")
+	awake := j.Expires
+	if requeue == 0 {
+		r.Null()
+	} else {
+		r.Int(max(0, requeue-now))
+		awake = min(awake, requeue)
+	}
+	r.BulkString("next-awake-within")
+	r.Int(max(0, awake-now))
+	r.BulkString("body")
+	content(func() { r.Bulk(j.Body) })
+}
+
+// writeNodes writes the ids of nodes.
+func writeNodes(s *session.Session, set node.Set) {
+	names := s.Node.Names(set)
+	s.Reply.Array(len(names))
+	for _, name := range names {
+		s.Reply.BulkString(name)
+	}
+}
