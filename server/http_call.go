@@ -48,6 +48,7 @@ func (h httpBroker) Call(ctx context.Context, who httpapi.Login, from string, co
 	c := h.s.newCaller(from, asLogin(who))
 	if c.conn = connOf(ctx); c.conn != nil {
 		c.s.Deliveries, c.client.Memory = &c.conn.Deliveries, c.conn.Memory()
+		c.s.SharedWorker = c.conn.Worker
 		c.conn.BeginRequest()
 	}
 	if err := c.execute(ctx, commands); err != nil {
@@ -173,6 +174,9 @@ func (c *caller) takeReplies() (values []any) {
 // end closes the session. sent is how many bytes of the replies may have reached the client; see session.Close.
 func (c *caller) end(s *Server, sent uint64) {
 	c.s.Close(sent, 0)
+	if c.conn != nil {
+		c.conn.EndRequest()
+	}
 	c.client.Memory.Set(broker.PartDeliveries, 0) // the replies count until the response is written
 	c.client.Memory.Set(broker.PartMulti, 0)
 	s.conns.Done()

@@ -55,6 +55,7 @@ type Broker struct {
 	Clients  Clients
 	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the log
 	Guests   Waiting // clients of other nodes, whose commands this node runs as the leader
+	Workers  Workers
 	Stats    Stats
 	Slowlog  Slowlog
 	Latency  Latency
@@ -135,6 +136,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	b.Workers.node = b.Node
 	b.PubSub.OnChange = b.subscribersChanged
 	b.Node.SetReclaim(cfg.AutoAOFRewritePercentage, cfg.AutoAOFRewriteMinSize)
 	b.loading.Store(cfg.AppendOnly || cfg.AOFEnqueueJobsOnce)
@@ -194,6 +196,7 @@ func (b *Broker) WriteTimeout() time.Duration {
 func (b *Broker) Sample(now time.Time, calls int64) {
 	b.logDiskState()
 	b.pruneWaitedQueues(now)
+	b.Workers.sweep()
 	b.Stats.Rate.sample(now, [3]int64{calls, b.Stats.NetInput.Recent(), b.Stats.NetOutput.Recent()})
 	if used := b.Node.Used(); used > b.Stats.PeakMemory.Load() {
 		b.Stats.PeakMemory.Store(used)

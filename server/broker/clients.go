@@ -172,6 +172,14 @@ func (c *Clients) Add(limit int, cl *Client) bool {
 	return true
 }
 
+// NewID returns an id that no client has, for a connection that is not in the set.
+func (c *Clients) NewID() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last++
+	return c.last
+}
+
 // Remove removes a client whose connection has ended.
 func (c *Clients) Remove(cl *Client) {
 	c.mu.Lock()

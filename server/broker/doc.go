@@ -5,6 +5,7 @@
 // Read broker.go first. The other files have one subject each:
 //
 //	clients.go, users.go    connected clients and their users
+//	workers.go, worker.go   which client has which job
 //	aof.go, aof_once.go     the append-only file
 //	settings.go             what happens when a directive changes
 //	cluster.go              the other nodes

@@ -145,8 +145,54 @@ func unschedule(s *session.Session, args [][]byte) {
 	s.Reply.Int(int64(bit(ok)))
 }
 
-// SCHEDULES [AFTER name] [COUNT n]
+// runTimeout is how long RUNSCHEDULE waits for the copies of its job, in milliseconds. A run on time waits as long.
+const runTimeout = 5000
+
+// RUNSCHEDULE name
+//
+// It adds the job of a schedule once more. That is no run: the schedule's times and count stay as they are.
+func runSchedule(s *session.Session, args [][]byte) {
+	sc := s.Node.Scheduler().Get(string(args[1]))
+	if sc == nil || !s.Sees(queueOf(sc)) {
+		s.Errorf("NOSCHEDULE there is no schedule '%s'; SCHEDULES lists them", resp.Echo(args[1]))
+		return
+	}
+	if err := mayChange(s, sc.Name, queueOf(sc)); err != nil {
+		s.Fail(err)
+		return
+	}
+	if len(sc.Add) == 0 {
+		s.Errorf("ERR schedule '%s': %s", resp.Echo(args[1]), sc.Warning)
+		return
+	}
+	spec, err := ScheduledJob(s.Broker, sc.Add)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Add(spec, runTimeout, false)
+}
+
+// queueOf returns the queue of a schedule, or "" if this node cannot read it.
+func queueOf(sc *schedule.Schedule) string {
+	if len(sc.Add) == 0 {
+		return ""
+	}
+	return string(sc.Add[0])
+}
+
+// SCHEDULES [AFTER name] [COUNT n], and SCHEDULES NAME name
 func schedules(s *session.Session, args [][]byte) {
+	u := s.User()
+	visible := func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) }
+	if len(args) == 3 && session.Is(args[1], "NAME") {
+		sc := s.Node.Scheduler().Get(string(args[2]))
+		found := sc != nil && visible(queueOf(sc))
+		if s.Reply.Array(bit(found)); found {
+			writeSchedule(s, sc)
+		}
+		return
+	}
 	after, count := "", math.MaxInt
 	for i := 1; i < len(args); i += 2 {
 		last := i+1 == len(args)
@@ -161,12 +207,11 @@ func schedules(s *session.Session, args [][]byte) {
 			}
 			count = int(n)
 		default:
-			s.Fail(session.Fault("ERR syntax error: SCHEDULES [AFTER name] [COUNT n]"))
+			s.Fail(session.Fault("ERR syntax error: SCHEDULES [AFTER name] [COUNT n], or SCHEDULES NAME name"))
 			return
 		}
 	}
-	u := s.User()
-	list, n, err := s.Node.Scheduler().List(after, count, func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) })
+	list, n, err := s.Node.Scheduler().List(after, count, visible)
 	if err != nil {
 		s.Fail(err)
 		return

@@ -32,6 +32,10 @@ type HTTP struct {
 	timer        *time.Timer // calls check; nil before the first response with jobs
 	timerRunning bool        // the timer is running
 	closed       bool
+
+	opened   time.Time
+	worker   *broker.Worker // under mu; nil until a request asks for jobs
+	requests int            // under mu: those that have begun and not ended
 }
 
 // sentReply is a response with jobs that may not have arrived yet.
@@ -44,7 +48,7 @@ type sentReply struct {
 // NewHTTP returns an HTTP connection. group counts its goroutines.
 func NewHTTP(b *broker.Broker, nc net.Conn, group *sync.WaitGroup) *HTTP {
 	memory := b.ClientMemory.Open(true, func() { go shutdownSocket(nc) }) // closing a socket may wait for its reader
-	return &HTTP{Conn: nc, b: b, memory: memory, group: group, socket: socket.Raw(nc)}
+	return &HTTP{Conn: nc, b: b, memory: memory, group: group, socket: socket.Raw(nc), opened: time.Now()}
 }
 
 // Write implements net.Conn.
@@ -69,8 +73,35 @@ const httpCheck = 50 * time.Millisecond
 func (c *HTTP) BeginRequest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.requests++
 	if slices.ContainsFunc(c.replies, func(a sentReply) bool { return a.onReceived != nil }) {
 		c.settle()
+	}
+}
+
+// EndRequest must be called when the session of a request is closed.
+func (c *HTTP) EndRequest() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requests--
+	c.closeWorker()
+}
+
+// Worker returns the worker that the requests of the connection share. Only the current request may use it.
+func (c *HTTP) Worker() *broker.Worker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.worker == nil {
+		c.worker = c.b.Workers.Add(broker.WorkerID{ID: c.b.Clients.NewID(), Addr: c.RemoteAddr().String(), Joined: c.opened})
+	}
+	return c.worker
+}
+
+// closeWorker closes the worker if the connection is closed and no request uses it any more.
+func (c *HTTP) closeWorker() {
+	if c.worker != nil && c.closed && c.requests == 0 {
+		c.worker.Close()
+		c.worker = nil
 	}
 }
 
@@ -137,6 +168,7 @@ func (c *HTTP) Close() error {
 	c.closeAccount()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	defer c.closeWorker()
 	if c.closed {
 		return nil
 	}

@@ -48,6 +48,21 @@ func (s *Scheduler) List(after string, count int, visible func(queue string) boo
 	}, len(found), nil
 }
 
+// Get returns the schedule with a name as List does, or nil.
+func (s *Scheduler) Get(name string) *Schedule {
+	s.mu.Lock()
+	e, ok := s.byName.Get(name)
+	var found state
+	if ok {
+		found = e.state
+	}
+	s.mu.Unlock()
+	if !ok {
+		return nil
+	}
+	return s.describe(&found)
+}
+
 // Has reports whether there is a schedule with a name.
 func (s *Scheduler) Has(name string) bool { return s.node.Stored(name).Text != "" }
 

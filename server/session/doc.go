@@ -8,6 +8,7 @@
 //
 //	replies.go        the replies that are not sent yet
 //	deliveries.go     jobs in replies that may not arrive
+//	worker.go         tells the broker which queues and jobs the client has
 //	commands.go       the table of commands
 //	waiting.go        GETJOB
 //	copies.go         ADDJOB

@@ -34,6 +34,8 @@ type setup struct {
 	proto    int
 	database int32
 	user     *acl.User
+	name     *string
+	worker   *broker.Worker
 }
 
 // place says where a command of a forwarded transaction runs. SELECT runs at both nodes.
@@ -47,10 +49,11 @@ func (s *Session) forward(r *request) bool {
 	if s.guest != nil || idle && r.route == prefersLeader && s.Node.LeaderIsSilent() || !s.openStream(idle) {
 		return false
 	}
-	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User()}); now != l.setup {
+	s.asksLeader(r)
+	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User(), s.Client.Name.Load(), s.worker}); now != l.setup {
 		l.setup = now
 		b := appendNumbers(append(l.stream.Begin(), msgSetup), uint64(s.Node.Term()), uint64(now.proto), uint64(now.database))
-		l.stream.End(appendText(b, []byte(now.user.Patterns())))
+		l.stream.End(s.appendIdentity(appendText(b, []byte(now.user.Patterns()))))
 	}
 	settled := l.seen - min(l.seen, uint64(len(s.sent)))
 	if r.tx != nil {

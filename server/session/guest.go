@@ -22,8 +22,9 @@ type Guest struct {
 	Client broker.Client
 
 	stream   *forward.Stream
-	term     int64  // in which the client's node takes this one for the leader; 0: it has not said
-	commands uint64 // received
+	origin   broker.WorkerID // who the client is
+	term     int64           // in which the client's node takes this one for the leader; 0: it has not said
+	commands uint64          // received
 	args     [][]byte
 	state    forward.State
 	last     []byte // the last word of the stream
@@ -125,6 +126,7 @@ func (g *Guest) mayRun(args [][]byte, inExec bool) bool {
 func (g *Guest) setUp(f *fields) bool {
 	s := &g.s
 	term, proto, database, rules := int64(f.number()), int(f.number()), int(f.number()), string(f.text())
+	origin, name := f.identity()
 	user, err := acl.Default.With(append([]string{"resetkeys"}, strings.Fields(rules)...)...)
 	if f.bad || err != nil || proto != 2 && proto != 3 {
 		return false
@@ -132,7 +134,8 @@ func (g *Guest) setUp(f *fields) bool {
 	if g.term == 0 {
 		g.term = max(1, term)
 	}
-	s.cachedUser = user
+	s.cachedUser, g.origin = user, origin
+	g.Client.Name.Store(&name)
 	s.SetProtocol(proto)
 	s.SelectDatabase(database)
 	return true

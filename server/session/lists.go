@@ -52,6 +52,9 @@ func (p *Pop) head(r *resp.Reply, queue string, n int) {
 
 // Pop replies with elements of a list, or waits for one.
 func (s *Session) Pop(p *Pop) {
+	if p.Blocks {
+		s.asks(p.Queues)
+	}
 	var refusal string
 	if len(p.Queues) > 1 && (p.Blocks || s.Node.Size() > 1) { // otherwise it creates one queue at most
 		p.Queues, refusal = s.AdmitQueues(s.Node, p.Queues)
@@ -160,6 +163,9 @@ func (s *Session) insertHead(p *Pop, queue string, from, first int) {
 // Move moves an element from one list to another and replies with it. If the first one is empty, blocks says whether it
 // waits for an element, at most so many milliseconds; 0: as long as it takes.
 func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
+	if blocks {
+		s.asks([][]byte{m.From})
+	}
 	from := len(s.Reply.B)
 	if m.Nonce = s.history.nonce; s.history.retried && s.replyIfMoved(m) {
 		return

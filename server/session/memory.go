@@ -26,7 +26,7 @@ func (s *Session) CountMemory() {
 	s.countForwarding()
 	a.Set(broker.PartSubscriptions, s.subscriptionBytes())
 	a.Set(broker.PartDeliveries, cap(s.sent)*int(unsafe.Sizeof(Delivery{}))+cap(s.held)*int(unsafe.Sizeof(heldJob{}))+
-		cap(s.pendingAdds)*int(unsafe.Sizeof(pendingAdd{})))
+		cap(s.pendingAdds)*int(unsafe.Sizeof(pendingAdd{}))+s.workerBytes())
 	a.Set(broker.PartName, len(s.Client.CurrentName()))
 }
 

@@ -28,6 +28,10 @@ type Session struct {
 	// may be nil.
 	Upcoming func(yield func(args [][]byte) bool)
 
+	// SharedWorker returns the worker of a connection that outlasts the session, as that of an HTTP request does. It is nil
+	// if the session has the connection to itself.
+	SharedWorker func() *broker.Worker
+
 	wake      func() // wakes the connection; safe for concurrent use
 	sentBytes uint64 // the number of reply bytes that were sent before Reply.B
 	pushes    pushes // what the client gets without a command for it
@@ -69,6 +73,7 @@ type Session struct {
 	hitLimit     bool             // the last error of Fail was a LimitFault
 	sent         []Delivery       // jobs in replies that may not have arrived completely
 	pops         int              // how many of them were popped from lists
+	worker       *broker.Worker   // nil until the client asks for jobs
 	held         []heldJob        // see held.go
 	heldMost     int              // when to look which of them are done
 	fetchedBytes int              // the size of the last reply to a GETJOB that found jobs
@@ -224,6 +229,7 @@ func (s *Session) Close(sent, arrived uint64) {
 		}
 	}
 	s.returnHeld()
+	s.closeWorker()
 	s.stopPushes()
 }
 

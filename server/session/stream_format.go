@@ -10,7 +10,7 @@ import (
 // text comes after its length.
 const (
 	// To the leader. settled is for how many deliveries the client's node has taken responsibility.
-	msgSetup   = 'S' // term | RESP version | database | the user's rules for queues
+	msgSetup   = 'S' // term | RESP version | database | the user's rules for queues | the client's node, address, name, id and start
 	msgCommand = 'C' // settled | milliseconds since the client sent it | nonce | retried | command in RESP
 	msgExec    = 'X' // settled | watched lists, each with its version | number of commands | commands in RESP
 

@@ -35,6 +35,7 @@ func (s *Session) Get(req *GetJob) {
 	if req.Held {
 		s.dropHeld()
 	}
+	s.asks(req.Queues)
 	if s.guest != nil && req.NoHang && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
 		req.Queues = slices.DeleteFunc(slices.Clone(req.Queues), func(name []byte) bool { return !s.Node.IsList(name) })
 	}
@@ -74,12 +75,12 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		limit = min(limit, from+HTTPJobBytes)
 	}
 	s.Reply.Array(req.Count)
-	head := len(s.Reply.B) - from
+	head, retry := len(s.Reply.B)-from, uint32(0)
 	got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, func(j *node.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, start: s.sentBytes + uint64(len(s.Reply.B))}
 		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
-		s.sent = append(s.sent, d)
+		s.sent, retry = append(s.sent, d), j.Retry
 		s.Deliveries.Add(&d.id, d.turn)
 		if req.Held {
 			s.held = append(s.held, heldJob{d.id, j.Token})
@@ -90,6 +91,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		s.Reply.B = s.Reply.B[:from]
 		return 0, err
 	}
+	s.got(s.sent[first:], retry)
 	s.fetchedBytes = len(s.Reply.B) - from
 	if got != req.Count {
 		moved := s.SetArrayLen(from, head, got)
@@ -156,6 +158,7 @@ type waiter struct {
 	reply    resp.Reply
 	jobs     []Delivery // their positions count from the beginning of reply
 	jobToken int64
+	jobRetry uint32
 	logged   node.LogPos // the log must be safe up to here before the reply is sent
 }
 
@@ -183,7 +186,7 @@ func (w *waiter) Deliver(j *node.Job) {
 		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.extras)
 	}
 	d.end = uint64(len(w.reply.B))
-	w.jobs, w.jobToken = append(w.jobs, d), j.Token
+	w.jobs, w.jobToken, w.jobRetry = append(w.jobs, d), j.Token, j.Retry
 }
 
 // moves reports whether the waiter is an LMOVE.
@@ -366,6 +369,8 @@ func (s *Session) addDelivered(w *waiter) {
 	if w.pop != nil {
 		s.pops += len(w.jobs)
 		s.insertHead(w.pop, w.pop.from, from, first)
+	} else {
+		s.got(w.jobs, w.jobRetry)
 	}
 	w.forget()
 }

@@ -1,0 +1,174 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/disqo/disqo/server/node"
+)
+
+// Workers knows the connections that ask for jobs, and which of them has got which job.
+//
+// Deliveries are frequent and questions about them are rare. So a delivery only appends to a list of its Worker, and an
+// acknowledgement does nothing: the node knows whether a lease still runs. A question first copies what is new in these
+// lists to an index.
+//
+// The order of locks is: a shard of the node, Workers.mu, Worker.mu.
+type Workers struct {
+	node *node.Node
+
+	mu        sync.Mutex
+	open      map[*Worker]struct{}
+	unindexed map[*Worker]struct{} // those with leases that the index lacks
+	leases    map[node.Lease]delivery
+}
+
+// delivery says who has got a job, and when in Unix milliseconds.
+type delivery struct {
+	to    *Worker
+	since int64
+}
+
+const (
+	indexMax   = 1 << 18 // leases in the index; the workers of further ones are unknown
+	indexSweep = 2048    // leases that one call of sweep checks
+)
+
+// Add adds a worker. The caller must close it.
+func (all *Workers) Add(id WorkerID) *Worker {
+	w := &Worker{WorkerID: id, all: all, queues: map[string]struct{}{}, pruneAt: leasesLeast}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.open == nil {
+		all.open, all.unindexed = map[*Worker]struct{}{}, map[*Worker]struct{}{}
+	}
+	all.open[w] = struct{}{}
+	return w
+}
+
+func (all *Workers) remove(w *Worker) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.open, w)
+}
+
+func (all *Workers) noteUnindexed(w *Worker) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.unindexed[w] = struct{}{}
+}
+
+// index copies the new leases of a worker to the index.
+func (all *Workers) index(w *Worker) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.indexLocked(w)
+}
+
+func (all *Workers) indexLocked(w *Worker) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := w.indexed; i < len(w.leases); i++ {
+		if all.leases == nil {
+			all.leases = map[node.Lease]delivery{}
+		}
+		earlier, repeats := all.leases[w.leases[i]] // after 16 deliveries of a job
+		if repeats && earlier.since <= w.since[i] || !repeats && len(all.leases) < indexMax {
+			all.leases[w.leases[i]] = delivery{w, w.since[i]}
+		}
+	}
+	w.indexed, w.listed = len(w.leases), false
+	delete(all.unindexed, w)
+}
+
+// catchUp brings the index up to date. The caller holds mu.
+func (all *Workers) catchUp() {
+	for w := range all.unindexed {
+		all.indexLocked(w)
+	}
+}
+
+// Who returns the name and address of the worker that has got a lease, and the time in Unix milliseconds. The worker may
+// have disconnected. The caller may hold a lock of the node.
+func (all *Workers) Who(lease node.Lease) (name, addr string, since int64, ok bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.catchUp()
+	d, ok := all.leases[lease]
+	if !ok {
+		return "", "", 0, false
+	}
+	d.to.mu.Lock()
+	defer d.to.mu.Unlock()
+	return d.to.currentName(), d.to.Addr, d.since, true
+}
+
+// List returns the connected workers in no order, including the clients of other nodes that this one serves as the leader.
+func (all *Workers) List() []WorkerState {
+	all.mu.Lock()
+	all.catchUp()
+	open := slices.Collect(maps.Keys(all.open))
+	all.mu.Unlock()
+	jobs := map[*Worker][]WorkerJob{}
+	all.check(indexMax, func(id node.ID, queue string, d delivery) {
+		jobs[d.to] = append(jobs[d.to], WorkerJob{id, queue, d.since})
+	})
+	states := make([]WorkerState, len(open))
+	for i, w := range open {
+		states[i] = w.state(jobs[w])
+	}
+	return states
+}
+
+// sweep removes leases that are over from the index. It goes on as long as most of those that it checks are over.
+func (all *Workers) sweep() {
+	for range indexMax / indexSweep {
+		if all.check(indexSweep, func(node.ID, string, delivery) {}) <= indexSweep/2 {
+			return
+		}
+	}
+}
+
+// check looks at up to limit random leases of the index. It calls running for those that run, removes the others, and
+// returns their number.
+func (all *Workers) check(limit int, running func(id node.ID, queue string, d delivery)) (over int) {
+	leases, deliveries := all.sample(limit)
+	queues, runs := make([]string, len(leases)), make([]bool, len(leases))
+	all.node.EachRunning(leases, func(i int, queue string) { queues[i], runs[i] = queue, true })
+	for i := range leases {
+		if runs[i] {
+			running(leases[i].ID, queues[i], deliveries[i])
+			continue
+		}
+		over++
+		all.forget(leases[i], deliveries[i])
+	}
+	return over
+}
+
+func (all *Workers) sample(limit int) (leases []node.Lease, deliveries []delivery) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	limit = min(limit, len(all.leases))
+	leases, deliveries = make([]node.Lease, 0, limit), make([]delivery, 0, limit)
+	for lease, d := range all.leases {
+		if len(leases) == limit {
+			break
+		}
+		leases, deliveries = append(leases, lease), append(deliveries, d)
+	}
+	return leases, deliveries
+}
+
+// forget removes a lease, unless a later delivery has replaced it.
+func (all *Workers) forget(lease node.Lease, d delivery) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.leases[lease] == d {
+		delete(all.leases, lease)
+	}
+	if len(all.leases) == 0 {
+		all.leases = nil // a map does not shrink
+	}
+}

@@ -1,0 +1,24 @@
+package node
+
+import "github.com/disqo/disqo/store"
+
+// Lease identifies one delivery of a job by this node.
+type Lease struct {
+	ID  ID
+	Seq uint8 // DeliverySeq of the delivered job
+}
+
+// EachRunning calls yield with the index and the queue of each lease whose consumer still has its job. yield runs under a
+// shard's lock. Neighbours in the same shard share one lock operation.
+func (n *Node) EachRunning(leases []Lease, yield func(i int, queue string)) {
+	for i := 0; i < len(leases); {
+		hash := leases[i].ID.Hash()
+		n.byHash(hash).read(func(s *store.Shard) {
+			for end := min(len(leases), i+scanBatch); i < end && leases[i].ID.Hash() == hash; i++ {
+				if queue, ok := s.LeasedFrom(&leases[i].ID, leases[i].Seq); ok {
+					yield(i, queue)
+				}
+			}
+		})
+	}
+}
