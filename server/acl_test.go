@@ -41,6 +41,7 @@ var commandExamples = map[string]string{
 	"flushdb": "FLUSHDB", "flushall": "FLUSHALL", "watch": "WATCH other", "client|unblock": "CLIENT UNBLOCK 999999",
 	"keys": "KEYS *", "scan": "SCAN 0", "dbsize": "DBSIZE",
 	"waitjob": "WAITJOB JOB 1", "schedule": "SCHEDULE s @daily mail x 0", "unschedule": "UNSCHEDULE s", "schedules": "SCHEDULES",
+	"runschedule": "RUNSCHEDULE s", "workers": "WORKERS",
 	"monitor": "MONITOR", "slowlog": "SLOWLOG LEN", "shutdown": "SHUTDOWN NOW NOW",
 }
 

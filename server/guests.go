@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/node"
 )
 
 // guests has the goroutines that run the commands of other nodes' clients.
@@ -26,6 +27,19 @@ func (s *Server) acceptGuest(stream *forward.Stream) (wake func()) {
 	g := conn.NewGuest(s.Broker, s.commands, stream)
 	s.guests.running.Go(func() { g.Serve(s.guests.quit) })
 	return g.Wake
+}
+
+// acceptQuestion answers the request of another node. The node limits their number.
+func (s *Server) acceptQuestion(q *node.Question) bool {
+	s.guests.mu.Lock()
+	defer s.guests.mu.Unlock()
+	select {
+	case <-s.guests.quit:
+		return false
+	default:
+	}
+	s.guests.running.Go(func() { conn.Answer(s.Broker, s.commands, q) })
+	return true
 }
 
 // endGuests makes all guests end, and refuses new ones. It may be called again.

@@ -115,6 +115,7 @@ var attempts = map[string][]string{
 	"qscan": {"QSCAN BUSYLOOP -> *2"}, "jscan": {"JSCAN BUSYLOOP REPLY all -> *2", "JSCAN BUSYLOOP QUEUE billing -> *2\r\n$1\r\n0\r\n*0"},
 	"schedule":   {"SCHEDULE new @daily billing x 0", "SCHEDULE invoices @daily mail x 0"},
 	"unschedule": {"UNSCHEDULE invoices"}, "schedules": {"SCHEDULES -> *0"},
+	"runschedule": {"RUNSCHEDULE invoices"}, "workers": {"WORKERS -> *0", "WORKERS CLUSTER -> *0"},
 
 	"lpush": {"LPUSH billing x"}, "rpush": {"RPUSH billing x"}, "lpushx": {"LPUSHX billing x"}, "rpushx": {"RPUSHX billing x"},
 	"lpop": {"LPOP billing"}, "rpop": {"RPOP billing 2"}, "blpop": {"BLPOP mail billing 1"}, "brpop": {"BRPOP billing mail 1"},

@@ -143,6 +143,10 @@ var Commands = []Command{
 		"SCHEDULE name when queue body ms-timeout [option of ADDJOB]... [CATCHUP]",
 	}},
 	{Name: "unschedule", Arity: 2, Flags: Write, ACL: ACL{Category: "admin"}},
+	{Name: "runschedule", Arity: 2, Flags: Write | DenyOOM, ACL: ACL{Category: "admin"}},
+	{Name: "workers", Arity: -1, Flags: ReadOnly, ACL: ACL{Category: "inspect"}, Usage: []string{
+		"WORKERS [QUEUE q] [CLUSTER]",
+	}},
 	{Name: "schedules", Arity: -1, Flags: ReadOnly, ACL: ACL{Category: "inspect"}},
 
 	// The commands of Redis for lists.

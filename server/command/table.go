@@ -13,7 +13,7 @@ import (
 
 // New returns all commands, renamed as rename-command says.
 func New(renames []config.Rename) (*session.Commands, error) {
-	return session.NewCommands(map[string]session.Command{
+	commands, err := session.NewCommands(map[string]session.Command{
 		"ackjob":       {Run: ackJob, Repeatable: true},
 		"acl":          {Run: aclCommand},
 		"addjob":       {Run: addJob},
@@ -115,7 +115,22 @@ func New(renames []config.Rename) (*session.Commands, error) {
 		"schedule":     {Run: setSchedule, Queues: queuesOfSchedule},
 		"unschedule":   {Run: unschedule},
 		"schedules":    {Run: schedules},
+		"runschedule":  {Run: runSchedule},
+		"workers":      {Run: workers},
 		"role":         {Run: role},
 		"sentinel":     {Run: notSentinel},
 	}, renames)
+	if err != nil {
+		return nil, err
+	}
+	commands.Parts = parts()
+	return commands, nil
+}
+
+// parts returns what a node does for the CLUSTER forms of commands; see session.Inquiry. The names, arguments and replies are part of
+// the protocol between nodes.
+func parts() map[string]session.Part {
+	return map[string]session.Part{
+		"workers": {Run: workers, Arity: 1},
+	}
 }

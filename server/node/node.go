@@ -67,6 +67,7 @@ type state struct {
 	handOver handOver
 	stats    *stats.Cluster
 	lookups  lookups
+	asking   asks
 
 	handoverReserve handoverReserve
 }
@@ -85,6 +86,7 @@ func New(o Options) (*Node, error) {
 	n.queues.max.Store(o.MaxQueues)
 	n.orphanAcks.max.Store(maxOrphanAcks)
 	n.SetDefaults(defaultRepl, defaultSync)
+	n.asking.init(n.startID, o.OnQuestion)
 	n.initPeers(o.Bus)
 	n.SetRepair(lostAfter, repairRate)
 	n.emptyAt.Store(n.clock.Now())

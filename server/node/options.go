@@ -42,6 +42,9 @@ type Options struct {
 	// OnGuest is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
 	// owner of the stream, or nil to refuse it. The default refuses all.
 	OnGuest func(*forward.Stream) (wake func())
+	// OnQuestion is called with each request that another node has sent by Ask. It must not block. If it returns true, it must see to it
+	// that Answer is called. The default refuses all.
+	OnQuestion func(*Question) bool
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
 	// system seeds.
 	Rand func() uint64
@@ -83,6 +86,9 @@ func (o *Options) fill() error {
 	}
 	if o.OnGuest == nil {
 		o.OnGuest = func(*forward.Stream) func() { return nil }
+	}
+	if o.OnQuestion == nil {
+		o.OnQuestion = func(*Question) bool { return false }
 	}
 	if o.Rand == nil {
 		o.Rand = rand.Uint64

@@ -81,6 +81,8 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.receivePublished(from, peer.number, payload)
 	case wire.KindSubscribers:
 		err = n.receiveCount(from, payload)
+	case wire.KindAsk:
+		err = n.receiveAsk(from, payload)
 	case wire.KindForward:
 		err = n.lead.streams.Receive(peer.number, payload)
 	case wire.KindLead:

@@ -23,6 +23,8 @@ type Command struct {
 	Lists  ListUse
 	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
 	StaysHere bool
+	// AsksNodes says that it does so too if it has the option CLUSTER; see CutCluster.
+	AsksNodes bool
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
 	Repeatable bool
 
@@ -109,7 +111,8 @@ func (c *Command) argCountError(args [][]byte) string {
 
 // Commands is the set of commands of a broker. rename-command may have changed their names.
 type Commands struct {
-	Timed bool // record histograms; set it before the first command
+	Timed bool            // record histograms; set it before the first command
+	Parts map[string]Part // by the name that nodes use; set it before the first command
 
 	sessions atomic.Uint32 // how many have begun
 	logged   sync.Map      // the names of the unsupported commands that are in the log
@@ -134,7 +137,7 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 	for i := range catalog.Commands {
 		row := &catalog.Commands[i]
 		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
-		cmd.StaysHere, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].Repeatable
+		cmd.StaysHere, cmd.AsksNodes, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].AsksNodes, run[row.Name].Repeatable
 		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
 		if cmd.Run == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)

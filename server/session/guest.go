@@ -124,18 +124,29 @@ func (g *Guest) mayRun(args [][]byte, inExec bool) bool {
 }
 
 func (g *Guest) setUp(f *fields) bool {
-	s := &g.s
-	term, proto, database, rules := int64(f.number()), int(f.number()), int(f.number()), string(f.text())
+	term := int64(f.number())
+	ok := g.s.adoptSetup(f)
 	origin, name := f.identity()
+	if !ok || f.bad {
+		return false
+	}
+	g.origin = origin
+	g.Client.Name.Store(&name)
+	if g.term == 0 {
+		g.term = max(1, term)
+	}
+	return true
+}
+
+// adoptSetup reads the version of RESP, the database and the rights to queues of another node's client, and makes them those of
+// the session. It returns false if they make no sense.
+func (s *Session) adoptSetup(f *fields) bool {
+	proto, database, rules := int(f.number()), int(f.number()), string(f.text())
 	user, err := acl.Default.With(append([]string{"resetkeys"}, strings.Fields(rules)...)...)
 	if f.bad || err != nil || proto != 2 && proto != 3 {
 		return false
 	}
-	if g.term == 0 {
-		g.term = max(1, term)
-	}
-	s.cachedUser, g.origin = user, origin
-	g.Client.Name.Store(&name)
+	s.cachedUser = user
 	s.SetProtocol(proto)
 	s.SelectDatabase(database)
 	return true

@@ -26,12 +26,18 @@ func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 	case cmd.isExec:
 		return s.routeOfExec(s.tx)
 	case cmd.StaysHere || !s.Node.HasLists() && !s.Node.HasFetched():
+	case cmd.AsksNodes && hasCluster(args):
 	case cmd.Flags&catalog.NamesQueue != 0 && s.Node.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && s.namesJobsOfLists(args),
 		cmd.isGetJob && s.getsFromList(cmd, args):
 		return prefersLeader
 	}
 	return local
+}
+
+func hasCluster(args [][]byte) bool {
+	_, found := CutCluster(args)
+	return found
 }
 
 // namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node.

@@ -48,6 +48,7 @@ const (
 	KindList
 	KindGiveBack
 	KindSubscribers // package server/node encodes it
+	KindAsk         // package server/node encodes it
 	endOfKinds
 )
 
@@ -102,6 +103,7 @@ var kinds = [endOfKinds]struct {
 	KindList:        {"LIST", partTime | partName | partOtherID},
 	KindGiveBack:    {"GIVEBACK", partTime},
 	KindSubscribers: {"SUBSCRIBERS", 0},
+	KindAsk:         {"ASK", 0},
 }
 
 // Known reports whether this version knows the kind.
