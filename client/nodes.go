@@ -27,7 +27,7 @@ type nodes struct {
 type node struct {
 	addr       string
 	redis      *redis.Client
-	blocking   *redis.Client // for GETJOB; the same as redis, unless the user has limited the pool
+	blocking   *redis.Client // for commands that wait, such as GETJOB; its connections have names
 	lacksTries atomic.Bool   // the node has version 0.2, which does not know WITHTRIES
 
 	listAt time.Time // when it is asked for the other nodes again; zero if it failed or was never used
@@ -62,21 +62,14 @@ func (l *nodes) add(addr string) {
 	o := l.options
 	o.Addr = addr
 	n := &node{addr: addr, redis: redis.NewClient(&o)}
-	n.blocking = n.redis
-	if o.PoolSize < connectionsMax || o.MaxActiveConns > 0 {
-		// Handlers that wait for jobs would use up the pool, and no lease could be renewed.
-		o.PoolSize, o.MaxActiveConns, o.MinIdleConns = connectionsMax, 0, 0
-		n.blocking = redis.NewClient(&o)
-	}
+	// Handlers that wait for jobs would use up a limited pool, and no lease could be renewed.
+	o.PoolSize, o.MaxActiveConns, o.MinIdleConns = connectionsMax, 0, 0
+	o.OnConnect = naming(o.OnConnect)
+	n.blocking = redis.NewClient(&o)
 	l.list = append(l.list, n)
 }
 
-func (n *node) close() error {
-	if n.blocking == n.redis {
-		return n.redis.Close()
-	}
-	return errors.Join(n.redis.Close(), n.blocking.Close())
-}
+func (n *node) close() error { return errors.Join(n.redis.Close(), n.blocking.Close()) }
 
 // check connects to a node that did not answer last time. It returns the error if that fails. go-redis would log each
 // attempt.

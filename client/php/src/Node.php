@@ -7,12 +7,16 @@ namespace Disqo;
 use Closure;
 use Redis;
 use RedisException;
+use WeakMap;
 
 /** A node of the cluster, and the connection to it. */
 final class Node
 {
     /** Seconds until a node that does not know WITHTRIES is asked again: it may have been upgraded. */
     private const TRIES_AGAIN = 10.0;
+
+    /** Seconds until the name of a worker's connection is checked again: phpredis reconnects without telling. */
+    private const NAME_AGAIN = 1.0;
 
     /** How many times in a row the node did not answer. */
     public int $failures = 0;
@@ -31,6 +35,9 @@ final class Node
     /** The connection that no command uses: see setAside(). */
     private ?Redis $aside = null;
 
+    /** @var WeakMap<Redis, float> when the name of a connection is checked again, in seconds of Clock */
+    private readonly WeakMap $nameAt;
+
     /** @param ?array<string, mixed> $tls PHP's SSL context options; null: no TLS */
     public function __construct(
         public readonly string $address,
@@ -39,6 +46,7 @@ final class Node
         private readonly ?array $tls,
         private readonly float $connectTimeout,
     ) {
+        $this->nameAt = new WeakMap();
     }
 
     /**
@@ -58,6 +66,7 @@ final class Node
      */
     public function fetch(array $words, float $limit): mixed
     {
+        $this->name();
         if (($words[1] ?? null) !== 'WITHTRIES') {
             return $this->call($words, $limit);
         }
@@ -110,6 +119,23 @@ final class Node
     public function setAside(): void
     {
         [$this->redis, $this->aside] = [$this->aside, $this->redis];
+    }
+
+    /** Names the connection, unless it has a name. */
+    private function name(): void
+    {
+        $this->redis ??= $this->open();
+        if (Clock::now() < ($this->nameAt[$this->redis] ?? 0.0)) {
+            return;
+        }
+        $this->nameAt[$this->redis] = Clock::now() + self::NAME_AGAIN;
+        try {
+            if (!is_string($this->call(['CLIENT', 'GETNAME'], Client::ANSWER_TIME))) {
+                $this->call(['CLIENT', 'SETNAME', ProcessName::get()], Client::ANSWER_TIME);
+            }
+        } catch (Refused) {
+            return; // CLIENT may be disabled, and a worker needs no name to work
+        }
     }
 
     /** @param Closure(Redis): mixed $command */

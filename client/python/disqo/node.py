@@ -1,5 +1,8 @@
 """One node, and the connections to it."""
 
+import os
+import re
+import socket
 import sys
 import weakref
 from typing import Any, Callable, Dict, List, Optional, Sequence, Union
@@ -8,7 +11,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from .errors import Unanswered, Unreachable, temporary
+from .errors import Unanswered, Unreachable, code, temporary
 
 Command = Sequence[Union[str, bytes, int]]
 
@@ -17,6 +20,16 @@ ANSWER_TIME = 5.0  # seconds for a reply, after what the broker may wait
 Release = Callable[[], None]
 
 _LOST = (redis.ConnectionError, redis.TimeoutError, OSError)
+
+
+def _process_name() -> str:
+    """Return host:pid:program, in the characters that CLIENT SETNAME takes."""
+    folder, program = os.path.split(sys.argv[0] if sys.argv else "")
+    if program == "__main__.py":  # python -m celery
+        program = os.path.basename(folder)
+    if program in ("", "-", "-c"):
+        program = "python"
+    return re.sub("[^!-~]", "_", f"{socket.gethostname()}:{os.getpid()}:{program}")
 
 
 class Node:
@@ -43,6 +56,7 @@ class Node:
         self._pool = redis.Redis(**settings).connection_pool
         self._idle: List[Any] = []
         self._open: "weakref.WeakSet[Any]" = weakref.WeakSet()
+        self._named: "weakref.WeakSet[Any]" = weakref.WeakSet()
 
     def run(self, commands: Sequence[Command], limit: float,
             kept: Optional[List[Release]] = None) -> List[Any]:
@@ -57,6 +71,8 @@ class Node:
         connection = self._connect()
         done = False
         try:
+            if commands and commands[0][0] == "GETJOB" and connection not in self._named:
+                self._name(connection)
             connection.send_packed_command(connection.pack_commands(commands), check_health=False)
             replies = [self._read(connection, limit) for _ in commands]
             done = True
@@ -76,6 +92,21 @@ class Node:
         if all(isinstance(r, Exception) and str(r).startswith("LEAVING ") for r in replies):
             raise Unreachable(f"{self.address}: {replies[0]}")
         return replies
+
+    def _name(self, connection: Any) -> None:
+        """Name a worker's connection, unless the user has. The broker shows that name as the worker of a job.
+
+        A refusal is no error: CLIENT may be disabled, and a worker needs no name to work.
+        """
+        connection.send_command("CLIENT", "GETNAME", check_health=False)
+        reply = self._read(connection, ANSWER_TIME)
+        if reply is None:
+            connection.send_command("CLIENT", "SETNAME", _process_name(), check_health=False)
+            reply = self._read(connection, ANSWER_TIME)
+        if code(reply) == "DENIED":  # the node turns the connection itself away
+            raise reply
+        if not temporary(reply):
+            self._named.add(connection)
 
     @staticmethod
     def _read(connection: Any, limit: float) -> Any:

@@ -26,6 +26,7 @@ module Disqo
       @limit = limit
       @runs = 0
       @old_broker = false
+      @named = false
       @redis = Redis.new(connect_timeout: CONNECT_TIMEOUT, protocol: 2, **node.options, url: node.url.to_s,
                          reconnect_attempts: 0, read_timeout: limit, write_timeout: limit)
       greet
@@ -34,6 +35,7 @@ module Disqo
     # Sends the commands at once, and returns their replies. An error that the broker answered is a Refused among them.
     def run(commands)
       @runs += 1
+      name if !@named && commands.first.first == "GETJOB"
       commands.first.first(2) == %w[GETJOB WITHTRIES] ? get(commands.first) : exchange(commands)
     rescue *BROKEN => e
       close
@@ -74,6 +76,17 @@ module Disqo
       raise error if error.permanent?
 
       raise Unreachable, "#{node.address} cannot be reached: #{error.message}"
+    end
+
+    # Names a worker's connection host:pid:program, unless the user has named it. The broker shows that name as the
+    # worker of a job. A refusal is no error: CLIENT may be disabled, and a worker needs no name to work.
+    def name
+      reply = exchange([%w[CLIENT GETNAME]]).first
+      if reply.nil?
+        parts = [Socket.gethostname, Process.pid.to_s, File.basename($PROGRAM_NAME)]
+        reply = exchange([["CLIENT", "SETNAME", parts.map(&:b).join(":").tr("^!-~", "_")]]).first
+      end
+      @named = !reply.is_a?(Refused) || reply.permanent?
     end
 
     # Disqo 0.2 does not know WITHTRIES. Its upgrade ends this connection, so the next one asks again.

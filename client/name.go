@@ -1,0 +1,47 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// naming returns an OnConnect hook that runs the user's hook, which may be nil, and then names the connection unless it has
+// a name. The broker shows that name as the worker of a job.
+func naming(own func(context.Context, *redis.Conn) error) func(context.Context, *redis.Conn) error {
+	return func(ctx context.Context, conn *redis.Conn) error {
+		if own != nil {
+			if err := own(ctx, conn); err != nil {
+				return err
+			}
+		}
+		err := conn.ClientGetName(ctx).Err()
+		if errors.Is(err, redis.Nil) {
+			err = conn.ClientSetName(ctx, processName()).Err()
+		}
+		if isRefusal(err) {
+			return nil // CLIENT may be disabled, and a worker needs no name to work
+		}
+		return err
+	}
+}
+
+// processName returns host:pid:program, in the characters that CLIENT SETNAME takes.
+func processName() string {
+	host, _ := os.Hostname() // without it, the broker still shows the address
+	program := "go"
+	if len(os.Args) > 0 {
+		program = filepath.Base(os.Args[0])
+	}
+	return strings.Map(func(r rune) rune {
+		if r < '!' || r > '~' {
+			return '_'
+		}
+		return r
+	}, fmt.Sprintf("%s:%d:%s", host, os.Getpid(), program))
+}
