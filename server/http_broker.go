@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"time"
@@ -102,6 +103,24 @@ func asLogin(who httpapi.Login) broker.Login {
 
 // Queues implements httpapi.Broker.
 func (h httpBroker) Queues() []node.QueueStat { return h.s.listed.list(h.s.Node) }
+
+// EachQueue implements httpapi.Broker.
+func (h httpBroker) EachQueue(do func(*node.QueueStat)) {
+	h.s.Node.ScanQueues(0, -1, true, func(q node.QueueStat) bool {
+		do(&q)
+		return true
+	})
+}
+
+// Scope implements httpapi.Broker.
+func (h httpBroker) Scope(who httpapi.Login) httpapi.Scope {
+	l := asLogin(who)
+	u := cmp.Or(l.Owner(h.s.Config.Get()), acl.Nobody)
+	if u.Every() {
+		return httpapi.Scope{}
+	}
+	return httpapi.Scope{Rules: u.Patterns(), Has: u.Queue}
+}
 
 // ClusterQueues implements httpapi.Broker.
 func (h httpBroker) ClusterQueues() (queues map[string]stats.Queue, nodes int) {

@@ -58,7 +58,7 @@ var rules = map[string]rule{
 	"server/broker":        {ours: []string{"server/acl", "server/certs", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "cluster"}},
 	"server/catalog":       {},
 	"server/tests/browser": {tests: []string{testServer, "github.com/chromedp", goRedis}},
-	"server/httpapi":       {ours: []string{"server/stats", "server/node"}, others: []string{"github.com/coder/websocket", "github.com/prometheus/client_golang", "golang.org/x/text/encoding"}, tests: []string{testServer}},
+	"server/httpapi":       {ours: []string{"server/stats", "server/node", "server/cron"}, others: []string{"github.com/coder/websocket", "github.com/prometheus/client_golang", "golang.org/x/text/encoding"}, tests: []string{testServer}},
 	"server/certs":         {tests: []string{testServer}},
 	"server/acl":           {ours: []string{"server/catalog", "server/glob"}, others: []string{match}},
 	"server/config":        {ours: []string{"server/acl"}, others: []string{match}},

@@ -27,8 +27,10 @@ const (
 type broadcaster struct {
 	broker Broker
 	quit   chan struct{}
+	scope  Scope
 
-	mu          sync.Mutex // protects all fields below
+	mu          sync.Mutex              // protects all fields below, and those of the parts
+	parts       map[string]*broadcaster // for limited users, by Scope.Rules; see scope.go
 	subscribers map[*subscriber]struct{}
 	ticks       uint64
 	refreshes   uint64
@@ -41,6 +43,7 @@ type broadcaster struct {
 
 // subscriber receives events: first a "state", then "change" events.
 type subscriber struct {
+	from   *broadcaster
 	events chan []byte
 	behind bool // missed a change, so the next event must be a "state"
 }
@@ -63,7 +66,8 @@ type clusterFlow struct {
 }
 
 func newBroadcaster(b Broker) *broadcaster {
-	return &broadcaster{broker: b, quit: make(chan struct{}), subscribers: map[*subscriber]struct{}{}, queues: map[string]*tracker{}}
+	return &broadcaster{broker: b, quit: make(chan struct{}), subscribers: map[*subscriber]struct{}{}, queues: map[string]*tracker{},
+		parts: map[string]*broadcaster{}}
 }
 
 func (b *broadcaster) run() {
@@ -84,8 +88,12 @@ func (b *broadcaster) tick() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.ticks++
-	if sampled := b.ticks%ticksPerSample == 0; sampled || len(b.subscribers) > 0 {
+	sampled := b.ticks%ticksPerSample == 0
+	if sampled || len(b.subscribers) > 0 {
 		b.publish(b.refresh(sampled))
+	}
+	for _, part := range b.parts {
+		part.publish(part.refresh(sampled))
 	}
 }
 
@@ -112,26 +120,40 @@ func (b *broadcaster) publish(f *frame) {
 	}
 }
 
-// subscribe returns a new subscriber, or nil if there are too many.
-func (b *broadcaster) subscribe() *subscriber {
+// subscribe returns a new subscriber to the queues of a scope, or nil if there are too many.
+func (b *broadcaster) subscribe(scope Scope) *subscriber {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.subscribers) >= subscribersMax {
+	subscribers := len(b.subscribers)
+	for _, part := range b.parts {
+		subscribers += len(part.subscribers)
+	}
+	if subscribers >= subscribersMax {
 		return nil
 	}
-	if time.Since(b.refreshedAt) > tickInterval { // there was no subscriber, so the state is old
-		b.refresh(false)
+	from, isNew := b, false
+	if scope.limited() {
+		if isNew = b.parts[scope.Rules] == nil; isNew {
+			b.parts[scope.Rules] = b.narrowed(scope)
+		}
+		from = b.parts[scope.Rules]
 	}
-	sub := &subscriber{events: make(chan []byte, subscriberQueue)}
-	sub.events <- b.stateEvent()
-	b.subscribers[sub] = struct{}{}
+	if isNew || len(from.subscribers) == 0 && time.Since(from.refreshedAt) > tickInterval { // the state is old
+		from.refresh(false)
+	}
+	sub := &subscriber{from: from, events: make(chan []byte, subscriberQueue)}
+	sub.events <- from.stateEvent()
+	from.subscribers[sub] = struct{}{}
 	return sub
 }
 
 func (b *broadcaster) unsubscribe(sub *subscriber) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.subscribers, sub)
+	delete(sub.from.subscribers, sub)
+	if sub.from != b && len(sub.from.subscribers) == 0 {
+		delete(b.parts, sub.from.scope.Rules)
+	}
 }
 
 // stateEvent returns the "state" event for the last refresh. The caller holds b.mu.
@@ -156,29 +178,40 @@ func (b *broadcaster) stateEvent() []byte {
 // refresh reads the state of the broker and returns what changed. sampled says whether to add a sample to the history.
 // The caller holds b.mu.
 func (b *broadcaster) refresh(sampled bool) *frame {
-	f, queues, now, since := b.broker.Stats(), b.broker.Queues(), time.Now(), b.refreshedAt
+	f, queues, cluster, nodes := b.scope.read(b.broker)
+	now, since := time.Now(), b.refreshedAt
 	b.refreshedAt = now
 	b.refreshes++
 	b.cachedState = nil
 	out := &frame{At: now.UnixMilli(), Node: &b.node, Queues: []queueFrame{}, Sampled: sampled}
-	b.total.updateRates(&f.Jobs, 1, since, now)
+	if sampled {
+		out.Sample = map[string]sample{}
+	}
 	b.node = newNodeFrame(&f)
-	b.node.In, b.node.Out, b.node.Dashboard = b.total.frame.In, b.total.frame.Out, b.broker.Dashboard()
+	b.node.Dashboard = b.broker.Dashboard()
 	if err := b.broker.Ready(); err != nil {
 		b.node.NotReady = err.Error()
 	} else if full := b.broker.Full(); full != "" {
 		b.node.NotReady = noJobsPrefix + full
 	}
-	cluster, nodes := b.broker.ClusterQueues()
 	sum := sumStats(cluster)
 	if cluster != nil {
 		b.node.Cluster = newClusterFrame(sum)
 		b.node.Cluster.Nodes, b.node.Cluster.Queues = nodes, len(cluster)
 	}
-	if sampled {
-		out.Sample = map[string]sample{}
+	if b.refreshQueues(out, queues, cluster, since); b.scope.limited() {
+		b.sumFlows(out)
+		return out
+	}
+	b.total.updateRates(&f.Jobs, 1, since, now)
+	if b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out; sampled {
 		b.total.addSample(out, "", f.Jobs.Jobs[node.ClassQueued], sum)
 	}
+	return out
+}
+
+// refreshQueues adds the queues that have changed since a time to out. It empties cluster. The caller holds b.mu.
+func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster map[string]stats.Queue, since time.Time) {
 	update := func(q *node.QueueStat) {
 		t, known := b.queues[q.Name]
 		if !known {
@@ -188,7 +221,7 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		}
 		was := t.frame
 		t.lastRefresh = b.refreshes
-		t.updateRates(&q.Counts, q.Created, since, now)
+		t.updateRates(&q.Counts, q.Created, since, b.refreshedAt)
 		t.frame.set(q)
 		var total *stats.Queue
 		if cluster != nil {
@@ -198,7 +231,7 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		} else {
 			t.frame.Cluster = clusterFrame{}
 		}
-		if sampled {
+		if out.Sampled {
 			t.addSample(out, t.frame.Key, t.frame.Queued, total)
 		}
 		if t.frame != was || !known {
@@ -219,7 +252,6 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 			delete(b.queues, name)
 		}
 	}
-	return out
 }
 
 // sumStats returns the sum of the totals of all queues, or nil if there is no other node.
@@ -276,11 +308,12 @@ func (t *tracker) addSample(f *frame, key string, queued int, total *stats.Queue
 
 // events handles GET /v1/events.
 func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
-	if err := g.broker.MaySeeStats(loginOf(r), true); err != nil {
+	if err := g.broker.MaySeeStats(loginOf(r), false); err != nil {
 		writeError(rw, err)
 		return
 	}
-	sub := g.broadcaster.subscribe()
+	scope := g.broker.Scope(loginOf(r))
+	sub := g.broadcaster.subscribe(scope)
 	if sub == nil {
 		writeBusy(rw, r, fmt.Sprintf("too many watch this node already (the limit is %d, and is fixed)", subscribersMax))
 		return
@@ -292,7 +325,7 @@ func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
 	extendDeadlines(rw, 0)
 	control := http.NewResponseController(rw)
 	text := []byte("retry: 2000\n\n")
-	for g.broker.MaySeeStats(loginOf(r), true) == nil { // permissions can change while the client is connected
+	for g.broker.MaySeeStats(loginOf(r), false) == nil && scope.same(g.broker.Scope(loginOf(r))) { // rights can change meanwhile
 		_ = control.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := rw.Write(text); err != nil || control.Flush() != nil {
 			return

@@ -42,6 +42,12 @@ func (s *fakeBroker) Queues() []node.QueueStat      { return s.update(func(*brok
 func (s *fakeBroker) ClusterQueues() (map[string]stats.Queue, int) {
 	return maps.Clone(s.update(func(*brokerState) {}).cluster), 2
 }
+func (s *fakeBroker) EachQueue(do func(*node.QueueStat)) {
+	for _, q := range s.Queues() {
+		do(&q)
+	}
+}
+func (s *fakeBroker) Scope(Login) Scope { return Scope{} }
 func (s *fakeBroker) Dashboard() string { return "ro" }
 func (s *fakeBroker) MaxJob() int64     { return 1 }
 
@@ -114,7 +120,7 @@ func inVirtualTime(t *testing.T, do func(t *testing.T, b *fakeBroker, w *broadca
 func TestStateAndChanges(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, b *fakeBroker, w *broadcaster) {
 		b.setTraffic(100, 90)
-		sub := w.subscribe()
+		sub := w.subscribe(Scope{})
 		name, f := nextFrame(t, sub)
 		require.Equal(t, "state", name)
 		require.Equal(t, 5, f.Step)
@@ -159,7 +165,7 @@ func TestClusterInEvents(t *testing.T) {
 			})
 		}
 		set(100)
-		sub := w.subscribe()
+		sub := w.subscribe(Scope{})
 		_, f := nextFrame(t, sub)
 		require.Equal(t, clusterFrame{Queued: 7, Dead: 2, Consumers: 1, In: 3, Nodes: 2, Queues: 2}, f.Node.Cluster)
 		slices.SortFunc(f.Queues, func(a, b queueFrame) int { return strings.Compare(a.Key, b.Key) })
@@ -192,7 +198,7 @@ func TestHistoryWithoutSubscribers(t *testing.T) {
 			b.setTraffic((i+1)*10, i+1)
 			time.Sleep(ticksPerSample * tickInterval)
 		}
-		_, f := nextFrame(t, w.subscribe())
+		_, f := nextFrame(t, w.subscribe(Scope{}))
 		require.Equal(t, samplesMax, f.Samples)
 		for _, key := range []string{"", "a%20b"} {
 			require.Equal(t, slices.Repeat(series{{10, 1, 0, 10, 1, 0}}, samplesMax), f.History[key])
@@ -201,7 +207,7 @@ func TestHistoryWithoutSubscribers(t *testing.T) {
 		// If a queue is dropped and created again, its counters begin at 0.
 		b.update(func(f *brokerState) { f.Queues[0].Created = time.Now().UnixMilli() + 1 })
 		b.setTraffic(3, 2)
-		sub := w.subscribe()
+		sub := w.subscribe(Scope{})
 		_, _ = nextFrame(t, sub)
 		_, f = nextFrame(t, sub)
 		require.InDelta(t, 3, f.Queues[0].In, 0.01)
@@ -212,7 +218,7 @@ func TestHistoryWithoutSubscribers(t *testing.T) {
 func TestSlowSubscriber(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, b *fakeBroker, w *broadcaster) {
 		time.Sleep(tickInterval / 2) // between two ticks
-		slow, fast := w.subscribe(), w.subscribe()
+		slow, fast := w.subscribe(Scope{}), w.subscribe(Scope{})
 		for range 3 * subscriberQueue {
 			time.Sleep(tickInterval)
 			for len(fast.events) > 0 {
@@ -231,9 +237,9 @@ func TestSlowSubscriber(t *testing.T) {
 		w.unsubscribe(slow)
 		w.unsubscribe(fast)
 		for range subscribersMax {
-			require.NotNil(t, w.subscribe())
+			require.NotNil(t, w.subscribe(Scope{}))
 		}
-		require.Nil(t, w.subscribe())
+		require.Nil(t, w.subscribe(Scope{}))
 	})
 }
 

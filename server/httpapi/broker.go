@@ -28,6 +28,10 @@ type Broker interface {
 	Stats() Stats
 	// Queues returns at most QueuesMax queues. It prefers those that it returned the last time.
 	Queues() []node.QueueStat
+	// EachQueue calls do with every queue of this node. do must not block.
+	EachQueue(do func(*node.QueueStat))
+	// Scope returns the queues that a user may see.
+	Scope(login Login) Scope
 	// ClusterQueues returns the totals of all queues in the cluster by name, and how many nodes they include. It
 	// returns nil if there is no other node.
 	ClusterQueues() (queues map[string]stats.Queue, nodes int)

@@ -1,11 +1,8 @@
 package httpapi
 
 import (
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -115,93 +112,4 @@ func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	a.Done(begun, written)
-}
-
-// jobID is the format of job IDs. The token of a delivery may follow.
-var jobID = regexp.MustCompile(`^D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}(:[1-9][0-9]{0,18})?$`)
-
-// errBadID is the error for an invalid job ID. It must be returned before any job of the request is changed.
-func errBadID(id string) error {
-	return &problem{http.StatusBadRequest, "BADID", fmt.Sprintf("%.100q is no id of a job; nothing was done", id)}
-}
-
-// nackRequest is an element of "nack" in a request.
-type nackRequest struct {
-	ID     string `json:"id"`
-	Delay  *int64 `json:"delay"`
-	Free   bool   `json:"free"`
-	Reason string `json:"reason"`
-}
-
-// ack handles POST /v1/jobs:ack.
-func (g gateway) ack(w http.ResponseWriter, r *http.Request) {
-	raw, err := readBody(w, r, 1<<20)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	var in struct {
-		Ack  []string          `json:"ack"`
-		Nack []json.RawMessage `json:"nack"`
-	}
-	if err := json.Unmarshal(raw, &in); err != nil {
-		writeError(w, badRequest(`it takes {"ack":[id, ...],"nack":[id or {"id":...,"delay":...,"reason":...}, ...]}: %v`, err))
-		return
-	}
-	var commands [][][]byte
-	if len(in.Ack) > 0 {
-		commands = append(commands, newCommand(append([]string{"ACKJOB"}, in.Ack...)...))
-	}
-	for _, id := range in.Ack {
-		if !jobID.MatchString(id) {
-			writeError(w, errBadID(id))
-			return
-		}
-	}
-	for _, item := range in.Nack {
-		var one nackRequest
-		if json.Unmarshal(item, &one.ID) != nil && json.Unmarshal(item, &one) != nil {
-			writeError(w, badRequest("a nack is an id, or an object with id, delay, free and reason"))
-			return
-		}
-		if !jobID.MatchString(one.ID) {
-			writeError(w, errBadID(one.ID))
-			return
-		}
-		commands = append(commands, one.command())
-	}
-	if len(commands) == 0 || len(commands) > batchJobsMax {
-		writeError(w, badRequest("there is nothing to acknowledge, or there are more than %d nacks", batchJobsMax))
-		return
-	}
-	a, err := g.call(r, commands...)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	a.Done(true, true)
-	acked, nacked := int64(0), int64(0)
-	for i, v := range a.Values {
-		n, _ := v.(int64)
-		if i == 0 && len(in.Ack) > 0 {
-			acked = n
-		} else {
-			nacked += n
-		}
-	}
-	writeJSON(w, http.StatusOK, map[string]int64{"acked": acked, "nacked": nacked})
-}
-
-func (f *nackRequest) command() [][]byte {
-	cmd := newCommand("NACK", f.ID)
-	if f.Delay != nil {
-		cmd = append(cmd, newCommand("DELAY", strconv.FormatInt(*f.Delay, 10))...)
-	}
-	if f.Free {
-		cmd = append(cmd, []byte("FREE"))
-	}
-	if f.Reason != "" {
-		cmd = append(cmd, newCommand("REASON", f.Reason)...)
-	}
-	return cmd
 }

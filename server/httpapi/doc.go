@@ -6,13 +6,15 @@
 //	broker.go       Broker: what the server provides
 //	handler.go      New: which handler serves which path
 //	access.go       who may use it
-//	routes.go       the paths under /v1, also for OpenAPI (openapi.go)
+//	routes.go       the paths under /v1, also for OpenAPI (openapi.go); parameters.go checks their queries
 //	gateway.go      turns requests into commands and replies into JSON; errors.go, json.go and charset.go help
 //	produce.go      add jobs
-//	consume.go      get and acknowledge jobs
-//	jobs.go         one job; queues.go and admin.go have the other paths
+//	consume.go      get jobs; ack.go acknowledges them
+//	jobs.go         one job; bulk.go, queues.go, schedules.go, workers.go and admin.go have the other paths
+//	scan.go         lists and searches
+//	cluster.go      cluster=true, and nodes that do not answer
 //	metrics.go      the metrics for Prometheus
-//	broadcaster.go  events for the dashboard; event_frames.go has their JSON
+//	broadcaster.go  events for the dashboard; event_frames.go has their JSON, scope.go limits them to a user's queues
 //	restmq.go       the protocol of RestMQ; restmq_commands.go has its JSON, restmq_readers.go its streams and WebSockets
 //
 // # Add a metric

@@ -22,10 +22,10 @@ func badRequest(format string, a ...any) *problem {
 
 // statuses has the HTTP status for each code of an error reply. Other codes are 400.
 var statuses = map[string]int{
-	"NOJOB": http.StatusNotFound, "NOAUTH": http.StatusUnauthorized, "WRONGPASS": http.StatusUnauthorized, "DENIED": http.StatusForbidden, "NOPERM": http.StatusForbidden,
+	"NOJOB": http.StatusNotFound, "NOSCHEDULE": http.StatusNotFound, "NOAUTH": http.StatusUnauthorized, "WRONGPASS": http.StatusUnauthorized, "DENIED": http.StatusForbidden, "NOPERM": http.StatusForbidden,
 	"PAUSED": http.StatusConflict, "MAXLEN": http.StatusConflict, "TOOLATE": http.StatusConflict, "OOM": http.StatusServiceUnavailable,
 	"MISCONF": http.StatusServiceUnavailable, "NOREPL": http.StatusServiceUnavailable, "LOADING": http.StatusServiceUnavailable,
-	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable,
+	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable, "INCOMPLETE": http.StatusServiceUnavailable,
 }
 
 func (f Fault) problem() *problem {
@@ -53,5 +53,9 @@ func asProblem(err error) *problem {
 // writeError answers with an error in JSON.
 func writeError(w http.ResponseWriter, err error) {
 	p := asProblem(err)
-	writeJSON(w, p.status, map[string]any{"error": p})
+	var silent silentNodes
+	if p.Code == "INCOMPLETE" {
+		silent.add(p.Text)
+	}
+	writeJSON(w, p.status, silent.mark(map[string]any{"error": p}))
 }

@@ -118,7 +118,7 @@ func limitSource(r *http.Request, limit int64) string {
 	switch {
 	case limit == batchBytesMax && isJSON(r.Header.Get("Content-Type")):
 		return "the fixed limit of a batch; send several"
-	case strings.HasSuffix(r.URL.Path, "/jobs:ack"):
+	case strings.HasPrefix(r.URL.Path, "/v1/jobs:"):
 		return "the fixed limit of this route; send several requests"
 	case limit == formBytes(wordBytesMax):
 		return "the fixed limit of this form"

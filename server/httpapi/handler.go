@@ -62,7 +62,7 @@ func serveHealth(b Broker, mux *http.ServeMux) {
 // routeHandler checks the query of a request, converts JSON to UTF-8, and calls the function of the route.
 func (g gateway) routeHandler(route *route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := route.check(r.URL.RawQuery)
+		err := route.check(r.URL)
 		if err == nil && route.contentType == jsonType {
 			err = convertJSONBody(w, r, requestBytesMax)
 		}

@@ -7,26 +7,49 @@ import (
 	"time"
 )
 
-const errNoJob Fault = "NOJOB this node does not know the job"
+const (
+	errNoJob         Fault = "NOJOB this node does not know the job"
+	errNoJobAnywhere Fault = "NOJOB no node knows the job; only a job with KEEP stays after it has finished"
+)
 
+// show handles GET /v1/jobs/{id}.
 func (g gateway) show(w http.ResponseWriter, r *http.Request) {
-	body, err := boolParameter(parameters(r), "body", true)
-	var v any
+	p := parameters(r)
+	withBody, err := boolParameter(p, "body", true)
+	var fields []any
+	var silent silentNodes
 	if err == nil {
-		v, err = g.callOne(r, newCommand("SHOW", r.PathValue("id"), "FULL"))
-	}
-	if err == nil && v == nil {
-		err = errNoJob
+		fields, silent, err = g.find(r, r.PathValue("id"), p)
 	}
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	job, raw := pairsToObject(v)
-	if body {
-		putBody(job, raw)
+	job, body, result := jobObject(fields)
+	if putResult(job, result); withBody {
+		putBody(job, body)
 	}
-	writeJSON(w, http.StatusOK, job)
+	writeJSON(w, http.StatusOK, silent.mark(job))
+}
+
+// find returns the names and values of SHOW FULL, from this node or from the cluster, as the parameters say.
+func (g gateway) find(r *http.Request, id string, p map[string]string) (fields []any, silent silentNodes, err error) {
+	plain := newCommand("SHOW", id, "FULL")
+	cmd, err := withCluster(plain, p)
+	var v any
+	if err == nil {
+		v, err = g.callOne(r, cmd)
+	}
+	switch fields, _ = v.([]any); {
+	case err != nil:
+	case fields == nil && len(cmd) > len(plain):
+		err = errNoJobAnywhere
+	case fields == nil:
+		err = errNoJob
+	case len(fields)%2 == 1: // otherwise the last element is a value, which may be any text
+		fields = silent.cut(fields)
+	}
+	return fields, silent, err
 }
 
 func (g gateway) remove(w http.ResponseWriter, r *http.Request) {
@@ -52,41 +75,46 @@ func (g gateway) jobVerb(w http.ResponseWriter, r *http.Request) {
 		g.waitForEnd(w, r, id, p["wait"])
 		return
 	}
+	cmd, err := jobCommand(verb, id, p)
+	var n int64
+	var silent silentNodes
+	if err == nil {
+		n, silent, err = g.change(r, cmd)
+	}
+	if err == nil && n == 0 && len(silent) == 0 { // the job is in the wrong state, or unknown
+		id, _, _ = strings.Cut(id, ":") // without a token
+		_, _, err = g.find(r, id, p)
+	}
+	switch {
+	case err != nil:
+		writeError(w, err)
+	case verb == "working":
+		writeJSON(w, http.StatusOK, map[string]any{"retry": n})
+	default:
+		writeJSON(w, http.StatusOK, silent.mark(map[string]any{"changed": n}))
+	}
+}
+
+// jobCommand returns the command for a verb. The route has checked that the parameters belong to it.
+func jobCommand(verb, id string, p map[string]string) ([][]byte, error) {
 	name := strings.ToUpper(verb)
 	if verb == "kick" {
 		name = "KICKJOB"
 	}
 	cmd := newCommand(name, id)
-	for _, o := range [...]struct{ verb, name string }{{"nack", "delay"}, {"nack", "reason"}, {"bury", "reason"}, {"promote", "priority"}} {
-		if value, given := p[o.name]; given && o.verb == verb {
-			cmd = append(cmd, newCommand(o.name, value)...)
+	for _, option := range [...]string{"delay", "reason", "priority"} {
+		if value, given := p[option]; given {
+			cmd = append(cmd, newCommand(option, value)...)
 		}
 	}
 	free, err := boolParameter(p, "free", false)
 	if err != nil {
-		writeError(w, err)
-		return
+		return nil, err
 	}
-	if free && verb == "nack" {
+	if free {
 		cmd = append(cmd, []byte("FREE"))
 	}
-	v, err := g.callOne(r, cmd)
-	if err == nil && v == int64(0) { // the job is in the wrong state, or unknown
-		var job any
-		id, _, _ = strings.Cut(id, ":") // without a token
-		if job, err = g.callOne(r, newCommand("SHOW", id)); err == nil && job == nil {
-			err = errNoJob
-		}
-	}
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	if verb == "working" {
-		writeJSON(w, http.StatusOK, map[string]any{"retry": v})
-		return
-	}
-	writeJSON(w, http.StatusOK, map[string]any{"changed": v})
+	return withCluster(cmd, p)
 }
 
 // waitForEnd answers how a job ends, or with 204 if it has not ended in time.
@@ -95,17 +123,23 @@ func (g gateway) waitForEnd(w http.ResponseWriter, r *http.Request, id, limit st
 	if limit != "" {
 		wait, err = parseDuration(limit, waitMax)
 	}
-	var outcome any
+	var v any
 	if err == nil {
 		extendDeadlines(w, wait)
-		outcome, err = g.callOne(r, newCommand("WAITJOB", id, strconv.FormatInt(max(1, wait.Milliseconds()), 10)))
+		v, err = g.callOne(r, newCommand("WAITJOB", id, strconv.FormatInt(max(1, wait.Milliseconds()), 10), "WITHRESULT"))
 	}
-	switch text, _ := outcome.([]byte); {
+	switch end, _ := v.([]any); {
 	case err != nil:
 		writeError(w, err)
-	case outcome == nil:
+	case len(end) < 2:
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		writeJSON(w, http.StatusOK, map[string]string{"outcome": string(text)})
+		answer := map[string]any{"outcome": jsonValue(end[0])}
+		if text, _ := end[1].([]byte); answer["outcome"] != "dead" {
+			putResult(answer, text)
+		} else if len(text) > 0 {
+			answer["reason"] = jsonValue(text)
+		}
+		writeJSON(w, http.StatusOK, answer)
 	}
 }

@@ -1,7 +1,11 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -27,11 +31,32 @@ func (b *body) bytes() ([]byte, error) {
 	case "base64":
 		raw, err := base64.StdEncoding.DecodeString(b.Text)
 		if err != nil {
-			return nil, badRequest("a body that is no base64: %v", err)
+			return nil, badRequest("a body or result that is no base64: %v", err)
 		}
 		return raw, nil
 	}
 	return nil, badRequest("encoding %q: text and base64 are known", b.Encoding)
+}
+
+// decodeStrictly is json.Unmarshal, but refuses fields that it would ignore.
+func decodeStrictly(raw []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(raw))
+	d.DisallowUnknownFields()
+	if err := d.Decode(into); err != nil {
+		return err
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("more follows after the JSON")
+	}
+	return nil
+}
+
+// keptText reports whether decoding has left a text in the JSON item unchanged. The package json replaces invalid
+// characters by U+FFFD.
+func keptText(item []byte, text string) bool {
+	replaced := strings.ContainsRune(text, utf8.RuneError) &&
+		!bytes.ContainsRune(item, utf8.RuneError) && !bytes.Contains(bytes.ToLower(item), []byte(`\ufffd`))
+	return !replaced && utf8.Valid(item)
 }
 
 // displayQueue returns the name of a queue for people. If that differs from the name, because the name is not valid
@@ -52,7 +77,7 @@ func putName(m map[string]any, field, keyField string, raw []byte) {
 }
 
 // pairsToObject converts the reply of SHOW or QSTAT to a JSON object, with names in camelCase. It returns the body of a
-// job separately.
+// job separately, and leaves out its result.
 func pairsToObject(v any) (m map[string]any, body []byte) {
 	list, ok := v.([]any)
 	if !ok {
@@ -65,6 +90,7 @@ func pairsToObject(v any) (m map[string]any, body []byte) {
 		switch string(name) {
 		case "body":
 			body = raw
+		case "result":
 		case "queue", "name":
 			putName(m, string(name), "queueKey", raw)
 		default:
@@ -72,6 +98,50 @@ func pairsToObject(v any) (m map[string]any, body []byte) {
 		}
 	}
 	return m, body
+}
+
+// valueOf returns the value with a name in a reply that consists of names and values, or nil.
+func valueOf(reply any, name string) any {
+	list, _ := reply.([]any)
+	for i := 0; i+1 < len(list); i += 2 {
+		if have, _ := list[i].([]byte); string(have) == name {
+			return list[i+1]
+		}
+	}
+	return nil
+}
+
+// jobObject converts the reply of SHOW FULL to a JSON object. It returns body and result separately; result is nil if the
+// job has none.
+func jobObject(reply any) (job map[string]any, body, result []byte) {
+	job, body = pairsToObject(reply)
+	if since, delivered := job["deliveredAt"]; delivered {
+		job["worker"] = map[string]any{"name": job["workerName"], "addr": job["workerAddr"], "since": since}
+		delete(job, "workerName")
+		delete(job, "workerAddr")
+		delete(job, "deliveredAt")
+	}
+	result, _ = valueOf(reply, "result").([]byte)
+	return job, body, result
+}
+
+// listedJob is jobObject for lists, which have only the start of each body and result.
+func listedJob(reply any) map[string]any {
+	job, body, result := jobObject(reply)
+	putBodyStart(job, body)
+	start := startOf(result)
+	if putResult(job, start); len(start) < len(result) {
+		job["resultTruncated"] = true
+	}
+	return job
+}
+
+// putResult adds a result to an object, unless it is nil.
+func putResult(m map[string]any, raw []byte) {
+	if raw != nil {
+		b := newBody(raw)
+		m["result"], m["resultEncoding"] = b.Text, b.Encoding
+	}
 }
 
 // putBody adds a body to a job.
@@ -83,17 +153,25 @@ func putBody(job map[string]any, raw []byte) {
 // bodyStartMax is how many bytes of a body are in lists of jobs.
 const bodyStartMax = 4096
 
-// putBodyStart adds the start of a body to a job. It does not cut a UTF-8 character.
+// putBodyStart adds the start of a body to a job.
 func putBodyStart(job map[string]any, raw []byte) {
-	cut := min(len(raw), bodyStartMax)
-	if cut < len(raw) {
+	start := startOf(raw)
+	if putBody(job, start); len(start) < len(raw) {
 		job["truncated"] = true
-		for cut > bodyStartMax-utf8.UTFMax && !utf8.RuneStart(raw[cut]) {
-			cut--
-		}
 	}
-	putBody(job, raw[:cut])
 	job["bodyBytes"] = len(raw)
+}
+
+// startOf returns up to bodyStartMax bytes. It does not cut a UTF-8 character.
+func startOf(raw []byte) []byte {
+	if len(raw) <= bodyStartMax {
+		return raw
+	}
+	cut := bodyStartMax
+	for cut > bodyStartMax-utf8.UTFMax && !utf8.RuneStart(raw[cut]) {
+		cut--
+	}
+	return raw[:cut]
 }
 
 // jsonValue converts a reply to a value for JSON.

@@ -48,13 +48,13 @@ var commonStatuses = []int{http.StatusUnauthorized, http.StatusForbidden}
 // operation describes a method of a path. verb is "" if the path has no verbs.
 func (r *route) operation(path, verb string) map[string]any {
 	var params []map[string]any
-	for _, name := range []string{"queue", "id"} {
+	for _, name := range []string{"queue", "id", "name"} {
 		if strings.Contains(path, "{"+name+"}") {
 			params = append(params, map[string]any{"name": name, "in": "path", "required": true, "schema": map[string]any{"type": "string"}})
 		}
 	}
 	for _, p := range r.params {
-		if verb != "" && p.verbs != nil && !slices.Contains(p.verbs, verb) {
+		if !p.belongsTo(verb) {
 			continue
 		}
 		params = append(params, map[string]any{"name": p.name, "in": "query", "description": p.description, "schema": map[string]any{"type": p.kind}})

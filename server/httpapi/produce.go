@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,11 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // numberOptions are the options of ADDJOB with one number. They are query parameters of the same name.
-var numberOptions = []string{"replicate", "sync", "delay", "retry", "ttl", "maxlen", "priority", "maxtries"}
+var numberOptions = []string{"replicate", "sync", "delay", "retry", "ttl", "maxlen", "priority", "maxtries", "keep"}
 
 // addjobOptions returns the arguments of ADDJOB after the body: the timeout and the options.
 func addjobOptions(p map[string]string) ([][]byte, error) {
@@ -143,21 +141,13 @@ func batchItemBody(item json.RawMessage) ([]byte, error) {
 	var text *string
 	if json.Unmarshal(item, &text) == nil {
 		one.Body = text
-	} else {
-		d := json.NewDecoder(bytes.NewReader(item))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&one); err != nil {
-			return nil, fmt.Errorf("no text, and no object with body and encoding: %w", err)
-		}
+	} else if err := decodeStrictly(item, &one); err != nil {
+		return nil, fmt.Errorf("no text, and no object with body and encoding: %w", err)
 	}
 	if one.Body == nil {
 		return nil, errors.New("no text, and no object with a body")
 	}
-	// The package json replaces invalid characters by U+FFFD. That would change the job, so it is an error, unless the
-	// element itself contains U+FFFD.
-	replaced := strings.ContainsRune(*one.Body, utf8.RuneError) &&
-		!bytes.ContainsRune(item, utf8.RuneError) && !bytes.Contains(bytes.ToLower(item), []byte(`\ufffd`))
-	if replaced || !utf8.Valid(item) {
+	if !keptText(item, *one.Body) {
 		return nil, errors.New("it is no Unicode text; send it as base64")
 	}
 	return (&body{*one.Body, one.Encoding}).bytes()

@@ -2,10 +2,7 @@ package httpapi
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 )
 
 // route is a path under /v1. It also has its OpenAPI description, so that the two cannot differ.
@@ -28,8 +25,29 @@ type param struct {
 var (
 	cursorParam = param{"cursor", "string", "where to go on: that of the page before; 0 begins", nil}
 	countParam  = param{"count", "integer", "how many, up to 1000", nil}
-	bcastParam  = param{"bcast", "boolean", "tell the other nodes to do the same", []string{"pause", "resume", "purge"}}
+	bcastParam  = param{"bcast", "boolean", "the same as cluster", nil}
+
+	clusterParam = param{"cluster", "boolean", "ask all nodes; the field incomplete lists those that did not answer", nil}
 )
+
+// belongsTo reports whether a verb takes the parameter. verb is "" if the path has none.
+func (p *param) belongsTo(verb string) bool {
+	return verb == "" || p.verbs == nil || slices.Contains(p.verbs, verb)
+}
+
+// searchParams select a page of jobs.
+var searchParams = []param{
+	{"state", "string", "queued, active, delayed, dead, finished, acked or wait-repl; several with commas", nil},
+	{"text", "string", "the body contains this text, in this case", nil}, {"match", "string", "the whole body matches this glob pattern", nil},
+	{"unique", "string", "the job has this key", nil}, {"reason", "string", "the job has this reason; empty: it has none", nil},
+	cursorParam, countParam, clusterParam,
+}
+
+// jobFields describes the jobs in lists.
+const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first 4096 bytes of body and result. A page may be empty before the cursor is 0."
+
+// bulkText ends the summaries of the routes that change many jobs.
+const bulkText = `, at whatever nodes hold them: {"ids":[id]}, up to 1000. The field count says how many have changed.`
 
 // addParams are the options of ADDJOB.
 var addParams = []param{
@@ -37,6 +55,7 @@ var addParams = []param{
 	{"maxlen", "integer", "refuse if so many are queued", nil}, {"priority", "integer", "0 is the most urgent, 1024 the default", nil}, {"maxtries", "integer", "failed deliveries after which it is dead", nil},
 	{"backoff", "string", "first and longest wait after a failure, seconds: 1,3600", nil}, {"replicate", "integer", "nodes that hold it", nil}, {"sync", "integer", "of them before this is answered", nil},
 	{"unique", "string", "a key: if the queue has a job with it, return the id of that one", nil}, {"for", "integer", "seconds that the key stays taken, even if the job is done", nil},
+	{"keep", "integer", "seconds that it stays after it has finished, with its outcome and result", nil},
 	{"async", "boolean", "do not wait for copies", nil}, {"timeout", "string", "most that this waits for copies: 5s", nil},
 }
 
@@ -49,23 +68,38 @@ var routes = []route{
 			{"withtoken", "boolean", "with a token that says which delivery this is", nil}, {"withtries", "boolean", "with the number of failed deliveries", nil},
 			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil}},
 		nil, "", []int{200, 204, 400, 503}, gateway.get},
-	{http.MethodPost, "/v1/jobs:ack", "Acknowledge jobs, and give back others.", nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.ack},
-	{http.MethodGet, "/v1/jobs/{id...}", "All about a job.", []param{{"body", "boolean", "false leaves out its body", nil}}, nil, "", []int{200, 400, 404}, gateway.show},
+	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding"}],"nack":[id or {"id","delay","free","reason"}]}.`,
+		nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.ack},
+	{http.MethodPost, "/v1/jobs:kick", "Queue dead jobs again" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, bulk("KICKJOB")},
+	{http.MethodPost, "/v1/jobs:run", "Queue delayed jobs now" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, bulk("ENQUEUE")},
+	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, bulk("DELJOB")},
+	{http.MethodGet, "/v1/jobs", "Search the jobs of all queues." + jobFields, append([]param{{"queue", "string", "only those of this queue", nil}}, searchParams...),
+		nil, "", []int{200, 400}, gateway.jobs},
+	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding.",
+		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
 	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.", nil, nil, "", []int{204, 400, 404, 503}, gateway.remove},
-	{http.MethodPost, "/v1/jobs/{id...}", "wait: how does it end; nack: give it back; working: it takes longer; bury: it is dead; kick: it is not; promote: another priority.",
+	{http.MethodPost, "/v1/jobs/{id...}", "wait: its outcome, with result or reason; nack: give it back; working: it takes longer; bury: it is dead; kick: it is not; promote: another priority.",
 		[]param{{"delay", "integer", "seconds until it is queued", []string{"nack"}}, {"free", "boolean", "this is no failure", []string{"nack"}}, {"reason", "string", "why", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
-			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}},
+			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}, {"cluster", "boolean", clusterParam.description, []string{"bury", "kick", "promote"}}},
 		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 503}, gateway.jobVerb},
-	{http.MethodGet, "/v1/queues", "The queues of this node. The field cluster has the totals of all nodes.", []param{cursorParam, countParam}, nil, "", []int{200, 400}, gateway.queues},
+	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster. The field cluster has the totals of all nodes.", []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
 	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node. The field cluster has the totals of all nodes.", nil, nil, "", []int{200, 404}, gateway.queue},
 	{http.MethodPost, "/v1/queues/{queue}", "pause, resume, purge, or kick its dead jobs.",
-		[]param{{"direction", "string", "in, out or all, the default", []string{"pause"}}, {"state", "string", "queued, active, delayed, wait-repl or dead", []string{"purge"}}, {"count", "integer", "how many", []string{"kick"}}, bcastParam},
+		[]param{{"direction", "string", "in, out or all, the default", []string{"pause"}}, {"state", "string", "queued, active, delayed, wait-repl or dead", []string{"purge"}}, {"count", "integer", "how many", []string{"kick"}},
+			{"reason", "string", "only the jobs with this reason; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam},
 		[]string{"pause", "resume", "purge", "kick"}, "", []int{200, 400, 503}, gateway.queueVerb},
 	{http.MethodGet, "/v1/queues/{queue}/jobs:peek", "The next jobs of a queue, which stay there: the first 4096 bytes of their bodies.",
-		[]param{{"count", "integer", "how many, up to 1000; below 0: from the end", nil}}, nil, "", []int{200, 400}, gateway.peek},
-	{http.MethodGet, "/v1/queues/{queue}/jobs", "Jobs of a queue: the first 4096 bytes of their bodies.", []param{{"state", "string", "queued, active, acked, wait-repl or dead", nil}, cursorParam, countParam},
-		nil, "", []int{200, 400}, gateway.jobs},
+		[]param{{"count", "integer", "how many, up to 1000; below 0: from the end", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.peek},
+	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400}, gateway.jobs},
+	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by reason. Add up the counts of all pages.",
+		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.reasons},
+	{http.MethodGet, "/v1/workers", "The connections that ask for jobs: node, id, name, addr, queues, waiting, connectedAt, jobCount, and the oldest 100 jobs with id, queue and since.",
+		[]param{{"queue", "string", "only those of this queue", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.workers},
 	{http.MethodGet, "/v1/schedules", "The schedules of the cluster, by name.", []param{{"after", "string", "the last name of the page before", nil}, countParam}, nil, "", []int{200}, gateway.schedules},
+	{http.MethodGet, "/v1/schedules:preview", "The next times of a schedule that would be declared now, in Unix milliseconds.",
+		[]param{{"when", "string", "as for PUT", nil}, {"count", "integer", "how many, up to 100; 5 by default", nil}}, nil, "", []int{200, 400}, gateway.previewSchedule},
+	{http.MethodGet, "/v1/schedules/{name}", "A schedule, with the whole body of its job.", nil, nil, "", []int{200, 404}, gateway.showSchedule},
+	{http.MethodPost, "/v1/schedules/{name}", "Add the job of a schedule now, and return its id. This does not count as a run.", nil, []string{"run"}, "", []int{200, 400, 404, 409, 503}, gateway.runSchedule},
 	{http.MethodPut, "/v1/schedules/{name}", "Add a job at certain times. The body is that of the job.",
 		append([]param{{"when", "string", "a cron expression, @daily and the like, or @every with a duration", nil}, {"queue", "string", "where the jobs go", nil},
 			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...), nil, "application/octet-stream", []int{204, 400, 413, 503}, gateway.schedule},
@@ -75,70 +109,5 @@ var routes = []route{
 	{http.MethodGet, "/v1/slowlog", "The commands that took longer than slowlog-log-slower-than, the latest first.", nil, nil, "", []int{200}, gateway.slowlog},
 	{http.MethodGet, "/v1/aof", "The append-only file.", nil, nil, "", []int{200}, gateway.aof},
 	{http.MethodGet, "/v1/config", "The configuration, without passwords.", nil, nil, "", []int{200}, gateway.config},
-	{http.MethodGet, "/v1/events", "Server-sent events: one named state with all that the dashboard shows, then each second one named change.", nil, nil, "", []int{200, 503}, gateway.events},
-}
-
-// check returns an error if the query is invalid or has an unknown parameter.
-func (r *route) check(query string) error {
-	q, err := url.ParseQuery(query)
-	if err != nil {
-		return badRequest("a query that cannot be read: %v", err)
-	}
-	for name := range q {
-		if !slices.ContainsFunc(r.params, func(p param) bool { return strings.EqualFold(p.name, strings.TrimSpace(name)) }) {
-			known := make([]string, len(r.params))
-			for i, p := range r.params {
-				known[i] = p.name
-			}
-			return badRequest("there is no parameter %q; known are: %s", name, strings.Join(known, ", "))
-		}
-	}
-	return nil
-}
-
-// cutVerb splits "name:verb". ok is false if there is no verb, or another one.
-func cutVerb(name string, verbs ...string) (what, verb string, ok bool) {
-	i := strings.LastIndexByte(name, ':')
-	if i < 0 || !slices.Contains(verbs, name[i+1:]) {
-		return name, "", false
-	}
-	return name[:i], name[i+1:], true
-}
-
-// parameters returns the query parameters. Names are in lower case. Spaces around names and values are removed, because
-// people paste them by mistake.
-func parameters(r *http.Request) map[string]string {
-	m := map[string]string{}
-	for name, values := range r.URL.Query() {
-		m[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(values[len(values)-1])
-	}
-	return m
-}
-
-// boolParameter returns a parameter that is true or false, or def if it is not set.
-func boolParameter(p map[string]string, name string, def bool) (bool, error) {
-	value, given := p[name]
-	if !given {
-		return def, nil
-	}
-	on, err := strconv.ParseBool(value)
-	if err != nil {
-		return false, badRequest("%s is true or false", name)
-	}
-	return on, nil
-}
-
-// pageParameters returns the parameters cursor and count.
-func pageParameters(p map[string]string) (cursor, count string, err error) {
-	cursor, count = p["cursor"], p["count"]
-	if cursor == "" {
-		cursor = "0"
-	}
-	if count == "" {
-		return cursor, strconv.Itoa(pageDefault), nil
-	}
-	if n, err := strconv.Atoi(count); err != nil || n < 1 || n > pageMax {
-		return "", "", badRequest("count is 1 to %d", pageMax)
-	}
-	return cursor, count, nil
+	{http.MethodGet, "/v1/events", "Server-sent events: one named state with all that the dashboard shows, then each second one named change. A limited user gets only the permitted queues.", nil, nil, "", []int{200, 503}, gateway.events},
 }

@@ -1,14 +1,19 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/disqo/disqo/server/cron"
+)
 
 // schedules handles GET /v1/schedules.
 func (g gateway) schedules(w http.ResponseWriter, r *http.Request) {
-	p := parameters(r)
-	_, count, err := pageParameters(p)
+	count, err := countParameter(parameters(r), pageDefault, pageMax)
 	var v any
 	if err == nil {
-		v, err = g.callOne(r, newCommand("SCHEDULES", "AFTER", r.URL.Query().Get("after"), "COUNT", count)) // names may end with spaces
+		v, err = g.callOne(r, newCommand("SCHEDULES", "AFTER", exactParameters(r)["after"], "COUNT", strconv.Itoa(count)))
 	}
 	if err != nil {
 		writeError(w, err)
@@ -17,14 +22,14 @@ func (g gateway) schedules(w http.ResponseWriter, r *http.Request) {
 	list, _ := v.([]any)
 	out := make([]map[string]any, 0, len(list))
 	for _, item := range list {
-		out = append(out, scheduleObject(item))
+		out = append(out, scheduleObject(item, putBodyStart))
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"schedules": out})
 }
 
-// scheduleObject converts a schedule of SCHEDULES to a JSON object. It has the queue, the start of the body and the options
-// of the job.
-func scheduleObject(item any) map[string]any {
+// scheduleObject converts a schedule of SCHEDULES to a JSON object. It has the queue and the options of the job, and
+// what put adds of its body.
+func scheduleObject(item any, put func(map[string]any, []byte)) map[string]any {
 	out, _ := pairsToObject(item)
 	delete(out, "job")
 	delete(out, "queueKey")
@@ -35,9 +40,76 @@ func scheduleObject(item any) map[string]any {
 	}
 	putName(out, "name", "nameKey", pairs[1].([]byte))
 	putName(out, "queue", "queueKey", job[0].([]byte))
-	putBodyStart(out, job[1].([]byte))
+	put(out, job[1].([]byte))
 	out["options"] = jsonValue(job[3:])
 	return out
+}
+
+var errNoSchedule = &problem{http.StatusNotFound, "ERR", "there is no schedule with this name"}
+
+// showSchedule handles GET /v1/schedules/{name}.
+func (g gateway) showSchedule(w http.ResponseWriter, r *http.Request) {
+	v, err := g.callOne(r, newCommand("SCHEDULES", "NAME", r.PathValue("name")))
+	switch list, _ := v.([]any); {
+	case err != nil:
+		writeError(w, err)
+	case len(list) == 0:
+		writeError(w, errNoSchedule)
+	default:
+		writeJSON(w, http.StatusOK, scheduleObject(list[0], putBody))
+	}
+}
+
+// runSchedule handles POST /v1/schedules/{name}:run.
+func (g gateway) runSchedule(w http.ResponseWriter, r *http.Request) {
+	name, _, ok := cutVerb(r.PathValue("name"), "run")
+	if !ok {
+		writeError(w, badRequest("say what to do with the schedule: :run; PUT sets it"))
+		return
+	}
+	id, err := g.callOne(r, newCommand("RUNSCHEDULE", name))
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"id": id})
+}
+
+// How many times a preview has.
+const (
+	previewDefault = 5
+	previewMax     = 100
+)
+
+// previewSchedule handles GET /v1/schedules:preview. It lists the times of a schedule that would be declared now.
+func (gateway) previewSchedule(w http.ResponseWriter, r *http.Request) {
+	p := parameters(r)
+	count, err := countParameter(p, previewDefault, previewMax)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	when, err := cron.Parse(p["when"])
+	if err != nil {
+		writeError(w, badRequest("%.100q is no time for a schedule: %v; try '0 3 * * *' for 3:00 each day, '@hourly', or '@every 90s'", p["when"], err))
+		return
+	}
+	var times []int64
+	for at := time.Now(); len(times) < count; {
+		if at = when.Next(at, at); at.IsZero() {
+			break
+		}
+		times = append(times, at.UnixMilli())
+	}
+	if len(times) == 0 {
+		writeError(w, badRequest("%.100q never comes", p["when"]))
+		return
+	}
+	answer := map[string]any{"times": times}
+	if warning := when.Warning(); warning != "" {
+		answer["warning"] = warning
+	}
+	writeJSON(w, http.StatusOK, answer)
 }
 
 // schedule handles PUT /v1/schedules/{name}. The request has the parameters of an ADDJOB, and the body of the job.
@@ -73,7 +145,7 @@ func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
 func (g gateway) unschedule(w http.ResponseWriter, r *http.Request) {
 	v, err := g.callOne(r, newCommand("UNSCHEDULE", r.PathValue("name")))
 	if err == nil && v == int64(0) {
-		err = &problem{http.StatusNotFound, "ERR", "there is no schedule with this name"}
+		err = errNoSchedule
 	}
 	if err != nil {
 		writeError(w, err)

@@ -1,0 +1,143 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+)
+
+// jobID is the format of job IDs. The token of a delivery may follow.
+var jobID = regexp.MustCompile(`^D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}(:[1-9][0-9]{0,18})?$`)
+
+// errBadID is the error for an invalid job ID. It must be returned before any job of the request is changed.
+func errBadID(id string) error {
+	return &problem{http.StatusBadRequest, "BADID", fmt.Sprintf("%.100q is no id of a job; nothing was done", id)}
+}
+
+// ack handles POST /v1/jobs:ack.
+func (g gateway) ack(w http.ResponseWriter, r *http.Request) {
+	acks, nacks, err := readAcks(w, r)
+	var a *Answer
+	if err == nil {
+		a, err = g.call(r, append(acks, nacks...)...)
+	}
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	a.Done(true, true)
+	writeJSON(w, http.StatusOK, map[string]int64{"acked": sumOf(a.Values[:len(acks)]), "nacked": sumOf(a.Values[len(acks):])})
+}
+
+func sumOf(replies []any) (sum int64) {
+	for _, v := range replies {
+		n, _ := v.(int64)
+		sum += n
+	}
+	return sum
+}
+
+// readAcks returns the commands for the body of a request.
+func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, err error) {
+	raw, err := readBody(w, r, requestBytesMax)
+	if err != nil {
+		return nil, nil, err
+	}
+	var in struct {
+		Ack  []json.RawMessage `json:"ack"`
+		Nack []json.RawMessage `json:"nack"`
+	}
+	if err := decodeStrictly(raw, &in); err != nil {
+		return nil, nil, badRequest(`it takes {"ack":[id or {"id":...,"result":...}, ...],"nack":[id or {"id":...,"delay":...,"reason":...}, ...]}: %v`, err)
+	}
+	if acks, err = ackCommands(in.Ack); err != nil {
+		return nil, nil, err
+	}
+	for _, item := range in.Nack {
+		var one nackRequest
+		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
+			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free and reason")
+		}
+		if !jobID.MatchString(one.ID) {
+			return nil, nil, errBadID(one.ID)
+		}
+		nacks = append(nacks, one.command())
+	}
+	if n := len(acks) + len(nacks); n == 0 || n > batchJobsMax {
+		return nil, nil, badRequest("there is nothing to acknowledge, or there are more than %d nacks and results", batchJobsMax)
+	}
+	return acks, nacks, nil
+}
+
+// ackRequest is an element of "ack" in a request.
+type ackRequest struct {
+	ID       string  `json:"id"`
+	Result   *string `json:"result"`
+	Encoding string  `json:"resultEncoding"`
+}
+
+// ackCommands returns an ACKJOB for each job with a result, and one for all others.
+func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
+	plain := newCommand("ACKJOB")
+	for _, item := range items {
+		var one ackRequest
+		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
+			return nil, badRequest("an ack is an id, or an object with the strings id, result and resultEncoding")
+		}
+		if !jobID.MatchString(one.ID) {
+			return nil, errBadID(one.ID)
+		}
+		if one.Result == nil {
+			plain = append(plain, []byte(one.ID))
+			continue
+		}
+		result, err := one.result(item)
+		if err != nil {
+			return nil, err
+		}
+		commands = append(commands, append(newCommand("ACKJOB", one.ID, "RESULT"), result))
+	}
+	if len(plain) > 1 {
+		commands = append(commands, plain)
+	}
+	return commands, nil
+}
+
+// resultMax is the limit of ACKJOB for a result. It is checked before any job of the request is changed.
+const resultMax = 1 << 20
+
+// result returns the bytes of the result. item is the JSON of the request.
+func (a *ackRequest) result(item json.RawMessage) ([]byte, error) {
+	if !keptText(item, *a.Result) {
+		return nil, badRequest("the result of %s is no Unicode text; send it as base64", a.ID)
+	}
+	result, err := (&body{*a.Result, a.Encoding}).bytes()
+	if len(result) > resultMax {
+		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, resultMax)}
+	}
+	return result, err
+}
+
+// nackRequest is an element of "nack" in a request.
+type nackRequest struct {
+	ID     string `json:"id"`
+	Delay  *int64 `json:"delay"`
+	Free   bool   `json:"free"`
+	Reason string `json:"reason"`
+}
+
+func (f *nackRequest) command() [][]byte {
+	cmd := newCommand("NACK", f.ID)
+	if f.Delay != nil {
+		cmd = append(cmd, newCommand("DELAY", strconv.FormatInt(*f.Delay, 10))...)
+	}
+	if f.Free {
+		cmd = append(cmd, []byte("FREE"))
+	}
+	if f.Reason != "" {
+		cmd = append(cmd, newCommand("REASON", f.Reason)...)
+	}
+	return cmd
+}

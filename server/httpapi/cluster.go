@@ -1,0 +1,74 @@
+package httpapi
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// With cluster=true, a route runs its command with the option CLUSTER. If a node does not answer, the route answers with
+// what the others have said, and lists the silent nodes in the field incomplete.
+
+// withCluster adds CLUSTER to a command if the parameter cluster is true.
+func withCluster(cmd [][]byte, p map[string]string) ([][]byte, error) {
+	cluster, err := boolParameter(p, "cluster", false)
+	if cluster {
+		cmd = append(cmd, []byte("CLUSTER"))
+	}
+	return cmd, err
+}
+
+// silentNodes has the ids of the nodes that did not answer.
+type silentNodes []string
+
+// noAnswer comes before the ids of silent nodes in a reply.
+const noAnswer = "no answer from "
+
+// add adds the nodes that the text of a reply names.
+func (s *silentNodes) add(text string) {
+	_, ids, _ := strings.Cut(text, noAnswer)
+	*s = append(*s, strings.Fields(ids)...)
+	slices.Sort(*s)
+	*s = slices.Compact(*s)
+}
+
+// cut returns the elements of an array, without the last one if that names silent nodes.
+func (s *silentNodes) cut(reply any) []any {
+	list, _ := reply.([]any)
+	if len(list) == 0 {
+		return list
+	}
+	if text, _ := list[len(list)-1].([]byte); strings.HasPrefix(string(text), "incomplete: "+noAnswer) {
+		s.add(string(text))
+		return list[:len(list)-1]
+	}
+	return list
+}
+
+// mark adds the field incomplete to an answer if there are silent nodes.
+func (s silentNodes) mark(answer map[string]any) map[string]any {
+	if len(s) > 0 {
+		answer["incomplete"] = s
+	}
+	return answer
+}
+
+// partlyDone finds how many jobs have changed in the error of a command that has not reached all nodes.
+var partlyDone = regexp.MustCompile(`^INCOMPLETE [^;0-9]*([0-9]+)`)
+
+// change runs a command whose reply is the number of jobs that it has changed.
+func (g gateway) change(r *http.Request, cmd [][]byte) (changed int64, silent silentNodes, err error) {
+	v, err := g.callOne(r, cmd)
+	if fault := Fault(""); errors.As(err, &fault) {
+		if m := partlyDone.FindStringSubmatch(string(fault)); m != nil {
+			silent.add(string(fault))
+			changed, err = strconv.ParseInt(m[1], 10, 64)
+			return changed, silent, err
+		}
+	}
+	changed, _ = v.(int64)
+	return changed, nil, err
+}

@@ -1,0 +1,56 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+)
+
+// workers handles GET /v1/workers.
+func (g gateway) workers(w http.ResponseWriter, r *http.Request) {
+	cmd := newCommand("WORKERS")
+	if queue := exactParameters(r)["queue"]; queue != "" {
+		cmd = append(cmd, newCommand("QUEUE", queue)...)
+	}
+	cmd, err := withCluster(cmd, parameters(r))
+	var v any
+	if err == nil {
+		v, err = g.callOne(r, cmd)
+	}
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	var silent silentNodes
+	list := []map[string]any{}
+	for _, item := range silent.cut(v) {
+		list = append(list, workerObject(item))
+	}
+	writeJSON(w, http.StatusOK, silent.mark(map[string]any{"workers": list}))
+}
+
+// workerObject converts a worker of WORKERS to a JSON object.
+func workerObject(item any) map[string]any {
+	out, _ := pairsToObject(item)
+	out["waiting"] = out["waiting"] == int64(1)
+	queues, _ := valueOf(item, "queues").([]any)
+	names, keys := make([]string, len(queues)), make([]string, len(queues))
+	for i, queue := range queues {
+		raw, _ := queue.([]byte)
+		names[i], keys[i] = displayQueue(raw)
+	}
+	if out["queues"] = names; slices.ContainsFunc(keys, func(key string) bool { return key != "" }) {
+		out["queueKeys"] = keys
+	}
+	listed, _ := valueOf(item, "jobs").([]any)
+	jobs := make([]map[string]any, 0, len(listed))
+	for _, v := range listed {
+		if fields, _ := v.([]any); len(fields) >= 3 {
+			queue, _ := fields[1].([]byte)
+			job := map[string]any{"id": jsonValue(fields[0]), "since": fields[2]}
+			putName(job, "queue", "queueKey", queue)
+			jobs = append(jobs, job)
+		}
+	}
+	out["jobs"] = jobs
+	return out
+}
