@@ -68,6 +68,9 @@ func (c *Client) Subscribed() bool {
 	return s != nil && s.Total() > 0
 }
 
+// OfOtherNode reports whether another node has sent the commands, for one of its clients.
+func (c *Client) OfOtherNode() bool { return c.ID == 0 && !c.HTTP }
+
 // Sentinel reports whether the client uses sentinel-port.
 func (c *Client) Sentinel() bool { return c.Login.Load().Sentinel }
 

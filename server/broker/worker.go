@@ -144,10 +144,11 @@ func (w *Worker) Close() {
 // WorkerState is what a worker is doing at a moment.
 type WorkerState struct {
 	WorkerID
-	Name    string
-	Queues  []string // sorted
-	Waiting bool     // for a job
-	Jobs    []WorkerJob
+	Forwarded bool // it is a client of another node, which knows its queues and whether it is still connected
+	Name      string
+	Queues    []string // sorted
+	Waiting   bool     // for a job
+	Jobs      []WorkerJob
 }
 
 // WorkerJob is a job that a worker has.
@@ -157,11 +158,19 @@ type WorkerJob struct {
 	Since int64 // Unix milliseconds
 }
 
-// state returns the state of the worker with these jobs, which it sorts by age. Any goroutine may call it.
-func (w *Worker) state(jobs []WorkerJob) WorkerState {
+// SortJobs sorts jobs by age, the oldest first.
+func SortJobs(jobs []WorkerJob) {
 	slices.SortFunc(jobs, func(a, b WorkerJob) int {
 		return cmp.Or(cmp.Compare(a.Since, b.Since), slices.Compare(a.ID[:], b.ID[:]))
 	})
+}
+
+// state returns the state of the worker with these jobs, which it sorts. Any goroutine may call it.
+func (w *Worker) state(jobs []WorkerJob) WorkerState {
+	SortJobs(jobs)
+	if w.Node != "" {
+		return WorkerState{WorkerID: w.WorkerID, Forwarded: true, Jobs: jobs}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return WorkerState{

@@ -104,7 +104,8 @@ func (all *Workers) Who(lease node.Lease) (name, addr string, since int64, ok bo
 	return d.to.currentName(), d.to.Addr, d.since, true
 }
 
-// List returns the connected workers in no order, including the clients of other nodes that this one serves as the leader.
+// List returns the connected workers in no order, and the clients of other nodes that have jobs from this one. These may
+// have several entries.
 func (all *Workers) List() []WorkerState {
 	all.mu.Lock()
 	all.catchUp()
@@ -114,9 +115,16 @@ func (all *Workers) List() []WorkerState {
 	all.check(indexMax, func(id node.ID, queue string, d delivery) {
 		jobs[d.to] = append(jobs[d.to], WorkerJob{id, queue, d.since})
 	})
-	states := make([]WorkerState, len(open))
-	for i, w := range open {
-		states[i] = w.state(jobs[w])
+	states := make([]WorkerState, 0, len(open))
+	for _, w := range open {
+		if w.Node == "" {
+			states = append(states, w.state(jobs[w]))
+		}
+	}
+	for w, its := range jobs {
+		if w.Node != "" { // its stream may have ended, as after each HTTP request
+			states = append(states, w.state(its))
+		}
 	}
 	return states
 }

@@ -1,81 +1,219 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
-// workerJobsMax is how many jobs WORKERS lists for one worker, the oldest first.
-const workerJobsMax = 100
+// Limits for the jobs that WORKERS lists, and likewise for the queues. Its counts include those that it leaves out.
+const (
+	listedPerWorker = 100
+	listedPerNode   = 20_000 // shared by its workers; each lists at least one
+)
+
+// worker is an element of the reply to WORKERS. It has the names of queues as the client knows them.
+type worker struct {
+	broker.WorkerState
+	queueCount, jobCount int
+}
 
 // WORKERS [QUEUE q] [CLUSTER]
+//
+// It also is the part that other nodes ask for. The leader then adds the jobs that it has delivered to their clients.
 func workers(s *session.Session, args [][]byte) {
-	var queue []byte
-	for i := 1; i < len(args); i++ {
-		switch {
-		case session.Is(args[i], "QUEUE") && i+1 < len(args):
-			i++
-			queue = s.FullName(args[i])
-		case session.Is(args[i], "CLUSTER") && s.Node.Size() == 1:
-		default:
-			s.Fail(session.UsageError(session.ErrSyntax, "WORKERS", args, i))
-			return
-		}
-	}
-	u := s.User()
-	if queue != nil && !u.Queue(string(queue)) {
-		s.Reply.Error(s.RefuseQueue(u, "the queue", queue))
+	filter, cluster, err := parseWorkers(s, args)
+	if err != nil {
+		s.Fail(err)
 		return
 	}
-	hidden := func(name string) bool { return !s.Sees(name) || !u.Queue(name) || queue != nil && name != string(queue) }
-	var list []broker.WorkerState
+	list := workersHere(s, filter)
+	if s.Client.OfOtherNode() {
+		writeWorkers(s, list)
+		return
+	}
+	var asked []string
+	switch leader := s.LeaderID(); {
+	case cluster:
+		asked = s.Node.PeerIDs()
+	case s.Node.HasFetched() && leader != "" && leader != s.Node.ID() && !s.InExec:
+		asked = []string{leader}
+	}
+	others, q, err := workersAt(s, asked, filter)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	list = mergeWorkers(append(list, others...))
+	if !cluster {
+		list = slices.DeleteFunc(list, func(w worker) bool { return w.Node != s.Node.ID() })
+	}
+	from := len(s.Reply.B)
+	writeWorkers(s, list)
+	q.MarkIncomplete(from)
+}
+
+// parseWorkers returns QUEUE with its value, if the command has that option.
+func parseWorkers(s *session.Session, args [][]byte) (filter [][]byte, cluster bool, err error) {
+	for i := 1; i < len(args); i++ {
+		switch {
+		case session.Is(args[i], "QUEUE") && i+1 < len(args) && filter == nil:
+			filter = args[i : i+2]
+			i++
+		case session.Is(args[i], "CLUSTER"):
+			cluster = true
+		default:
+			return nil, false, session.UsageError(session.ErrSyntax, "WORKERS", args, i)
+		}
+	}
+	if u := s.User(); filter != nil && !u.Queue(string(s.FullName(filter[1]))) {
+		return nil, false, session.Fault(s.RefuseQueue(u, "the queue", s.FullName(filter[1])))
+	}
+	return filter, cluster, nil
+}
+
+// workersHere returns the workers that this node knows, with the queues and jobs that the client may and wants to see.
+// Those of other nodes have only jobs.
+func workersHere(s *session.Session, filter [][]byte) (list []worker) {
+	u := s.User()
+	hidden := func(queue string) bool {
+		return !s.Sees(queue) || !u.Queue(queue) || filter != nil && s.ShownName(queue) != string(filter[1])
+	}
 	for _, w := range s.Workers.List() {
+		w.Node = cmp.Or(w.Node, s.Node.ID())
 		w.Queues = slices.DeleteFunc(w.Queues, hidden)
 		w.Jobs = slices.DeleteFunc(w.Jobs, func(j broker.WorkerJob) bool { return hidden(j.Queue) })
-		if w.Node == "" && len(w.Queues)+len(w.Jobs) > 0 {
+		if len(w.Queues)+len(w.Jobs) > 0 {
+			list = append(list, worker{w, len(w.Queues), len(w.Jobs)})
+		}
+	}
+	most := min(listedPerWorker, 1+listedPerNode/max(1, len(list)))
+	for i := range list {
+		w := &list[i]
+		w.Queues, w.Jobs = w.Queues[:min(most, w.queueCount)], w.Jobs[:min(most, w.jobCount)]
+		for k := range w.Queues {
+			w.Queues[k] = s.ShownName(w.Queues[k])
+		}
+		for k := range w.Jobs {
+			w.Jobs[k].Queue = s.ShownName(w.Jobs[k].Queue)
+		}
+	}
+	return list
+}
+
+// workersAt returns what workersHere returns at other nodes.
+func workersAt(s *session.Session, nodes []string, filter [][]byte) (list []worker, q *session.Inquiry, err error) {
+	if len(nodes) == 0 {
+		return nil, s.InquireHere(), nil
+	}
+	if q, err = s.Inquire(); err != nil {
+		return nil, nil, err
+	}
+	each := make(map[string][][]byte, len(nodes))
+	for _, id := range nodes {
+		each[id] = filter
+	}
+	answers, err := q.AskEach("workers", each)
+	for _, a := range answers {
+		for _, w := range readWorkers(a.Reply) {
+			w.Forwarded = w.Node != a.Node
 			list = append(list, w)
 		}
 	}
-	slices.SortFunc(list, func(a, b broker.WorkerState) int { return cmp.Compare(a.ID, b.ID) })
-	s.Reply.Array(len(list))
+	return list, q, err
+}
+
+// mergeWorkers sorts workers by node and id, and adds the jobs that the leader has reported to the entries of their own
+// nodes. Without such an entry, a worker is not connected any more.
+func mergeWorkers(list []worker) (merged []worker) {
+	slices.SortFunc(list, func(a, b worker) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID), cmp.Compare(bit(a.Forwarded), bit(b.Forwarded)))
+	})
+	for _, w := range list {
+		if !w.Forwarded {
+			merged = append(merged, w)
+			continue
+		}
+		if len(merged) == 0 {
+			continue
+		}
+		own := &merged[len(merged)-1]
+		if own.Node == w.Node && own.ID == w.ID && own.Joined.UnixMilli() == w.Joined.UnixMilli() { // ids repeat after a restart
+			own.Jobs, own.jobCount = append(own.Jobs, w.Jobs...), own.jobCount+w.jobCount
+			broker.SortJobs(own.Jobs)
+			own.Jobs = own.Jobs[:min(len(own.Jobs), listedPerWorker)]
+		}
+	}
+	return merged
+}
+
+// workerFields is the number of elements of a worker in the reply: names and values.
+const workerFields = 20
+
+func writeWorkers(s *session.Session, list []worker) {
+	r := &s.Reply
+	text := func(name, value string) { r.BulkString(name); r.BulkString(value) }
+	number := func(name string, value int64) { r.BulkString(name); r.Int(value) }
+	array := func(name string, n int) { r.BulkString(name); r.Array(n) }
+	r.Array(len(list))
 	for i := range list {
-		writeWorker(s, &list[i])
+		w := &list[i]
+		r.Array(workerFields)
+		text("node", w.Node)
+		number("id", w.ID)
+		text("name", w.Name)
+		text("addr", w.Addr)
+		number("connected-at", w.Joined.UnixMilli())
+		number("waiting", int64(bit(w.Waiting)))
+		number("queue-count", int64(w.queueCount))
+		array("queues", len(w.Queues))
+		for _, name := range w.Queues {
+			r.BulkString(name)
+		}
+		number("job-count", int64(w.jobCount))
+		array("jobs", len(w.Jobs))
+		for k := range w.Jobs {
+			r.Array(3)
+			session.WriteID(r, &w.Jobs[k].ID)
+			r.BulkString(w.Jobs[k].Queue)
+			r.Int(w.Jobs[k].Since)
+		}
 	}
 }
 
-// writeWorker writes a worker as names and values.
-func writeWorker(s *session.Session, w *broker.WorkerState) {
-	r := &s.Reply
-	r.Array(18)
-	r.BulkString("node")
-	r.BulkString(cmp.Or(w.Node, s.Node.ID()))
-	r.BulkString("id")
-	r.Int(w.ID)
-	r.BulkString("name")
-	r.BulkString(w.Name)
-	r.BulkString("addr")
-	r.BulkString(w.Addr)
-	r.BulkString("queues")
-	r.Array(len(w.Queues))
-	for _, name := range w.Queues {
-		r.BulkString(s.ShownName(name))
+// readWorkers reads what writeWorkers has written at another node. Fields that it lacks are zero.
+func readWorkers(reply []byte) (list []worker) {
+	v, _ := resp.ReadReply(bytes.NewReader(reply), resp.ReplyLimits{Line: len(reply), Bulk: len(reply), Array: len(reply), Depth: 4})
+	for _, item := range as[[]any](resp.Plain(v)) {
+		f, pairs := map[string]any{}, as[[]any](item)
+		for i := 0; i+1 < len(pairs); i += 2 {
+			f[as[string](pairs[i])] = pairs[i+1]
+		}
+		w := worker{queueCount: int(as[int64](f["queue-count"])), jobCount: int(as[int64](f["job-count"]))}
+		w.Node, w.ID, w.Name, w.Addr = as[string](f["node"]), as[int64](f["id"]), as[string](f["name"]), as[string](f["addr"])
+		w.Joined, w.Waiting = time.UnixMilli(as[int64](f["connected-at"])), as[int64](f["waiting"]) == 1
+		for _, name := range as[[]any](f["queues"]) {
+			w.Queues = append(w.Queues, as[string](name))
+		}
+		for _, job := range as[[]any](f["jobs"]) {
+			if j := as[[]any](job); len(j) >= 3 {
+				id, _, _ := node.ParseID([]byte(as[string](j[0])))
+				w.Jobs = append(w.Jobs, broker.WorkerJob{ID: id, Queue: as[string](j[1]), Since: as[int64](j[2])})
+			}
+		}
+		list = append(list, w)
 	}
-	r.BulkString("waiting")
-	r.Int(int64(bit(w.Waiting)))
-	r.BulkString("connected-at")
-	r.Int(w.Joined.UnixMilli())
-	r.BulkString("job-count")
-	r.Int(int64(len(w.Jobs)))
-	r.BulkString("jobs")
-	jobs := w.Jobs[:min(len(w.Jobs), workerJobsMax)]
-	r.Array(len(jobs))
-	for i := range jobs {
-		r.Array(3)
-		session.WriteID(r, &jobs[i].ID)
-		r.BulkString(s.ShownName(jobs[i].Queue))
-		r.Int(jobs[i].Since)
-	}
+	return list
+}
+
+// as returns v if it has the type T, and otherwise the zero value.
+func as[T any](v any) T {
+	t, _ := v.(T)
+	return t
 }

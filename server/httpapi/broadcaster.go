@@ -283,7 +283,12 @@ func (t *tracker) updateRates(c *node.Counts, created int64, since, now time.Tim
 }
 
 // rate returns n per second, rounded to one decimal.
-func rate(n uint64, seconds float64) float64 { return math.Round(float64(n)/seconds*10) / 10 }
+func rate(n uint64, seconds float64) float64 {
+	if seconds <= 0 {
+		return 0
+	}
+	return math.Round(float64(n)/seconds*10) / 10
+}
 
 // addSample adds a sample to the history. It adds it to f too, unless all its numbers are 0. total has the totals of
 // the cluster, or is nil if there is no other node.

@@ -7,7 +7,6 @@ import (
 	"html"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 )
 
@@ -244,7 +243,8 @@ func (g gateway) mqPolicy(w http.ResponseWriter, r *http.Request) {
 
 // mqList lists the queues of this node. Like that of RestMQ, the answer is a page with links.
 func (g gateway) mqList(w http.ResponseWriter, r *http.Request) {
-	cursor, names, err := g.scan(r, newCommand("QSCAN", "0", "COUNT", strconv.Itoa(pageMax)))
+	s := &scan{command: "QSCAN", cursor: "0"}
+	names, cursor, err := g.step(r, s, pageMax)
 	if err != nil {
 		mqWriteError(w, err)
 		return
@@ -263,8 +263,8 @@ func (g gateway) mqList(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, "</ul>\n")
 			return
 		}
-		if err == nil {
-			cursor, names, err = g.scan(r, newCommand("QSCAN", cursor, "COUNT", strconv.Itoa(pageMax)))
+		if s.cursor = cursor; err == nil {
+			names, cursor, err = g.step(r, s, pageMax)
 		}
 	}
 	panic(http.ErrAbortHandler) // the client must not take a part of the list for the whole

@@ -93,7 +93,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400}, gateway.jobs},
 	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by reason. Add up the counts of all pages.",
 		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.reasons},
-	{http.MethodGet, "/v1/workers", "The connections that ask for jobs: node, id, name, addr, queues, waiting, connectedAt, jobCount, and the oldest 100 jobs with id, queue and since.",
+	{http.MethodGet, "/v1/workers", "The connections that ask for jobs: node, id, name, addr, queues, waiting, connectedAt, queueCount, jobCount, and the oldest 100 jobs with id, queue and since.",
 		[]param{{"queue", "string", "only those of this queue", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.workers},
 	{http.MethodGet, "/v1/schedules", "The schedules of the cluster, by name.", []param{{"after", "string", "the last name of the page before", nil}, countParam}, nil, "", []int{200}, gateway.schedules},
 	{http.MethodGet, "/v1/schedules:preview", "The next times of a schedule that would be declared now, in Unix milliseconds.",
