@@ -111,3 +111,18 @@ func TestPushAtAResignedLeaderEndsAnExpiry(t *testing.T) {
 	n.push("q")
 	require.Zero(t, n.s.ExpiresAt(listName))
 }
+
+// A node that has just started answers no ADDJOB before the leader knows it. The next list command would miss the job.
+func TestAddWaitsUntilTheLeaderKnowsItsNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	n.s.view.Starting = true
+	id, _ := n.add(m.spec("q", "body", 2, 2, 300))
+	m.pass(20)
+	require.Empty(t, n.added)
+	n.s.view.Starting = false
+	m.pass(copiesFirst)
+	require.Equal(t, map[ID]error{id: nil}, n.added)
+	require.Equal(t, []string{"queued", "active"}, m.states(id))
+}

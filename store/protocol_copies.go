@@ -341,7 +341,8 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 		}
 		return
 	}
-	if s.synced(h) {
+	// The producer may go on with a list command, and the leader collects jobs only from nodes that it knows.
+	if hidden := j.state == WaitRepl && s.view.Starting; s.synced(h) && !hidden {
 		s.notifyAdder(h, nil, fx)
 		if j.state == WaitRepl {
 			s.endWaitRepl(now, h, j, fx)

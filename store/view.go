@@ -21,6 +21,7 @@ type View struct {
 	Leader     uint16   // of a follower
 	Successors []uint16 // of the leader: the nodes that would succeed it, the first one first
 	Gathering  bool     // the leader is collecting elements
+	Starting   bool     // this node has just started, and the leader may not know it yet
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
 	Current    Set      // nodes with a link that know the messages about lists
 }

@@ -17,8 +17,11 @@ import (
 // One node, the leader, serves all lists. Package election decides which. This file gives it the facts, tells the peers, and
 // turns the result into the role of this node.
 
-// askStatusEvery is how often a peer is asked for its status if it has not sent one, in milliseconds.
-const askStatusEvery = 500
+// Times in milliseconds.
+const (
+	askStatusEvery = 500 // a peer is asked for its status if it has not sent one
+	joinWait       = 500 // after a start, ADDJOB waits this long at most for the leader to notice the node
+)
 
 // lead is the node's part in the election.
 type lead struct {
@@ -43,6 +46,7 @@ type lead struct {
 	term     term
 	serving  bool   // the lists were gathered in this term
 	target   uint16 // of streams
+	joinBy   int64  // when joinWait ends; 0: it has not begun
 	gather   gatherer
 
 	answers answers
@@ -159,6 +163,7 @@ func (n *Node) elect(now int64, old, v *store.View) (changed bool) {
 		l.gather.endTerm(now, members)
 	}
 	n.takeRole(&facts, members, v)
+	v.Starting = l.isStarting(&facts, v.Role)
 	if v.Role == store.Unled && old.Role != store.Unled {
 		n.peers.takeover.needed.Store(true) // nobody gathers the elements of nodes that are gone
 	}
@@ -227,6 +232,18 @@ func (n *Node) takeRole(f *election.Facts, members []*member, v *store.View) {
 			v.Role = store.Follower
 		}
 	}
+}
+
+// isStarting reports whether the node has just heard of its first leader, which does not serve it yet.
+func (l *lead) isStarting(f *election.Facts, role store.Role) bool {
+	hasLeader := func(p election.Node) bool { return p.Status.Leader != store.NodeID{} }
+	switch {
+	case role >= store.Follower:
+		l.joinBy = f.Now
+	case l.joinBy == 0 && slices.ContainsFunc(f.Peers, hasLeader):
+		l.joinBy = f.Now + joinWait
+	}
+	return f.Now < l.joinBy
 }
 
 // aimStreams lets new streams go to the leader, and reports whether that has changed anything. The streams to an earlier
