@@ -289,3 +289,26 @@ func TestStayingNodeChecksSilentHolders(t *testing.T) {
 	m.run(10_000)
 	require.Equal(t, 2, m.copiesOf(id))
 }
+
+// A node that stops sends its copy to one holder, and gets a late confirmation from the other. It must stay a holder until
+// its copy has arrived, or that brings the finished job back.
+func TestDrainWaitsForItsOwnCopy(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	n := m.nodes[0]
+	m.extraDelay = map[[2]int]int64{{1, 0}: 20}
+	var ids []ID
+	for range 20 {
+		id, _ := n.add(m.spec("q", "body", 3, 2, 300))
+		ids = append(ids, id)
+	}
+	m.pass(5)
+	m.extraDelay[[2]int{0, 2}] = 500
+	n.s.view.Leaving, n.s.view.Ending = true, true
+	n.apply(func(s *Shard) { s.Retire(m.now, 0, 1<<20, false, true, &n.fx) })
+	for _, id := range ids {
+		require.True(t, m.nodes[1].ack(id))
+	}
+	m.pass(5000)
+	require.Empty(t, m.where())
+}

@@ -52,6 +52,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 		c.actAt = now + drainWait
 	})
 	s.addHolders(h, to, fx)
+	s.setPending(h, s.pending(h).Or(to)) // a late GOTJOB of another holder must not end the wait for this copy
 	c.noteGiven(to.At(0))
 	// Another holder that leaves at the same time needs to know the new one.
 	s.send(s.others(h).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
