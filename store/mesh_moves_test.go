@@ -218,3 +218,23 @@ func TestSurplusCopyOfAMovedJob(t *testing.T) {
 	m.pass(5)
 	require.Equal(t, map[string]int{"a": 1, "b": 1}, m.where())
 }
+
+// A node that only looks for holders of a new job hears that one of them has moved it. It takes the new id like a holder.
+// Otherwise it would tell the others that the job is finished.
+func TestMoveWhileAnExternalNodeWaits(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 4)
+	m.partition([]int{3}, []int{0, 1, 2})
+	sp := m.spec("a", "body", 3, 3, 300)
+	sp.External = true
+	id, _ := m.nodes[0].add(sp)
+	m.pass(5)
+	n := m.nodes[1]
+	n.apply(func(s *Shard) { s.enqueue(m.now, s.index.Find(&id), s.slots.get(s.index.Find(&id)), byMove, &n.fx) })
+	m.partition([]int{1}, []int{2})
+	require.True(t, n.move("a", "b"))
+	m.pass(5)
+	m.nodes[0].apply(func(s *Shard) { s.collect(m.now, s.index.Find(&id), &m.nodes[0].fx) })
+	m.pass(5)
+	require.Equal(t, map[string]int{"b": 3}, m.where())
+}

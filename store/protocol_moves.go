@@ -209,9 +209,8 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 // ReceiveMoved is called when a node has moved a job. from has the old id, and to the new one. They may be the same shard.
 // If there is no place for the new id, the old one stays, and the sender repeats the message.
 func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
-	h := from.index.Find(&m.OldID)
-	if h != 0 && to.index.Find(&m.ID) == 0 && from.holdsBody(h) && !planted.Is(planted.DroppedMove) {
-		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(h)
+	if from.lives(&m.OldID) && to.index.Find(&m.ID) == 0 && !planted.Is(planted.DroppedMove) {
+		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(from.index.Find(&m.OldID))
 		if moved.Job.Body = old.Body; old.Attributes != nil {
 			moved.Attributes = renewed(old.Attributes)
 		}
@@ -220,9 +219,4 @@ func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *
 		}
 	}
 	from.onSetAck(now, sender, &wire.SetAck{ID: m.OldID, Holders: m.Holders}, m.ID, fx)
-}
-
-// holdsBody reports whether this node holds a copy of a job that is not acknowledged.
-func (s *protocol) holdsBody(h uint32) bool {
-	return s.slots.get(h).state != Acked && !s.isExternal(h)
 }
