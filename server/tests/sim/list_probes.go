@@ -140,13 +140,16 @@ func (l *listProbe) leaveEarly(list *modelList) {
 
 // mixWithJobs uses one queue with the commands for lists and with those for jobs. Clocks decide its order.
 func (l *listProbe) mixWithJobs() {
-	body, options := l.newElement(), " 0"
-	if len(l.s.procs) == 2 { // the only other node may be stopping, and refuse a copy
+	p, body, options := l.drawNode(), l.newElement(), " 0"
+	switch {
+	case !p.hasJoined(): // by default, a node without links answers at once, when no other node can know of the job
+		options += " SYNC 2"
+	case len(l.s.procs) == 2: // the only other node may be stopping, and refuse a copy
 		options += " REPLICATE 1"
 	}
 	if l.mixed = append(l.mixed, body); l.rng.IntN(2) == 0 {
 		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed))})
-	} else if reply := l.ask(l.drawNode(), "ADDJOB "+mixedList+" "+body+options); l.s.violates(l.check, nil, isError(reply)) {
+	} else if reply := l.ask(p, "ADDJOB "+mixedList+" "+body+options); l.s.violates(l.check, nil, isError(reply)) {
 		l.s.fail(l.check, nil, "ADDJOB to a list gets %s", reply)
 	}
 	if l.rng.IntN(3) > 0 {
@@ -154,10 +157,13 @@ func (l *listProbe) mixWithJobs() {
 	}
 }
 
+// hasJoined reports whether a process has run for long enough to have its links, and to know the lists.
+func (p *proc) hasJoined() bool { return p.s.now > p.since+catchUpTime }
+
 func (l *listProbe) takeMixed() {
 	p, command := l.drawNode(), "RPOP "+mixedList
 	l.expect(exchange{"LLEN " + mixedList, strconv.Itoa(len(l.mixed))})
-	if hasJoined := l.s.now > p.since+catchUpTime; hasJoined && l.rng.IntN(2) == 0 { // NOHANG does not wait for a leader
+	if p.hasJoined() && l.rng.IntN(2) == 0 { // NOHANG does not wait for a leader
 		command = "GETJOB NOHANG FROM " + mixedList
 	}
 	reply := l.ask(p, command)
