@@ -20,7 +20,7 @@ func TestErrorsSuggestWords(t *testing.T) {
 		"GETJOB FORM mail":               "ERR syntax error: 'FORM', did you mean 'FROM'?",
 		"QSCAN CUONT 5":                  "ERR invalid cursor or option name: 'CUONT', did you mean 'COUNT'?",
 		"JSCAN 0 QUEU mail":              "ERR syntax error: 'QUEU', did you mean 'QUEUE'?",
-		"JSCAN STATE queud":              "ERR Invalid job state name: 'queud', try active, queued, acked, wait-repl or dead",
+		"JSCAN STATE queud":              "ERR Invalid job state name: 'queud', try queued, active, delayed, dead, finished, acked or wait-repl",
 		"PAUSE mail otu":                 "ERR syntax error: 'otu', did you mean 'OUT'?",
 		"NACK " + id + " DELYA 5":        "BADID Invalid Job ID format. 'DELYA', did you mean 'DELAY'?",
 		"NACK " + id + " DELAY 5 RESAON": "ERR syntax error: 'RESAON', did you mean 'REASON'?",

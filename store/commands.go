@@ -239,6 +239,18 @@ func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 	return true
 }
 
+// Discard deletes a job at all its holders, as a purge does. It returns false for unknown and acknowledged jobs.
+func (s *Shard) Discard(now int64, id *ID, fx *Effects) bool {
+	h := s.index.Find(id)
+	if h == 0 || s.slots.get(h).state == Acked {
+		return false
+	}
+	if s.markDiscarded(now, h, fx) {
+		s.collectInTurn(now, h, fx)
+	}
+	return true
+}
+
 // Enqueue puts an active job back into its queue and ends its DELAY or lease. It returns false for unknown jobs, queued
 // ones, and at-most-once jobs that were delivered.
 func (s *Shard) Enqueue(now int64, id *ID, fx *Effects) bool {

@@ -14,7 +14,15 @@ const (
 
 var stateNames = [NumStates]string{"wait-repl", "active", "queued", "acked", "dead"}
 
-func (s State) String() string { return stateNames[s] }
+// Delayed is the state of a job that waits for the end of its DELAY or back-off. Only a Filter and a Sighting tell it from Active.
+const Delayed = NumStates
+
+func (s State) String() string {
+	if s == Delayed {
+		return "delayed"
+	}
+	return stateNames[s]
+}
 
 // ParseState returns the state with that name.
 func ParseState(name string) (State, bool) {

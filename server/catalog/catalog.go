@@ -30,6 +30,7 @@ const (
 	Overtakes                       // executed while earlier ADDJOBs wait for their copies
 	TakesFull                       // takes a word FULL more than Arity says
 	TakesCluster                    // takes a word CLUSTER more than Arity says
+	TakesBoth                       // takes FULL and CLUSTER together, too
 	NamesQueue                      // its first argument is a queue
 	NamesJobs                       // its first arguments are ids of jobs
 	NamesChannel                    // its first argument is a channel

@@ -79,26 +79,32 @@ var Commands = []Command{
 		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [ASYNC]",
 	}},
 	{Name: "ackjob", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 3}},
-	{Name: "deljob", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 20}},
-	{Name: "show", Arity: 2, Flags: ReadOnly | Fast | TakesFull | NamesJobs, ACL: ACL{"inspect", 11}, Usage: []string{
-		"SHOW id [FULL]",
+	{Name: "deljob", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 20}, Usage: []string{
+		"DELJOB id [id ...] [CLUSTER]",
+	}},
+	{Name: "show", Arity: 2, Flags: ReadOnly | Fast | TakesFull | TakesCluster | TakesBoth | NamesJobs, ACL: ACL{"inspect", 11}, Usage: []string{
+		"SHOW id [FULL] [CLUSTER]",
 	}},
 	{Name: "loadjob", Arity: 2, Flags: Write, ACL: ACL{"admin", 26}},
 	{Name: "bgrewriteaof", Arity: 1, Flags: ReadOnly | Admin, ACL: ACL{"admin", 30}},
 	{Name: "qlen", Arity: 2, Flags: ReadOnly | Fast | TakesCluster | NamesQueue, ACL: ACL{"inspect", 12}, Usage: []string{
 		"QLEN queue [CLUSTER]",
 	}},
-	{Name: "qpeek", Arity: 3, Flags: ReadOnly | NamesQueue, ACL: ACL{"inspect", 13}},
+	{Name: "qpeek", Arity: 3, Flags: ReadOnly | TakesCluster | NamesQueue, ACL: ACL{"inspect", 13}, Usage: []string{
+		"QPEEK queue count [CLUSTER]",
+	}},
 	{Name: "qstat", Arity: 2, Flags: ReadOnly | Fast | TakesFull | TakesCluster | NamesQueue, ACL: ACL{"inspect", 14}, Usage: []string{
 		"QSTAT queue [FULL|CLUSTER]",
 	}},
 	{Name: "qscan", Arity: -1, Flags: ReadOnly, ACL: ACL{"inspect", 15}, Usage: []string{
-		"QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n]",
+		"QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [CLUSTER]",
 	}},
 	{Name: "jscan", Arity: -1, Flags: ReadOnly, ACL: ACL{"inspect", 16}, Usage: []string{
-		"JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE ACTIVE|QUEUED|ACKED|WAIT-REPL|DEAD]... [REPLY ID|ALL]",
+		"JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE QUEUED|ACTIVE|DELAYED|DEAD|FINISHED|ACKED|WAIT-REPL]... [MATCH pattern] [UNIQUE key] [REASON text] [REPLY ID|ALL|FULL|REASONS] [CLUSTER]",
 	}},
-	{Name: "enqueue", Arity: -1, Flags: Write | DenyOOM | Fast | NamesJobs, ACL: ACL{"consume", 8}},
+	{Name: "enqueue", Arity: -1, Flags: Write | DenyOOM | Fast | NamesJobs, ACL: ACL{"consume", 8}, Usage: []string{
+		"ENQUEUE id [id ...] [CLUSTER]",
+	}},
 	{Name: "nack", Arity: -1, Flags: Write | DenyOOM | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 5}, Usage: []string{
 		"NACK id [id ...] [DELAY s] [FREE] [REASON text]",
 	}},
@@ -112,14 +118,16 @@ var Commands = []Command{
 	}},
 	{Name: "fastack", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 4}},
 	{Name: "bury", Arity: -2, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 7}, Usage: []string{
-		"BURY id [id ...] [REASON text]",
+		"BURY id [id ...] [REASON text] [CLUSTER]",
 	}},
 	{Name: "kick", Arity: -2, Flags: Write | DenyOOM | NamesQueue, ACL: ACL{"admin", 21}, Usage: []string{
-		"KICK queue [COUNT n]",
+		"KICK queue [COUNT n] [REASON text] [CLUSTER]",
 	}},
-	{Name: "kickjob", Arity: -2, Flags: Write | DenyOOM | Fast | NamesJobs, ACL: ACL{"admin", 22}},
+	{Name: "kickjob", Arity: -2, Flags: Write | DenyOOM | Fast | NamesJobs, ACL: ACL{"admin", 22}, Usage: []string{
+		"KICKJOB id [id ...] [CLUSTER]",
+	}},
 	{Name: "promote", Arity: -2, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 23}, Usage: []string{
-		"PROMOTE id [PRIORITY n]",
+		"PROMOTE id [PRIORITY n] [CLUSTER]",
 	}},
 	{Name: "qpurge", Arity: -2, Flags: Write | NamesQueue, ACL: ACL{"admin", 25}, Usage: []string{
 		"QPURGE queue [STATE QUEUED|ACTIVE|DELAYED|WAIT-REPL|DEAD]... [BCAST]",

@@ -22,11 +22,16 @@ func nack(s *session.Session, args [][]byte) {
 	})
 }
 
-// BURY id[:token] [id[:token] ...] [REASON text]
+// BURY id[:token] [id[:token] ...] [REASON text] [CLUSTER]
 func bury(s *session.Session, args [][]byte) {
+	args, cluster := session.CutCluster(args)
 	ids, how, err := splitNackOptions("BURY", args)
 	if err != nil {
 		s.Fail(err)
+		return
+	}
+	if cluster {
+		changeInCluster(s, change{part: "bury", ids: ids[1:], options: args[len(ids):], tokens: true})
 		return
 	}
 	var reason []byte
@@ -103,33 +108,12 @@ func singleOption(name, option string, args [][]byte) (value []byte, given bool,
 	return args[3], true, nil
 }
 
-// KICK queue [COUNT n]
-func kick(s *session.Session, args [][]byte) {
-	count := int64(math.MaxInt32)
-	value, given, err := singleOption("KICK", "COUNT", args)
-	if given {
-		var ok bool
-		if count, ok = session.ParseInt(value); !ok || count <= 0 {
-			err = session.Fault("ERR COUNT must be a number greater than zero")
-		}
-	}
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	done, err := s.Node.Kick(args[1], int(min(count, math.MaxInt32)), &s.Logged)
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	s.Reply.Int(int64(done))
-}
-
 // KICKJOB id [id ...]
 func kickJob(s *session.Session, args [][]byte) { s.Each(args, s.Node.KickJob) }
 
-// PROMOTE id [PRIORITY n]. Without PRIORITY, the job moves to the front of its queue.
+// PROMOTE id [PRIORITY n] [CLUSTER]. Without PRIORITY, the job moves to the front of its queue.
 func promote(s *session.Session, args [][]byte) {
+	args, cluster := session.CutCluster(args)
 	priority := int64(0)
 	value, given, err := singleOption("PROMOTE", "PRIORITY", args)
 	if given {
@@ -137,6 +121,10 @@ func promote(s *session.Session, args [][]byte) {
 	}
 	if err != nil {
 		s.Fail(err)
+		return
+	}
+	if cluster {
+		changeInCluster(s, change{part: "promote", ids: args[1:2], options: args[2:]})
 		return
 	}
 	s.Each(args[:2], func(id *node.ID, pos *node.LogPos) (bool, error) { return s.Node.Promote(id, uint32(priority), pos) })

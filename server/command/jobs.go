@@ -31,11 +31,17 @@ func working(s *session.Session, args [][]byte) {
 	s.Reply.Int(int64(retry))
 }
 
-// SHOW id [FULL]
+// SHOW id [FULL] [CLUSTER]
 func show(s *session.Session, args [][]byte) {
 	id, ok, err := node.ParseID(args[1])
 	if err != nil {
 		s.Fail(err)
+		return
+	}
+	if rest, cluster := session.CutCluster(args); cluster {
+		if err := showCluster(s, id, ok, len(rest) > 2); err != nil {
+			s.Fail(err)
+		}
 		return
 	}
 	write := func(j *node.Job) { showJob(s, j, true, showPlain) }

@@ -17,7 +17,7 @@ func qLen(s *session.Session, args [][]byte) {
 	s.Reply.Int(int64(s.Node.QueueLen(args[1])))
 }
 
-// QPEEK queue count. A negative count shows the last jobs to be delivered instead of the next ones. The reply ends
+// QPEEK queue count [CLUSTER]. A negative count shows the last jobs to be delivered instead of the next ones. The reply ends
 // early if it becomes large.
 func qPeek(s *session.Session, args [][]byte) {
 	n, ok := session.ParseInt(args[2])
@@ -27,6 +27,12 @@ func qPeek(s *session.Session, args [][]byte) {
 	}
 	newest := n < 0
 	count := int(min(max(n, -n), math.MaxInt32))
+	if len(args) > 3 {
+		if err := qPeekCluster(s, args[1], count, newest); err != nil {
+			s.Fail(err)
+		}
+		return
+	}
 	from := len(s.Reply.B)
 	limit := from + s.ReplyLimit()
 	// The reply is measured first. So a refusal copies nothing, and the shard is not locked while memory is allocated.

@@ -13,7 +13,9 @@ import (
 type scanArgs struct {
 	cursor   uint64
 	count    int64
+	counted  bool // the client has given COUNT
 	busyloop bool
+	cluster  bool
 }
 
 // parse parses the arguments of a command. It first calls own for each word, to handle the options that only this
@@ -33,13 +35,15 @@ func (a *scanArgs) parse(name string, args [][]byte, own func(word []byte, rest 
 		switch {
 		case session.Is(word, "BUSYLOOP"):
 			a.busyloop = true
+		case session.Is(word, "CLUSTER"):
+			a.cluster = true
 		case session.Is(word, "COUNT") && len(rest) > 0:
 			i++
 			n, ok := session.ParseInt(rest[0])
 			if !ok {
 				return session.ErrNotInteger
 			}
-			a.count = n
+			a.count, a.counted = n, true
 		case cursor:
 			return session.UsageError(session.ErrSyntax, name, args, i)
 		default:
@@ -72,6 +76,8 @@ func (a *scanArgs) steps() (steps, enough int) {
 	return max(1, n*10), max(1, n)
 }
 
+const adviceForBusyloop = "scan with a cursor instead of BUSYLOOP"
+
 // replyScan replies with the next cursor and an array of elements. walk writes the elements. It calls more after each
 // element, and stops if the result is false.
 func replyScan(s *session.Session, a *scanArgs, walk func(cursor uint64, steps int, more func() bool) uint64) {
@@ -79,7 +85,7 @@ func replyScan(s *session.Session, a *scanArgs, walk func(cursor uint64, steps i
 	from, n, next := len(s.Reply.B), 0, uint64(0)
 	if a.busyloop {
 		var err error
-		n, err = writeWhole(s, "scan with a cursor instead of BUSYLOOP", func(more func() bool) { walk(a.cursor, steps, more) })
+		n, err = writeWhole(s, adviceForBusyloop, func(more func() bool) { walk(a.cursor, steps, more) })
 		if err != nil {
 			s.Fail(err)
 			return
@@ -92,6 +98,11 @@ func replyScan(s *session.Session, a *scanArgs, walk func(cursor uint64, steps i
 			return (enough < 0 || n < enough) && s.ReplyTakesMore(limit, last)
 		})
 	}
+	insertScanHead(s, from, next, n)
+}
+
+// insertScanHead inserts the next cursor and the number of elements before the elements that begin at from.
+func insertScanHead(s *session.Session, from int, next uint64, n int) {
 	insertHead(s, from, func(head *resp.Reply) {
 		head.Array(2)
 		head.BulkString(strconv.FormatUint(next, 10))
@@ -101,7 +112,7 @@ func replyScan(s *session.Session, a *scanArgs, walk func(cursor uint64, steps i
 
 // QSCAN shows the queues that the user may access.
 //
-// QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n]
+// QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [CLUSTER]
 func qScan(s *session.Session, args [][]byte) {
 	minLen, maxLen, rate := int64(-1), int64(-1), int64(-1)
 	var a scanArgs
@@ -130,14 +141,18 @@ func qScan(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	u := s.User()
+	wanted := func(length, imported int) bool {
+		tooShort, tooLong := minLen >= 0 && int64(length) < minLen, maxLen >= 0 && int64(length) > maxLen
+		return !tooShort && !tooLong && int64(imported) >= rate
+	}
+	if a.cluster {
+		qScanCluster(s, &a, wanted)
+		return
+	}
+	visible := visibleTo(s)
 	replyScan(s, &a, func(cursor uint64, steps int, more func() bool) uint64 {
 		return s.Node.ScanQueues(cursor, steps, false, func(q node.QueueStat) bool {
-			if !u.Queue(q.Name) || !s.Sees(q.Name) {
-				return true
-			}
-			tooShort, tooLong := minLen >= 0 && int64(q.Len) < minLen, maxLen >= 0 && int64(q.Len) > maxLen
-			if tooShort || tooLong || rate > int64(q.Rate) {
+			if !visible(q.Name) || !wanted(q.Len, q.Rate) {
 				return true
 			}
 			s.Reply.BulkString(s.ShownName(q.Name))
@@ -146,57 +161,8 @@ func qScan(s *session.Session, args [][]byte) {
 	})
 }
 
-// JSCAN shows the jobs in the queues that the user may access.
-//
-// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [REPLY id|all]
-func jScan(s *session.Session, args [][]byte) {
-	var queue []byte
-	var states [node.NumStates]bool
-	anyState, all := true, false
-	var a scanArgs
-	err := a.parse("JSCAN", args, func(word []byte, rest [][]byte) (int, error) {
-		if len(rest) == 0 {
-			return 0, nil
-		}
-		switch {
-		case session.Is(word, "QUEUE"):
-			queue = rest[0]
-			if queue = s.FullName(queue); queue == nil {
-				queue = []byte{}
-			}
-		case session.Is(word, "STATE"):
-			st, ok := node.ParseState(session.Lower(rest[0]))
-			if !ok {
-				return 0, session.WithAdvice("ERR Invalid job state name", rest[0], "try active, queued, acked, wait-repl or dead")
-			}
-			states[st], anyState = true, false
-		case session.Is(word, "REPLY") && session.Is(rest[0], "ALL"):
-			all = true
-		case session.Is(word, "REPLY") && session.Is(rest[0], "ID"):
-			all = false
-		case session.Is(word, "REPLY"):
-			return 0, session.Fault("ERR Invalid REPLY type, try ID or ALL")
-		default:
-			return 0, nil
-		}
-		return 1, nil
-	})
-	if err != nil {
-		s.Fail(err)
-		return
-	}
+// visibleTo returns what tells whether a scan shows a queue to a client.
+func visibleTo(s *session.Session) func(queue string) bool {
 	u := s.User()
-	replyScan(s, &a, func(cursor uint64, steps int, more func() bool) uint64 {
-		return s.Node.ScanJobs(cursor, steps, queue, func(j *node.Job) bool {
-			switch {
-			case queue != nil && j.Queue != string(queue), !anyState && !states[j.State], !u.Queue(j.Queue), !s.Sees(j.Queue):
-				return true
-			case all:
-				showJob(s, j, true, showPlain)
-			default:
-				session.WriteIDStatus(&s.Reply, &j.ID)
-			}
-			return more()
-		})
-	})
+	return func(queue string) bool { return u.Queue(queue) && s.Sees(queue) }
 }

@@ -65,6 +65,12 @@ func (n *Node) Delete(id *store.ID, logged *LogPos) (ok bool, err error) {
 	return ok, err
 }
 
+// Discard deletes a job at all its holders, and reports whether it did.
+func (n *Node) Discard(id *store.ID, logged *LogPos) (ok bool, err error) {
+	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) { ok = s.Discard(now, id, fx) })
+	return ok, err
+}
+
 // Enqueue queues an active job, and reports whether it did.
 func (n *Node) Enqueue(id *store.ID, logged *LogPos) (ok bool, err error) {
 	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) { ok = s.Enqueue(now, id, fx) })

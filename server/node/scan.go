@@ -14,6 +14,11 @@ const scanBatch = 512
 // until yield returns false. It returns the cursor to continue from. If steps is negative, there is no limit. If queue
 // is not nil, it visits only the shard of that queue, which has other queues, too.
 func (n *Node) ScanJobs(cursor uint64, steps int, queue []byte, yield func(*store.Job) bool) uint64 {
+	return n.scanJobs(cursor, steps, queue, func(_ *store.Shard, j *store.Job) bool { return yield(j) })
+}
+
+// scanJobs is ScanJobs, and also passes the shard of each job.
+func (n *Node) scanJobs(cursor uint64, steps int, queue []byte, yield func(*store.Shard, *store.Job) bool) uint64 {
 	first, last := 0, len(n.shards)
 	if queue != nil {
 		first = int(store.Hash16(queue) >> n.hashShift)
@@ -21,7 +26,7 @@ func (n *Node) ScanJobs(cursor uint64, steps int, queue []byte, yield func(*stor
 	}
 	return n.scan(cursor, steps, first, last, func(s *store.Shard, pos int64, k int, stop *bool) (int64, int) {
 		return s.ScanJobs(pos, k, func(j *store.Job) bool {
-			*stop = !yield(j)
+			*stop = !yield(s, j)
 			return !*stop
 		})
 	})

@@ -30,6 +30,10 @@ type (
 	Move       = store.Move
 	Copies     = store.Copies
 	QueueStat  = store.QueueStat
+	States     = store.States
+	Filter     = store.Filter
+	Sighting   = store.Sighting
+	Place      = store.Place
 	Shortage   = replication.Shortage
 	FullError  = aof.FullError
 	FS         = aof.FS
@@ -54,7 +58,9 @@ const (
 // States of jobs that are used outside the store.
 const (
 	Acked     = store.Acked
-	NumStates = store.NumStates
+	Dead      = store.Dead
+	Delayed   = store.Delayed
+	AllStates = store.AllStates
 )
 
 // How jobs end.

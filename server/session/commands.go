@@ -92,6 +92,9 @@ func (c *Command) validArgCount(args [][]byte) bool {
 	if c.Arity <= 0 {
 		return n >= -c.Arity
 	}
+	if n == c.Arity+2 && c.Flags&catalog.TakesBoth != 0 {
+		return Is(args[n-2], "FULL") && Is(args[n-1], "CLUSTER") || Is(args[n-2], "CLUSTER") && Is(args[n-1], "FULL")
+	}
 	if n != c.Arity+1 {
 		return n == c.Arity
 	}

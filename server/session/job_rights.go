@@ -95,10 +95,15 @@ func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
 	}
 	for i, f := range found {
 		if u := s.User(); len(f.Queues) > 0 && !u.Queues(f.Queues) {
-			return nil, Fault(s.RefuseQueue(u, queueOfJob, []byte(ids[i].String())))
+			return nil, s.RefuseJob(&ids[i])
 		}
 	}
 	return found, nil
+}
+
+// RefuseJob logs that a job is in a queue that the user may not access, and returns the error.
+func (s *Session) RefuseJob(id *node.ID) error {
+	return Fault(s.RefuseQueue(s.User(), queueOfJob, []byte(id.String())))
 }
 
 // mayWatch returns an error if the user may not wait for the end of one of these jobs. If that is not known yet, the

@@ -232,3 +232,29 @@ func (x *Index) giveUp(s int) {
 	}
 	x.old.segs[s] = nil
 }
+
+// AppendBetween appends the handles of the ids whose Sum is from low to high, in any order. Its time depends on the length
+// of this range, and not on the size of the index.
+func (x *Index) AppendBetween(handles []uint32, low, high uint32) []uint32 {
+	if x.newest.isBetween(low, high) {
+		handles = append(handles, x.newest.handle())
+	}
+	if x.old.n > 0 {
+		handles = x.old.appendBetween(handles, low, high, x.moved)
+	}
+	return x.cur.appendBetween(handles, low, high, 0)
+}
+
+func (e entry) isBetween(low, high uint32) bool { return e != 0 && low <= e.hash() && e.hash() <= high }
+
+// appendBetween is Index.AppendBetween for the buckets of a table from first on.
+func (t *hashTable) appendBetween(handles []uint32, low, high uint32, first int) []uint32 {
+	for i, last := max(first, t.home(low)), t.home(high); ; i++ {
+		switch e := t.at(i); {
+		case e.isBetween(low, high):
+			handles = append(handles, e.handle())
+		case e == 0 && i >= last:
+			return handles
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/session"
+)
+
+// kickArgs has the arguments of KICK.
+type kickArgs struct {
+	queue   []byte
+	count   int
+	reason  []byte // nil: any
+	cluster bool
+}
+
+func parseKick(args [][]byte) (a kickArgs, err error) {
+	a.queue, a.count = args[1], math.MaxInt32
+	counted := false
+	for i := 2; i < len(args); i++ {
+		switch word, hasValue := args[i], i+1 < len(args); {
+		case session.Is(word, "CLUSTER") && !a.cluster:
+			a.cluster = true
+		case session.Is(word, "COUNT") && hasValue && !counted:
+			i++
+			n, ok := session.ParseInt(args[i])
+			if !ok || n <= 0 {
+				return a, session.Fault("ERR COUNT must be a number greater than zero")
+			}
+			a.count, counted = int(min(n, math.MaxInt32)), true
+		case session.Is(word, "REASON") && hasValue && a.reason == nil:
+			i++
+			a.reason = append([]byte{}, args[i]...)
+		default:
+			return a, session.UsageError(session.ErrSyntax, "KICK", args, i)
+		}
+	}
+	return a, nil
+}
+
+// KICK queue [COUNT n] [REASON text] [CLUSTER]
+func kick(s *session.Session, args [][]byte) {
+	a, err := parseKick(args)
+	kicked := 0
+	switch {
+	case err != nil:
+	case a.cluster:
+		var q *session.Inquiry
+		if q, err = s.Inquire(); err == nil {
+			kicked, err = a.kickAt(s, q)
+		}
+	case a.reason != nil:
+		kicked, err = a.kickAt(s, s.InquireHere())
+	default:
+		kicked, err = s.Node.Kick(a.queue, a.count, &s.Logged)
+	}
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Int(int64(kicked))
+}
+
+// kickAt kicks the dead jobs that some nodes hold, batch by batch and the oldest first. A job that dies again meanwhile is behind the
+// next batch, so it is not kicked twice.
+func (a *kickArgs) kickAt(s *session.Session, q *session.Inquiry) (kicked int, err error) {
+	for page := (deadPage{Place: node.Place{Created: math.MinInt64}, More: true}); page.More && kicked < a.count; {
+		if s.Stopping() {
+			return 0, withProgress(session.ErrLeaving, kicked, "kicked")
+		}
+		var ids []node.ID
+		if ids, page, err = a.nextDead(q, page.Place, min(a.count-kicked, locateBatch)); err != nil {
+			return 0, withProgress(err, kicked, "kicked")
+		}
+		n, err := a.kickBatch(q, ids)
+		if kicked += n; err != nil {
+			return 0, withProgress(err, kicked, "kicked")
+		}
+	}
+	if !q.Complete() {
+		return 0, q.Incomplete(fmt.Sprintf("%d jobs are known to be kicked", kicked))
+	}
+	return kicked, nil
+}
+
+// deadPage is the record that says up to which place a list of dead jobs is complete.
+type deadPage struct {
+	node.Place
+	More bool // there may be jobs after it
+}
+
+// nextDead returns up to limit jobs after a place that are dead at some node, the oldest first.
+func (a *kickArgs) nextDead(q *session.Inquiry, after node.Place, limit int) (ids []node.ID, page deadPage, err error) {
+	args := [][]byte{a.queue, pack(after), pack(uint32(limit))}
+	if a.reason != nil {
+		args = append(args, a.reason)
+	}
+	answers, err := q.AskAll("dead-jobs", args...)
+	if err != nil {
+		return nil, page, err
+	}
+	var places []node.Place
+	for _, answer := range answers {
+		found, texts, err := readRecords[node.Place](answer, 0, 1)
+		if err != nil {
+			return nil, page, err
+		}
+		end, err := unpack[deadPage](texts[0], 1)
+		if err != nil || end[0].More && end[0].Compare(after) <= 0 {
+			return nil, page, errBadRecords
+		}
+		if places = append(places, found...); end[0].More && (!page.More || end[0].Compare(page.Place) < 0) {
+			page = end[0]
+		}
+	}
+	slices.SortFunc(places, node.Place.Compare)
+	for _, p := range slices.Compact(places) {
+		if page.More && p.Compare(page.Place) > 0 {
+			break
+		}
+		if ids = append(ids, p.ID); len(ids) == limit {
+			return ids, deadPage{p, true}, nil
+		}
+	}
+	return ids, page, nil
+}
+
+// kickBatch kicks those of some jobs that are dead, as far as their speakers know.
+func (a *kickArgs) kickBatch(q *session.Inquiry, ids []node.ID) (kicked int, err error) {
+	jobs, err := locate(q, ids)
+	if err != nil {
+		return 0, err
+	}
+	jobs = slices.DeleteFunc(jobs, func(j located) bool {
+		return j.State != node.Dead || a.reason != nil && string(j.reason) != string(a.reason)
+	})
+	words := make([][]byte, len(jobs))
+	for i := range jobs {
+		words[i] = []byte(jobs[i].id.String())
+	}
+	kicked, _, err = change{part: "kickjob"}.askSpeakers(q, jobs, words)
+	return kicked, err
+}
+
+// deadJobs is the part "dead-jobs queue after limit [reason]". The records are places, and the text is a deadPage.
+func deadJobs(s *session.Session, args [][]byte) {
+	after, err := unpack[node.Place](args[2], 1)
+	limit, badLimit := unpack[uint32](args[3], 1)
+	if err = cmp.Or(err, badLimit); err != nil {
+		s.Fail(err)
+		return
+	}
+	var reason []byte
+	if len(args) > 4 {
+		reason = append([]byte{}, args[4]...)
+	}
+	found, until, more := s.Node.DeadJobs(args[1], reason, after[0], int(min(limit[0], locateBatch)))
+	replyRecords(s, found, pack(deadPage{until, more}))
+}
