@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 )
@@ -12,6 +13,7 @@ const (
 	replyTime  = nodeTimeout + takeoverTime // no command of these probes takes longer
 	returnTime = second                     // until an element that no client has got is in its list again
 	mixedList  = "mixed"
+	briefList  = "brief"
 )
 
 // listProbe has the lists of the probes.
@@ -29,8 +31,9 @@ func (s *sim) probeLists() {
 	loss := s.profile.loss
 	s.profile.loss = 0 // the probes have limits for times
 	l.workAndClear(20)
-	l.restartLeader()
-	l.failOver()
+	l.expireAfter(func() {})
+	l.expireAfter(l.restartLeader)
+	l.expireAfter(l.failOver)
 	l.check, l.avoid = "one list", nil
 	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete())
 	for _, p := range s.procs {
@@ -39,6 +42,20 @@ func (s *sim) probeLists() {
 		}
 	}
 	s.profile.loss = loss
+}
+
+// expireAfter gives a list an expiry time and calls disturb. The list must end at that time, whichever node leads then.
+func (l *listProbe) expireAfter(disturb func()) {
+	s, lasts := l.s, 1+l.rng.Int64N(minute)
+	l.expect(exchange{"RPUSH " + briefList + " " + l.newElement(), "1"}, exchange{fmt.Sprint("PEXPIRE ", briefList, " ", lasts), "1"})
+	ends, slack := s.now+lasts, 2*second+2*s.profile.clockJump // a node may start with another clock
+	disturb()
+	if s.now < ends-slack {
+		s.advance(ends - slack)
+		l.expect(exchange{"LLEN " + briefList, "1"})
+	}
+	s.advance(ends + slack)
+	l.expect(exchange{"LLEN " + briefList, "0"})
 }
 
 // drawNode draws a node that accepts clients.
