@@ -308,3 +308,19 @@ func TestJobsGivenToStoppingNodesAreFound(t *testing.T) {
 	m.restartAll(m.saveLogs(), 0, 1)
 	m.requireQueuedOnce(ids, 1000)
 }
+
+// A job has had its delay, and is handed over just before all nodes restart. To the giver it looks delayed then, because its
+// retry clock has only just begun. It must answer the search all the same.
+func TestSearchForAJobThatHadADelay(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	sp := m.spec("q", "body", 2, 2, 1)
+	sp.Delay = 1
+	n := m.nodes[0]
+	id, _ := n.add(sp)
+	m.pass(1100)
+	n.apply(func(s *Shard) { s.handOver(m.now, s.index.Find(&id), n.numberOf(1), &n.fx) })
+	m.pass(5)
+	m.restartAll(m.saveLogs(), 0, 1)
+	m.requireQueuedOnce([]ID{id}, 1000)
+}

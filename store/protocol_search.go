@@ -97,8 +97,8 @@ func (s *protocol) answerSearch(now int64, h uint32, from uint16, fx *Effects) {
 	wasQueuedHere := s.isUnlocated(h) && c.flags&flagWasQueued != 0
 	plainCopy := s.class(h) == ClassActive || wasQueuedHere
 	switch _, searching := s.search.absent[h]; {
-	case !plainCopy || c.asked == askedAll || s.delayedUntil(now, h) != 0:
-		return // it is delayed, or about to be queued here
+	case !plainCopy || c.asked == askedAll:
+		return // this node will queue it after its delay, or is about to
 	case c.leasedAt(from) && c.until > now:
 		return // that node has lost the lease in its restart, but the consumer may go on
 	case c.location == locationUnknown && c.until > now && c.node != from && s.winsTie(c.node, from, &j.id):
