@@ -34,7 +34,7 @@ func (b *broker) sample(ctx context.Context) (*sample, error) {
 		b.conn, err = client.Dial(ctx, &b.Options)
 	}
 	if err == nil {
-		s, err = takeSample(ctx, b.conn)
+		s, err = takeSample(ctx, b.conn, b.nodeOnly)
 	}
 	if err != nil {
 		b.drop()

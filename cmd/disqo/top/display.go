@@ -36,10 +36,7 @@ func (p *display) setError(err error, wait time.Duration) {
 // with the keys.
 func (p *display) lines(width, height int) []line {
 	list := p.head(width)
-	var foot []line
-	if len(p.now.queues) > 0 && p.now.more {
-		foot = append(foot, line{{warn, fmt.Sprintf("%d of %s queues were looked at", len(p.now.queues), p.now.info["registered_queues"])}})
-	}
+	foot := p.now.gaps()
 	if height > 0 {
 		foot = append(foot, p.keys())
 		const titles = 4 // two blank lines and two headers
@@ -77,11 +74,47 @@ func (p *display) head(width int) []line {
 	return []line{
 		first,
 		p.memory(width),
-		{{plain, fmt.Sprintf("jobs    %s queued, %s active, %s delayed, %s dead, %s wait-repl", formatCount(s.number("jobs_queued")),
-			formatCount(s.number("jobs_active")), formatCount(s.number("jobs_delayed")), formatCount(s.number("jobs_dead")), formatCount(s.number("jobs_wait_repl")))}},
+		{{plain, s.jobs()}},
 		append(line{{plain, fmt.Sprintf("clients %s, %s blocked   ops/s %s   aof ", formatCount(s.number("connected_clients")),
 			formatCount(s.number("blocked_clients")), formatCount(s.number("instantaneous_ops_per_sec")))}}, p.log()...),
 	}
+}
+
+// jobs returns the numbers of jobs by state.
+func (s *sample) jobs() string {
+	if !s.cluster {
+		return fmt.Sprintf("jobs    %s queued, %s active, %s delayed, %s dead, %s wait-repl", formatCount(s.number("jobs_queued")),
+			formatCount(s.number("jobs_active")), formatCount(s.number("jobs_delayed")), formatCount(s.number("jobs_dead")), formatCount(s.number("jobs_wait_repl")))
+	}
+	var sum queue
+	for _, q := range s.queues {
+		sum.length, sum.active, sum.delayed, sum.dead = sum.length+q.length, sum.active+q.active, sum.delayed+q.delayed, sum.dead+q.dead
+	}
+	return fmt.Sprintf("cluster %s queued, %s active, %s delayed, %s dead", formatCount(sum.length), formatCount(sum.active),
+		formatCount(sum.delayed), formatCount(sum.dead))
+}
+
+// gaps returns a warning for each way in which the sample is incomplete.
+func (s *sample) gaps() (list []line) {
+	add := func(format string, a ...any) { list = append(list, line{{warn, fmt.Sprintf(format, a...)}}) }
+	switch {
+	case len(s.queues) == 0 || !s.more:
+	case s.cluster:
+		add("only %d queues of the cluster were looked at and counted", len(s.queues))
+	default:
+		add("%d of %s queues were looked at", len(s.queues), s.info["registered_queues"])
+	}
+	if len(s.silent) > 0 {
+		short := make([]string, len(s.silent))
+		for i, id := range s.silent {
+			short[i] = fmt.Sprintf("%.8s", id)
+		}
+		add("incomplete: no answer from %s", strings.Join(short, ", "))
+	}
+	if s.tooOld {
+		add("incomplete: this version of the broker lists only its own queues")
+	}
+	return list
 }
 
 // memory draws a bar with the used part of maxmemory. Its color is that of the memory level.

@@ -2,6 +2,7 @@
 // once as plain text.
 //
 // It gets everything with INFO, CLUSTER NODES, QSCAN and QSTAT, like any other client. sample.go asks the broker,
+// cluster.go has what differs for the whole cluster,
 // rows.go computes rates, display.go and tables.go draw lines, screen.go writes them to the terminal. Start with
 // watch.go.
 //

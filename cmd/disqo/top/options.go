@@ -20,6 +20,7 @@ type options struct {
 	interval time.Duration // between samples, 100 ms to an hour
 	once     bool          // print the display once as plain text
 	rows     int           // most queues to show; 0 for as many as fit
+	nodeOnly bool          // show the queues of one node, not those of its cluster
 	color    bool
 }
 
@@ -38,6 +39,7 @@ func flags(o *options) *flag.FlagSet {
 	f.DurationVar(&o.interval, "interval", time.Second, "`time` between two looks, 100ms to 1h")
 	f.BoolVar(&o.once, "once", false, "print it once, as plain text, after an interval that rates are told for")
 	f.IntVar(&o.rows, "n", 0, "`number` of queues shown; 0: as many as fit")
+	f.BoolVar(&o.nodeOnly, "node", false, "show the jobs and queues of this node only, not those of the cluster")
 	return f
 }
 
@@ -86,7 +88,7 @@ func Run(args []string, stdin *os.File, stdout, stderr io.Writer) int {
 }
 
 func usage(w io.Writer) {
-	fmt.Fprintf(w, "Usage: disqo top [host:port] [options]\n\nShows the broker at %s, or the one named, its nodes and its queues.\n\n", client.DefaultAddr)
+	fmt.Fprintf(w, "Usage: disqo top [host:port] [options]\n\nShows the broker at %s, or the one named, its nodes and the queues of its cluster.\n\n", client.DefaultAddr)
 	client.Describe(w, Flags())
 }
 

@@ -18,7 +18,7 @@ type row struct {
 func rows(before, now *sample) []row {
 	var was map[string]queue
 	var took time.Duration
-	if before != nil {
+	if before != nil && !before.cluster {
 		took = now.at.Sub(before.at)
 		was = make(map[string]queue, len(before.queues))
 		for _, q := range before.queues {
@@ -28,7 +28,9 @@ func rows(before, now *sample) []row {
 	list := make([]row, len(now.queues))
 	for i, q := range now.queues {
 		list[i] = row{q, -1, -1}
-		if old, ok := was[q.name]; ok {
+		if now.cluster { // its counters change in steps, so their differences would jump
+			list[i].inRate, list[i].outRate = float64(q.inPerSec), float64(q.outPerSec)
+		} else if old, ok := was[q.name]; ok {
 			list[i].inRate, list[i].outRate = rate(old.in, q.in, took), rate(old.out, q.out, took)
 		}
 	}

@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	queuesMax = 1000 // most queues in a sample, because each costs the broker some microseconds
-	scanPage  = 1000 // COUNT of a QSCAN
-	scansMax  = 20   // most QSCANs in a sample; each looks at ten positions for each name
-	statBatch = 100  // QSTATs in one pipeline; more replies could exceed the broker's output buffer limit
+	queuesMax = 1000              // most queues in a sample, because each costs the broker some microseconds
+	scanPage  = 1000              // COUNT of a QSCAN
+	scansMax  = 20                // most QSCANs in a sample; each looks at ten positions for each name
+	scanTime  = sampleTimeout / 3 // no further QSCAN follows after it, because each may wait for a frozen node
+	statBatch = 100               // QSTATs in one pipeline; more replies could exceed the broker's output buffer limit
 )
 
 // sample is what a broker answered at one time.
@@ -25,20 +26,25 @@ type sample struct {
 	nodes  []node            // this node is the first
 	queues []queue           // not sorted
 	more   bool              // the broker has more queues
+
+	cluster bool     // the queues are those of all nodes
+	silent  []string // ids of the nodes that did not answer
+	tooOld  bool     // the broker has peers, but cannot list their queues
 }
 
-// queue has the fields of QSTAT FULL. in and out count the jobs since the queue was created.
+// queue has the fields of QSTAT FULL or CLUSTER. in and out count the jobs since the queue was created.
 type queue struct {
 	name                       string
 	length, in, out            int64
 	active, delayed, dead, age int64 // age is that of the oldest queued job, in seconds
 	pause                      string
+	inPerSec, outPerSec        int64 // only of QSTAT CLUSTER
 }
 
 var errShape = errors.New("a reply has not the form that was expected: is it a disqo?")
 
 // takeSample asks the broker for a sample. While the broker loads its log, the sample has only INFO.
-func takeSample(ctx context.Context, c *client.Conn) (*sample, error) {
+func takeSample(ctx context.Context, c *client.Conn, nodeOnly bool) (*sample, error) {
 	replies, err := c.Ask(ctx, []string{"INFO"})
 	if err != nil {
 		return nil, err
@@ -58,6 +64,7 @@ func takeSample(ctx context.Context, c *client.Conn) (*sample, error) {
 		return nil, errShape
 	}
 	s.nodes = parseNodes(text, s.info)
+	s.cluster = len(s.nodes) > 1 && !nodeOnly
 	names, err := s.scan(ctx, c)
 	if err != nil {
 		return nil, err
@@ -73,13 +80,12 @@ func takeSample(ctx context.Context, c *client.Conn) (*sample, error) {
 
 // scan returns the names of the queues without duplicates.
 func (s *sample) scan(ctx context.Context, c *client.Conn) (names []string, err error) {
-	seen, cursor := make(map[string]bool), "0"
+	seen, cursor, began := make(map[string]bool), "0", time.Now()
 	for range scansMax {
-		replies, err := c.Ask(ctx, []string{"QSCAN", cursor, "COUNT", strconv.Itoa(scanPage)})
+		page, err := s.page(ctx, c, []string{"QSCAN", cursor, "COUNT", strconv.Itoa(scanPage)})
 		if err != nil {
 			return nil, err
 		}
-		page, _ := replies[0].([]any)
 		if len(page) != 2 {
 			return nil, errShape
 		}
@@ -93,12 +99,27 @@ func (s *sample) scan(ctx context.Context, c *client.Conn) (names []string, err 
 				s.more = true
 			}
 		}
-		if cursor == "0" || s.more || len(names) == queuesMax {
+		if cursor == "0" || s.more || len(names) == queuesMax || len(s.silent) > 0 && time.Since(began) > scanTime {
 			break
 		}
 	}
 	s.more = s.more || cursor != "0"
 	return names, nil
+}
+
+// page returns the reply to a QSCAN: the next cursor and the names.
+func (s *sample) page(ctx context.Context, c *client.Conn, qscan []string) ([]any, error) {
+	if s.cluster {
+		if page, err := s.clusterPage(ctx, c, qscan); !s.tooOld {
+			return page, err
+		}
+	}
+	replies, err := c.Ask(ctx, qscan)
+	if err != nil {
+		return nil, err
+	}
+	page, _ := replies[0].([]any)
+	return page, nil
 }
 
 // stat adds the queues with these names to the sample. It skips queues that no longer exist.
@@ -110,6 +131,9 @@ func (s *sample) stat(ctx context.Context, c *client.Conn, names []string) error
 	replies, err := c.Ask(ctx, commands...)
 	if err != nil {
 		return err
+	}
+	if s.cluster {
+		return s.statCluster(ctx, c, names, replies)
 	}
 	for i, r := range replies {
 		if list, ok := r.([]any); ok {
@@ -132,6 +156,7 @@ func parseQueue(name string, list []any) queue {
 	return queue{
 		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), pause: pause,
 		active: number("active"), delayed: number("delayed"), dead: number("dead"), age: number("oldest-age"),
+		inPerSec: number("in-rate"), outPerSec: number("out-rate"),
 	}
 }
 
