@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"bufio"
 	"encoding/json"
 	"io"
 	"maps"
@@ -250,7 +251,16 @@ var requests = map[string][]struct {
 	"GET /v1/slowlog":                  {{"/v1/slowlog", "", 403, 403}},
 	"GET /v1/aof":                      {{"/v1/aof", "", 200, 200}},
 	"GET /v1/config":                   {{"/v1/config", "", 403, 403}},
-	"GET /v1/events":                   {{"/v1/events", "", 403, 403}},
+	"GET /v1/events":                   {{"/v1/events", "", 200, 200}},
+	"GET /v1/jobs":                     {{"/v1/jobs", "", 200, 200}, {"/v1/jobs?cluster=true", "", 200, 200}},
+	"POST /v1/jobs:kick":               {{"/v1/jobs:kick", `{"ids":["$id"]}`, 403, 403}},
+	"POST /v1/jobs:run":                {{"/v1/jobs:run", `{"ids":["$id"]}`, 403, 403}},
+	"POST /v1/jobs:delete":             {{"/v1/jobs:delete", `{"ids":["$id"]}`, 403, 403}},
+	"GET /v1/queues/{queue}/reasons":   {{"/v1/queues/billing/reasons?cluster=true", "", 200, 200}},
+	"GET /v1/workers":                  {{"/v1/workers?cluster=true", "", 200, 200}, {"/v1/workers?queue=billing", "", 403, 403}},
+	"GET /v1/schedules:preview":        {{"/v1/schedules:preview?when=@daily", "", 200, 200}},
+	"GET /v1/schedules/{name}":         {{"/v1/schedules/invoices", "", 404, 404}},
+	"POST /v1/schedules/{name}:run":    {{"/v1/schedules/invoices:run", "", 403, 403}},
 
 	"GET of operators": {{"/metrics", "", 403, 403}, {"/healthz", "", 200, 200}, {"/readyz", "", 200, 200}, {"/", "", 200, 200}},
 	"GET of RestMQ": {{"/q/billing", "", 403, 403}, {"/?queue=billing", "", 403, 403}, {"/c/billing", "", 403, 403}, {"/ws/billing", "", 403, 403},
@@ -274,6 +284,12 @@ func (l *limited) request(node int, method, path, body string) (status int, answ
 	resp, err := http.DefaultClient.Do(req)
 	require.NoError(l.t, err)
 	defer resp.Body.Close()
+	if resp.Header.Get("Content-Type") == "text/event-stream" { // it has no end
+		for lines := bufio.NewScanner(resp.Body); !strings.HasPrefix(answer, "data:") && lines.Scan(); {
+			answer = lines.Text()
+		}
+		return resp.StatusCode, answer
+	}
 	text, err := io.ReadAll(resp.Body)
 	require.NoError(l.t, err)
 	return resp.StatusCode, string(text)

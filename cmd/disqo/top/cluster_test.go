@@ -1,0 +1,81 @@
+package top
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cmd/disqo/client"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// shown returns what top prints for a sample, with single spaces.
+func shown(s *sample) string {
+	p := display{options: &options{}, by: byName}
+	p.setSample(s)
+	var text strings.Builder
+	for _, l := range p.lines(plainWidth, 0) {
+		text.WriteString(strings.Join(strings.Fields(l.render(plainWidth, false)), " ") + "\n")
+	}
+	return text.String()
+}
+
+func TestQueuesOfTheCluster(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 3)
+	own, far := nodes[0].Dial(t), nodes[1].Dial(t)
+	own.Job("own", "x", "REPLICATE", "3")
+	far.Job("far", "x", "REPLICATE", "1")
+	far.Do("BURY", far.Job("far", "x", "REPLICATE", "1"))
+	far.Do("PAUSE", "far", "out", "bcast")
+	servertest.Until(t, "the totals have arrived", 30*time.Second, func() bool {
+		return strings.Contains(shown(sampleOf(t, nodes[0].Addr)), "cluster 2 queued, 0 active, 0 delayed, 1 dead\n")
+	})
+	text := shown(sampleOf(t, nodes[0].Addr))
+	require.Regexp(t, `\nfar 1 \S+ \S+ 0 0 1 \S+ out\nown 1 `, text)
+	require.NotContains(t, text, "incomplete")
+
+	b := &broker{options: &options{Options: client.Options{Addr: nodes[0].Addr}, nodeOnly: true}}
+	defer b.drop()
+	one, err := b.sample(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, shown(one), "jobs 1 queued")
+
+	silent := nodes[2].Dial(t).Self().ID
+	nodes[2].Stop(t)
+	require.Contains(t, shown(sampleOf(t, nodes[0].Addr)), "incomplete: no answer from "+silent[:8]+"\n")
+}
+
+// A broker of version 0.2 refuses QSCAN ... CLUSTER.
+func TestClusterOfAnOlderVersion(t *testing.T) {
+	t.Parallel()
+	bulk := func(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
+	replies := map[string]string{
+		"[INFO]":                       bulk("disqo_version:0.2.0\r\n"),
+		"[CLUSTER NODES]":              bulk(idA + " :1 myself 0 0 connected\n" + idB + " :2 noflags 0 1 connected\n"),
+		"[QSCAN 0 COUNT 1000 CLUSTER]": "-ERR syntax error\r\n",
+		"[QSCAN 0 COUNT 1000]":         "*2\r\n" + bulk("0") + "*1\r\n" + bulk("mail"),
+		"[QSTAT mail FULL]":            "*2\r\n" + bulk("len") + ":7\r\n",
+	}
+	l, b := silentServer(t)
+	defer b.drop()
+	go func() {
+		nc, err := l.Accept()
+		for r := bufio.NewReader(nc); err == nil; {
+			var command any
+			if command, err = resp.ReadReply(r, resp.DefaultReplyLimits()); err == nil {
+				_, err = io.WriteString(nc, replies[fmt.Sprint(resp.Plain(command))])
+			}
+		}
+	}()
+	s, err := b.sample(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, shown(s), "\nmail 7 ")
+	require.Contains(t, shown(s), "incomplete: this version of the broker lists only its own queues")
+}

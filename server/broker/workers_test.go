@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/node"
+)
+
+// The index has a limit, and gives its memory back when the leases are over.
+func TestIndexOfLeasesIsBounded(t *testing.T) {
+	t.Parallel()
+	n, err := node.New(node.Options{ID: "0123456789012345678901234567890123456789"})
+	require.NoError(t, err)
+	t.Cleanup(func() { n.Close() })
+	all := &Workers{node: n}
+	w := all.Add(WorkerID{ID: 1})
+	w.Got(indexMax+2*leasesMost, 1, func(i int) (lease node.Lease) { // the node knows none of these jobs
+		binary.LittleEndian.PutUint64(lease.ID[8:], uint64(i+1))
+		return lease
+	})
+	require.LessOrEqual(t, len(w.leases), leasesMost)
+	require.Len(t, all.leases, indexMax)
+	w.Close()
+	all.sweep()
+	require.Nil(t, all.leases)
+	require.Empty(t, all.open)
+	require.Empty(t, all.unindexed)
+}
