@@ -1,25 +1,60 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+	"time"
+)
 
-// bulkBytesMax limits the JSON of a request with batchJobsMax ids.
-const bulkBytesMax = 1 << 20
+// This file has the routes that change many jobs, at whatever nodes hold them.
 
-// bulk returns the handler of a route that runs a command for many jobs, at whatever nodes hold them.
-func bulk(command string) func(gateway, http.ResponseWriter, *http.Request) {
-	return func(g gateway, w http.ResponseWriter, r *http.Request) {
-		ids, err := readIDs(w, r)
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		count, silent, err := g.change(r, append(append(newCommand(command), newCommand(ids...)...), []byte("CLUSTER")))
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		writeJSON(w, http.StatusOK, silent.mark(map[string]any{"count": count}))
+const (
+	bulkBytesMax  = 1 << 20          // of the JSON with batchJobsMax ids
+	bulkCheckTime = 20 * time.Second // for finding out which jobs are delayed
+)
+
+// kickJobs handles POST /v1/jobs:kick.
+func (g gateway) kickJobs(w http.ResponseWriter, r *http.Request) { g.bulk(w, r, "KICKJOB") }
+
+// deleteJobs handles POST /v1/jobs:delete.
+func (g gateway) deleteJobs(w http.ResponseWriter, r *http.Request) { g.bulk(w, r, "DELJOB") }
+
+// runJobs handles POST /v1/jobs:run.
+func (g gateway) runJobs(w http.ResponseWriter, r *http.Request) { g.bulk(w, r, "ENQUEUE") }
+
+func (g gateway) bulk(w http.ResponseWriter, r *http.Request, command string) {
+	ids, err := readIDs(w, r)
+	var count int64
+	var silent silentNodes
+	if err == nil && command == "ENQUEUE" {
+		ids, err = g.delayedOf(r, ids, &silent)
 	}
+	if err == nil && len(ids) > 0 {
+		count, err = g.change(r, append(append(newCommand(command), newCommand(ids...)...), []byte("CLUSTER")), &silent)
+	}
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, silent.mark(map[string]any{"count": count}))
+}
+
+// delayedOf returns those of some jobs that are delayed. ENQUEUE would also queue a job that a worker has got since the
+// client listed it, so that it would run twice.
+func (g gateway) delayedOf(r *http.Request, ids []string, silent *silentNodes) (delayed []string, err error) {
+	began := time.Now()
+	for _, id := range ids { // one at a time, because bodies can be large
+		if time.Since(began) > bulkCheckTime || r.Context().Err() != nil {
+			return nil, Fault("TRYAGAIN the nodes answer too slowly; nothing was done")
+		}
+		v, err := g.callOne(r, newCommand("SHOW", id, "CLUSTER"))
+		if err != nil && !silent.addFrom(err) {
+			return nil, err
+		}
+		if state, _ := valueOf(v, "state").([]byte); string(state) == "delayed" {
+			delayed = append(delayed, id)
+		}
+	}
+	return delayed, nil
 }
 
 // readIDs reads {"ids":[id, ...]}.

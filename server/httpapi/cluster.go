@@ -35,6 +35,16 @@ func (s *silentNodes) add(text string) {
 	*s = slices.Compact(*s)
 }
 
+// addFrom reports whether an error says that nodes did not answer, and adds them.
+func (s *silentNodes) addFrom(err error) bool {
+	var fault Fault
+	if !errors.As(err, &fault) || !strings.HasPrefix(string(fault), "INCOMPLETE ") {
+		return false
+	}
+	s.add(string(fault))
+	return true
+}
+
 // cut returns the elements of an array, without the last one if that names silent nodes.
 func (s *silentNodes) cut(reply any) []any {
 	list, _ := reply.([]any)
@@ -60,15 +70,13 @@ func (s silentNodes) mark(answer map[string]any) map[string]any {
 var partlyDone = regexp.MustCompile(`^INCOMPLETE [^;0-9]*([0-9]+)`)
 
 // change runs a command whose reply is the number of jobs that it has changed.
-func (g gateway) change(r *http.Request, cmd [][]byte) (changed int64, silent silentNodes, err error) {
+func (g gateway) change(r *http.Request, cmd [][]byte, silent *silentNodes) (changed int64, err error) {
 	v, err := g.callOne(r, cmd)
-	if fault := Fault(""); errors.As(err, &fault) {
-		if m := partlyDone.FindStringSubmatch(string(fault)); m != nil {
-			silent.add(string(fault))
-			changed, err = strconv.ParseInt(m[1], 10, 64)
-			return changed, silent, err
+	if silent.addFrom(err) {
+		if m := partlyDone.FindStringSubmatch(err.Error()); m != nil {
+			return strconv.ParseInt(m[1], 10, 64)
 		}
 	}
 	changed, _ = v.(int64)
-	return changed, nil, err
+	return changed, err
 }

@@ -54,8 +54,6 @@ func asProblem(err error) *problem {
 func writeError(w http.ResponseWriter, err error) {
 	p := asProblem(err)
 	var silent silentNodes
-	if p.Code == "INCOMPLETE" {
-		silent.add(p.Text)
-	}
+	silent.addFrom(err)
 	writeJSON(w, p.status, silent.mark(map[string]any{"error": p}))
 }

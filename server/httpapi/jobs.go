@@ -79,7 +79,7 @@ func (g gateway) jobVerb(w http.ResponseWriter, r *http.Request) {
 	var n int64
 	var silent silentNodes
 	if err == nil {
-		n, silent, err = g.change(r, cmd)
+		n, err = g.change(r, cmd, &silent)
 	}
 	if err == nil && n == 0 && len(silent) == 0 { // the job is in the wrong state, or unknown
 		id, _, _ = strings.Cut(id, ":") // without a token

@@ -83,7 +83,7 @@ func (g gateway) queueVerb(w http.ResponseWriter, r *http.Request) {
 	} else {
 		var n int64
 		var silent silentNodes
-		n, silent, err = g.change(r, cmd)
+		n, err = g.change(r, cmd, &silent)
 		answer = silent.mark(map[string]any{"changed": n})
 	}
 	if err != nil {

@@ -15,6 +15,22 @@ import (
 // pageTime is how long a request goes on scanning to fill its page.
 const pageTime = 150 * time.Millisecond
 
+// pageClock measures the steps for a page.
+type pageClock struct{ began, lastStep time.Time }
+
+func startPageClock() *pageClock {
+	now := time.Now()
+	return &pageClock{now, now}
+}
+
+// allowsStep is called after each step. It reports whether another one of the same length would end within pageTime.
+func (c *pageClock) allowsStep() bool {
+	now := time.Now()
+	took := now.Sub(c.lastStep)
+	c.lastStep = now
+	return now.Sub(c.began)+took < pageTime
+}
+
 // scan is a QSCAN or JSCAN in progress.
 type scan struct {
 	command string
@@ -47,13 +63,13 @@ func (g gateway) step(r *http.Request, s *scan, count int) (items []any, next st
 	return items, string(cursor), nil
 }
 
-// fill calls take with up to count items. It stops early at the end of the scan, or after pageTime.
+// fill calls take with up to count items. It stops early at the end of the scan, or when its time is up.
 //
 // A step looks at a number of positions that is proportional to its COUNT. So the steps grow while they find little. If one
 // then finds more than fits, it is repeated with a COUNT that does fit.
 func (g gateway) fill(r *http.Request, s *scan, count int, take func(item any)) error {
-	began, left, size, mayGrow := time.Now(), count, count, true
-	for {
+	clock, left, size, mayGrow := startPageClock(), count, count, true
+	for more := true; more; more = clock.allowsStep() && r.Context().Err() == nil {
 		items, next, err := g.step(r, s, size)
 		if err != nil {
 			return err
@@ -66,13 +82,14 @@ func (g gateway) fill(r *http.Request, s *scan, count int, take func(item any)) 
 			take(item)
 		}
 		s.cursor, left = next, left-len(items)
-		if next == "0" || left <= 0 || time.Since(began) >= pageTime || r.Context().Err() != nil {
-			return nil
+		if next == "0" || left <= 0 {
+			break
 		}
 		if size = min(4*size, pageMax); !mayGrow || len(items) >= left {
 			size = left
 		}
 	}
+	return nil
 }
 
 // queues handles GET /v1/queues.
@@ -153,7 +170,7 @@ func (g gateway) reasons(w http.ResponseWriter, r *http.Request) {
 	p["count"] = cmp.Or(p["count"], strconv.Itoa(pageMax))
 	s, size, err := newScan(p, "JSCAN", newCommand("QUEUE", r.PathValue("queue"), "STATE", "dead", "REPLY", "reasons"))
 	counts := map[string]int64{}
-	for began, more := time.Now(), err == nil; more; {
+	for clock, more := startPageClock(), err == nil; more; {
 		var items []any
 		items, s.cursor, err = g.step(r, s, size)
 		for i := 0; i+1 < len(items); i += 2 {
@@ -161,7 +178,7 @@ func (g gateway) reasons(w http.ResponseWriter, r *http.Request) {
 			n, _ := items[i+1].(int64)
 			counts[string(reason)] += n
 		}
-		more = err == nil && s.cursor != "0" && len(counts) < reasonsMax && time.Since(began) < pageTime
+		more = err == nil && s.cursor != "0" && len(counts) < reasonsMax && clock.allowsStep()
 	}
 	if err != nil {
 		writeError(w, err)

@@ -34,8 +34,8 @@ func column(items any, name string) (values []any) {
 	return values
 }
 
-// post sends JSON, and checks the status.
-func (s *site) post(status int, path string, body any) any {
+// postJSON sends JSON, and checks the status.
+func (s *site) postJSON(status int, path string, body any) any {
 	s.t.Helper()
 	raw, err := json.Marshal(body)
 	require.NoError(s.t, err)
@@ -134,8 +134,8 @@ func TestResults(t *testing.T) {
 	s := start(t)
 	text, binary, none, dead := s.add("q", "x", "?keep=60"), s.add("q", "x", "?keep=60"), s.add("q", "x", "?keep=60"), s.add("q", "x", "")
 	long := strings.Repeat("é", 3000)
-	s.post(413, "/v1/jobs:ack", map[string]any{"ack": []any{none, map[string]any{"id": text, "result": strings.Repeat("x", 1<<20+1)}}})
-	require.Equal(t, 3.0, field(s.post(200, "/v1/jobs:ack", map[string]any{"ack": []any{
+	s.postJSON(413, "/v1/jobs:ack", map[string]any{"ack": []any{none, map[string]any{"id": text, "result": strings.Repeat("x", 1<<20+1)}}})
+	require.Equal(t, 3.0, field(s.postJSON(200, "/v1/jobs:ack", map[string]any{"ack": []any{
 		map[string]any{"id": text, "result": long}, map[string]any{"id": binary, "result": "/w==", "resultEncoding": "base64"}, map[string]any{"id": none},
 	}}), "acked"))
 	s.must(200, "POST", "/v1/jobs/"+dead+":bury?reason=why", "")
@@ -219,11 +219,11 @@ func TestClusterOverHTTP(t *testing.T) {
 	s.events().waitForQueue(func(q map[string]any) bool { return field(q["cluster"], "dead") == 3.0 })
 
 	require.Equal(t, map[string]any{"changed": 1.0}, s.must(200, "POST", "/v1/queues/q:kick?bcast=true&reason=%FF", ""))
-	require.Equal(t, map[string]any{"count": 1.0}, s.post(200, "/v1/jobs:kick", map[string]any{"ids": []string{dead[0], queued}}))
-	require.Equal(t, map[string]any{"count": 1.0}, s.post(200, "/v1/jobs:run", map[string]any{"ids": []string{delayed, active}}))
+	require.Equal(t, map[string]any{"count": 1.0}, s.postJSON(200, "/v1/jobs:kick", map[string]any{"ids": []string{dead[0], queued}}))
+	require.Equal(t, map[string]any{"count": 1.0}, s.postJSON(200, "/v1/jobs:run", map[string]any{"ids": []string{delayed, active}}))
 	require.Equal(t, map[string]any{"changed": 1.0}, s.must(200, "POST", "/v1/jobs/"+queued+":promote?cluster=true&priority=1", ""))
 	require.Equal(t, map[string]any{"changed": 0.0}, s.must(200, "POST", "/v1/jobs/"+queued+":kick?cluster=true", ""))
-	require.Equal(t, map[string]any{"count": 1.0}, s.post(200, "/v1/jobs:delete", map[string]any{"ids": []string{queued}}))
+	require.Equal(t, map[string]any{"count": 1.0}, s.postJSON(200, "/v1/jobs:delete", map[string]any{"ids": []string{queued}}))
 	s.must(404, "POST", "/v1/jobs/"+queued+":bury?cluster=true", "")
 
 	silent := []any{nodes[2].Dial(t).Self().ID}
@@ -233,5 +233,5 @@ func TestClusterOverHTTP(t *testing.T) {
 	}
 	require.Equal(t, silent, field(s.must(http.StatusServiceUnavailable, "GET", "/v1/jobs/"+queued+"?cluster=true", ""), "incomplete"))
 	require.Equal(t, map[string]any{"changed": 1.0, "incomplete": silent}, s.must(200, "POST", "/v1/queues/q:kick?cluster=true", ""))
-	require.Equal(t, map[string]any{"count": 1.0, "incomplete": silent}, s.post(200, "/v1/jobs:delete", map[string]any{"ids": []string{active, queued}}))
+	require.Equal(t, map[string]any{"count": 1.0, "incomplete": silent}, s.postJSON(200, "/v1/jobs:delete", map[string]any{"ids": []string{active, queued}}))
 }

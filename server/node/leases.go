@@ -22,3 +22,12 @@ func (n *Node) EachRunning(leases []Lease, yield func(i int, queue string)) {
 		})
 	}
 }
+
+// LeaseOf returns the lease of a job that a consumer of this node has. It must be called in the callback that was given the
+// view of the job, where the shard's lock is held.
+func (n *Node) LeaseOf(j *store.Job) (lease Lease, ok bool) {
+	if j.State == store.Active {
+		_, ok = n.byHash(j.ID.Hash()).store.LeasedFrom(&j.ID, j.DeliverySeq)
+	}
+	return Lease{j.ID, j.DeliverySeq}, ok
+}
