@@ -13,6 +13,7 @@ const (
 
 // showFull writes all fields of a job, including its attributes.
 func showFull(s *session.Session, j *node.Job) {
+	defer showWorker(s, j, len(s.Reply.B))
 	elements := showAll
 	if j.Key != "" {
 		elements += 2

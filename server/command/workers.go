@@ -153,6 +153,24 @@ func mergeWorkers(list []worker) (merged []worker) {
 	return merged
 }
 
+// showWorker adds who has a job, and since when, to the reply of SHOW FULL that begins at from. The worker may have
+// disconnected. j must be a view whose shard is still locked.
+func showWorker(s *session.Session, j *node.Job, from int) {
+	lease, ok := s.Node.LeaseOf(j)
+	if !ok {
+		return
+	}
+	name, addr, since, ok := s.Workers.Who(lease)
+	if !ok {
+		return
+	}
+	s.ExtendArray(from, 6)
+	for _, text := range [...]string{"worker-name", name, "worker-addr", addr, "delivered-at"} {
+		s.Reply.BulkString(text)
+	}
+	s.Reply.Int(since)
+}
+
 // workerFields is the number of elements of a worker in the reply: names and values.
 const workerFields = 20
 
