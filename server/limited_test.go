@@ -56,9 +56,12 @@ func (l *limited) mailer(node int) *servertest.Client {
 	return c
 }
 
-// expand returns a text once for each job if it has $id, and else as it is.
+// expand returns a text once for each job if it has $id, and else once, with the ids of the jobs that it names.
 func (l *limited) expand(text string, escape func(string) string) (texts []string) {
 	if !strings.Contains(text, "$id") {
+		for name, id := range l.jobs {
+			text = strings.ReplaceAll(text, name, escape(id))
+		}
 		return []string{text}
 	}
 	for _, id := range l.jobs {
@@ -253,9 +256,9 @@ var requests = map[string][]struct {
 	"GET /v1/config":                   {{"/v1/config", "", 403, 403}},
 	"GET /v1/events":                   {{"/v1/events", "", 200, 200}},
 	"GET /v1/jobs":                     {{"/v1/jobs", "", 200, 200}, {"/v1/jobs?cluster=true", "", 200, 200}},
-	"POST /v1/jobs:kick":               {{"/v1/jobs:kick", `{"ids":["$id"]}`, 403, 403}},
-	"POST /v1/jobs:run":                {{"/v1/jobs:run", `{"ids":["$id"]}`, 403, 403}},
-	"POST /v1/jobs:delete":             {{"/v1/jobs:delete", `{"ids":["$id"]}`, 403, 403}},
+	"POST /v1/jobs:kick":               {{"/v1/jobs:kick", `{"ids":["$dead"]}`, 403, 403}},
+	"POST /v1/jobs:run":                {{"/v1/jobs:run", `{"ids":["$active"]}`, 403, 403}},
+	"POST /v1/jobs:delete":             {{"/v1/jobs:delete", `{"ids":["$queued"]}`, 403, 403}},
 	"GET /v1/queues/{queue}/reasons":   {{"/v1/queues/billing/reasons?cluster=true", "", 200, 200}},
 	"GET /v1/workers":                  {{"/v1/workers?cluster=true", "", 200, 200}, {"/v1/workers?queue=billing", "", 403, 403}},
 	"GET /v1/schedules:preview":        {{"/v1/schedules:preview?when=@daily", "", 200, 200}},
