@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -27,26 +28,31 @@ type Worker struct {
 
 	// The owner changes these under mu, and reads them without it.
 	mu     sync.Mutex
-	client *Client             // nil after Close, and between HTTP requests
-	name   string              // that of the client when it left
-	queues map[string]struct{} // that it has asked for
-	leases []node.Lease        // its recent deliveries, including some that are over
-	since  []int64             // for each of them, in Unix milliseconds
+	client *Client           // nil after Close, and between HTTP requests
+	name   string            // that of the client when it left
+	queues map[string]string // that it has asked for; each name is its own value
+	leases []node.Lease      // its recent deliveries, including some that are over
+	since  []int64           // for each of them, in Unix milliseconds
 
-	indexed int  // under mu: so many of the leases are in the index already
-	listed  bool // under mu: the worker is in Workers.unindexed
+	// A delivery takes no lock: the owner fills the next place in leases and since, and then raises used.
+	used    atomic.Int64
+	listed  atomic.Bool // the worker is in Workers.unindexed
+	indexed int         // under mu: so many of the leases are in the index already
 
+	// Only the owner uses these.
+	lastQueue  string
 	queueBytes int
-	pruneAt    int   // the number of leases at which it looks which are over
+	kept       int   // so many leases have survived the last pruning
+	acked      int   // the worker has acknowledged those from kept up to here, in order
 	running    []int // reused by prune
 }
 
 const (
-	leasesLeast = 32   // a worker first looks which leases are over when it has so many
-	leasesMost  = 2048 // if more are running, they move to the index
+	leasesLeast = 32   // places for leases
+	leasesMost  = 2048 // if more than half of these are running, they move to the index
 
 	workerQueueBytes = 32 << 10 // a worker's queues are not remembered beyond this size
-	workerQueueCost  = 32       // bytes for each, besides its name
+	workerQueueCost  = 48       // bytes for each, besides its name
 )
 
 // Serve says which client uses the connection now. Each HTTP request is a client of its own. nil means none.
@@ -66,49 +72,67 @@ func (w *Worker) currentName() string {
 
 // Asks notes that the worker wants jobs from queues.
 func (w *Worker) Asks(queues [][]byte) {
-	for _, name := range queues {
-		if w.queueBytes >= workerQueueBytes {
-			return
-		}
-		if _, known := w.queues[string(name)]; !known {
+	if len(queues) != 1 || string(queues[0]) != w.lastQueue || w.queueBytes == 0 {
+		w.addQueues(queues)
+	}
+}
+
+func (w *Worker) addQueues(queues [][]byte) {
+	for i := 0; i < len(queues) && w.queueBytes < workerQueueBytes; i++ {
+		name, known := w.queues[string(queues[i])]
+		if !known {
+			name = string(queues[i])
 			w.mu.Lock()
-			w.queues[string(name)] = struct{}{}
+			w.queues[name] = name
 			w.mu.Unlock()
 			w.queueBytes += len(name) + workerQueueCost
 		}
+		w.lastQueue = name
 	}
 }
 
-// Got notes that the worker has got n jobs at a time. lease returns each one. The caller must hold no lock of the node.
-func (w *Worker) Got(n int, since int64, lease func(i int) node.Lease) {
-	if len(w.leases) >= w.pruneAt {
-		w.prune()
+// Got notes that the worker has got a job at a time. seq is its DeliverySeq. The caller must hold no lock of the node.
+func (w *Worker) Got(id *node.ID, seq uint8, since int64) {
+	n := w.used.Load()
+	if n == int64(len(w.leases)) {
+		w.makeRoom()
+		n = w.used.Load()
 	}
-	for from := 0; from < n; from += leasesMost {
-		if len(w.leases) >= leasesMost {
-			w.all.index(w)
-			w.compact(nil)
-		}
+	lease := &w.leases[n]
+	lease.ID, lease.Seq, w.since[n] = *id, seq, since
+	if w.used.Store(n + 1); !w.listed.Load() {
+		w.all.noteUnindexed(w)
+	}
+}
+
+// Acked notes that the worker has acknowledged a job. That only saves a lookup, so it need not be called.
+func (w *Worker) Acked(id *node.ID) {
+	if int64(w.acked) < w.used.Load() && [8]byte(w.leases[w.acked].ID[8:]) == [8]byte(id[8:]) { // random bytes; all take longer
+		w.acked++
+	}
+}
+
+// makeRoom frees at least half of the places for leases, so that a delivery costs at most two lookups on average.
+func (w *Worker) makeRoom() {
+	w.prune()
+	if 2*w.kept > leasesMost {
+		w.all.index(w)
+		w.compact(nil)
+	}
+	if more := min(max(leasesLeast, 2*len(w.leases)), leasesMost) - len(w.leases); len(w.leases) == 0 || 2*w.kept > len(w.leases) {
 		w.mu.Lock()
-		for i := from; i < min(n, from+leasesMost); i++ {
-			w.leases, w.since = append(w.leases, lease(i)), append(w.since, since)
-		}
-		listed := w.listed
-		w.listed = true
-		w.mu.Unlock()
-		if !listed {
-			w.all.noteUnindexed(w)
-		}
+		defer w.mu.Unlock()
+		w.leases, w.since = append(w.leases, make([]node.Lease, more)...), append(w.since, make([]int64, more)...)
 	}
 }
 
-// prune forgets the leases that are over. It runs again when their number has doubled, so a delivery costs at most two
-// lookups on average.
+// prune forgets the leases that are over.
 func (w *Worker) prune() {
 	w.running = w.running[:0]
-	w.all.node.EachRunning(w.leases, func(i int, _ string) { w.running = append(w.running, i) })
+	for _, part := range [...][2]int{{0, w.kept}, {w.acked, int(w.used.Load())}} {
+		w.all.node.EachRunning(w.leases[part[0]:part[1]], func(i int, _ string) { w.running = append(w.running, part[0]+i) })
+	}
 	w.compact(w.running)
-	w.pruneAt = max(leasesLeast, 2*len(w.leases))
 }
 
 // compact keeps only the leases at some positions, unless the index has them.
@@ -122,7 +146,8 @@ func (w *Worker) compact(keep []int) {
 			n++
 		}
 	}
-	w.leases, w.since, w.indexed = w.leases[:n], w.since[:n], 0
+	w.used.Store(int64(n))
+	w.indexed, w.kept, w.acked = 0, n, n
 }
 
 // Memory returns how many bytes the worker holds.
@@ -138,7 +163,7 @@ func (w *Worker) Close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.name = w.currentName()
-	w.client, w.queues, w.leases, w.since, w.running, w.indexed = nil, nil, nil, nil, nil, 0
+	w.client, w.queues, w.leases, w.since, w.running = nil, nil, nil, nil, nil
 }
 
 // WorkerState is what a worker is doing at a moment.

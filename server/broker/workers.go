@@ -10,8 +10,8 @@ import (
 
 // Workers knows the connections that ask for jobs, and which of them has got which job.
 //
-// Deliveries are frequent and questions about them are rare. So a delivery only appends to a list of its Worker, and an
-// acknowledgement does nothing: the node knows whether a lease still runs. A question first copies what is new in these
+// Deliveries are frequent and questions about them are rare. So a delivery only appends to a list of its Worker, and
+// nobody reports the end of a lease: the node knows whether it still runs. A question first copies what is new in these
 // lists to an index.
 //
 // The order of locks is: a shard of the node, Workers.mu, Worker.mu.
@@ -37,7 +37,7 @@ const (
 
 // Add adds a worker. The caller must close it.
 func (all *Workers) Add(id WorkerID) *Worker {
-	w := &Worker{WorkerID: id, all: all, queues: map[string]struct{}{}, pruneAt: leasesLeast}
+	w := &Worker{WorkerID: id, all: all, queues: map[string]string{}}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.open == nil {
@@ -57,6 +57,7 @@ func (all *Workers) noteUnindexed(w *Worker) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.unindexed[w] = struct{}{}
+	w.listed.Store(true)
 }
 
 // index copies the new leases of a worker to the index.
@@ -69,7 +70,9 @@ func (all *Workers) index(w *Worker) {
 func (all *Workers) indexLocked(w *Worker) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := w.indexed; i < len(w.leases); i++ {
+	w.listed.Store(false) // first, so that the owner lists the worker again for a lease that this call misses
+	used := int(w.used.Load())
+	for i := w.indexed; i < used; i++ {
 		if all.leases == nil {
 			all.leases = map[node.Lease]delivery{}
 		}
@@ -78,7 +81,7 @@ func (all *Workers) indexLocked(w *Worker) {
 			all.leases[w.leases[i]] = delivery{w, w.since[i]}
 		}
 	}
-	w.indexed, w.listed = len(w.leases), false
+	w.indexed = used
 	delete(all.unindexed, w)
 }
 

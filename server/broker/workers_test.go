@@ -17,10 +17,15 @@ func TestIndexOfLeasesIsBounded(t *testing.T) {
 	t.Cleanup(func() { n.Close() })
 	all := &Workers{node: n}
 	w := all.Add(WorkerID{ID: 1})
-	w.Got(indexMax+2*leasesMost, 1, func(i int) (lease node.Lease) { // the node knows none of these jobs
-		binary.LittleEndian.PutUint64(lease.ID[8:], uint64(i+1))
-		return lease
-	})
+	for i := range indexMax + leasesMost {
+		var id node.ID // the node knows none of these jobs
+		binary.LittleEndian.PutUint64(id[8:], uint64(i+1))
+		w.Got(&id, 1, 1)
+		_, _, _, known := all.Who(node.Lease{ID: id, Seq: 1})
+		if known != (i < indexMax) {
+			require.Fail(t, "the index has the first leases", "lease %d", i)
+		}
+	}
 	require.LessOrEqual(t, len(w.leases), leasesMost)
 	require.Len(t, all.leases, indexMax)
 	w.Close()

@@ -253,7 +253,10 @@ func (s *Session) ack(args [][]byte, tokens bool, do ackFunc) {
 				return 0, err
 			}
 		}
-		return do(s.Node, jobs, pos)
+		if done, err = do(s.Node, jobs, pos); done == len(jobs) {
+			s.acked(jobs)
+		}
+		return done, err
 	})
 }
 

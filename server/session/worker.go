@@ -63,7 +63,18 @@ func (s *Session) got(jobs []Delivery, retry uint32) {
 	if retry == 0 {
 		since = s.Node.Now()
 	}
-	s.worker.Got(len(jobs), since, func(i int) node.Lease { return node.Lease{ID: jobs[i].id, Seq: jobs[i].turn} })
+	for i := range jobs {
+		s.worker.Got(&jobs[i].id, jobs[i].turn, since)
+	}
+}
+
+// acked notes that the client has acknowledged all of these jobs.
+func (s *Session) acked(jobs []node.Delivered) {
+	if s.worker != nil {
+		for i := range jobs {
+			s.worker.Acked(&jobs[i].ID)
+		}
+	}
 }
 
 // closeWorker is called when the session ends.
