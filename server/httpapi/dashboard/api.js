@@ -1,16 +1,23 @@
 import { button, h } from './dom.js'
-import { nodeURL, live } from './live.js'
+import { live, nodeName, nodeURL } from './live.js'
+
+// How long a request may take, in milliseconds. A change gets more than the 30 seconds that the node allows itself.
+const readTimeout = 15000
+const changeTimeout = 35000
 
 // request sends a request to the node and returns the JSON of the answer. Errors have a text that can be shown to the
-// user.
-async function request(method, path, body) {
-  let response
+// user. signal, if given, aborts the request.
+export async function request(method, path, body, signal) {
+  const limit = method === 'GET' ? readTimeout : changeTimeout
+  const deadline = AbortSignal.timeout(limit)
+  let response, text
   try {
-    response = await fetch(nodeURL(path), { method, body, headers: { Accept: 'application/json' } })
+    response = await fetch(nodeURL(path), { method, body, headers: { Accept: 'application/json' }, signal: signal ? AbortSignal.any([signal, deadline]) : deadline })
+    text = await response.text()
   } catch {
-    throw new Error('The node cannot be reached.')
+    const what = deadline.aborted ? `The node did not answer within ${limit / 1000} seconds.` : 'The node cannot be reached.'
+    throw new Error(method === 'GET' ? what : `${what} It may have made the change.`)
   }
-  const text = await response.text()
   let data = null
   try {
     data = text === '' ? null : JSON.parse(text)
@@ -25,7 +32,21 @@ async function request(method, path, body) {
   return data
 }
 
-export const get = (path) => request('GET', path)
+export const get = (path, signal) => request('GET', path, undefined, signal)
+
+export const jobPath = (id) => `/v1/jobs/${encodeURIComponent(id)}`
+
+// incomplete returns a warning that names the nodes that did not answer, or '' if there are none.
+export function incomplete(ids = []) {
+  const names = [...ids].map(nodeName)
+  return names.length === 0 ? '' : `Incomplete: no answer from ${names.join(', ')}.`
+}
+
+// report shows what a change did. It is a warning if some nodes did not answer.
+export function report(message, silentNodes) {
+  const warning = incomplete(silentNodes)
+  notice([message, warning && ` ${warning}`], warning ? 'bad' : undefined)
+}
 
 // notice shows a message. It disappears after some seconds, but errors stay until the user dismisses them.
 export function notice(message, kind) {
@@ -40,7 +61,7 @@ export function notice(message, kind) {
 export async function act(method, path, say, body) {
   try {
     const answer = await request(method, path, body)
-    notice(typeof say === 'function' ? say(answer) : say)
+    report(typeof say === 'function' ? say(answer) : say, answer?.incomplete)
     return answer
   } catch (error) {
     notice(error.message, 'bad')
@@ -48,8 +69,11 @@ export async function act(method, path, say, body) {
   }
 }
 
+// idsBody returns the body of a request that changes these jobs.
+export const idsBody = (ids) => new Blob([JSON.stringify({ ids })], { type: 'application/json' })
+
 // changedMessage returns a function for act. It returns another message if the job did not change because of its state.
-export const changedMessage = (say) => (answer) => (answer.changed > 0 ? say : 'Nothing was done: the job is in another state by now.')
+export const changedMessage = (say) => (answer) => ((answer.changed ?? answer.count) > 0 ? say : 'Nothing was done: the job is in another state by now.')
 
 // mayAct reports whether the pages have buttons that change something.
 export const mayAct = () => live.node?.dashboard === 'yes'

@@ -141,10 +141,11 @@ export function tiles(list) {
   }
 }
 
+export const stateTiles = [['queued', 'Queued'], ['active', 'Active'], ['delayed', 'Delayed'], ['dead', 'Dead']]
+
 // queueTiles returns tiles with the numbers of a queue, or of all queues together.
-export function queueTiles() {
-  const t = tiles([['queued', 'Queued'], ['active', 'Active'], ['delayed', 'Delayed'], ['dead', 'Dead'], ['oldest', 'Oldest'], ['in', 'In /s'], ['out', 'Out /s'],
-    ['consumers', 'Waiting']])
+export function queueTiles(states = stateTiles) {
+  const t = tiles([...states, ['oldest', 'Oldest'], ['in', 'In /s'], ['out', 'Out /s'], ['consumers', 'Waiting']])
   return {
     el: t.el,
     update(q) {

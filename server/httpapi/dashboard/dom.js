@@ -3,6 +3,15 @@
 const SVG = 'http://www.w3.org/2000/svg'
 const svgTags = new Set(['svg', 'path', 'line'])
 
+// Characters that a browser would hide, or that would reorder the text around them. Tabs and line breaks are left alone.
+const controls = /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u200b\u2028-\u202e\u2066-\u2069\ufeff]|\r(?!\n)/g
+
+// visible replaces control characters with their escapes in JSON. All text of the pages goes through it.
+export const visible = (s) => s.replace(controls, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`)
+
+// nodes flattens a list of children, and leaves out null, undefined and false.
+const nodes = (list) => list.flat(Infinity).filter((c) => c !== null && c !== undefined && c !== false).map((c) => (typeof c === 'string' ? visible(c) : c))
+
 // h creates an element. props are its attributes: true means an attribute without a value, false none. The property
 // "on" has the event listeners, by event.
 export function h(tag, props, ...children) {
@@ -14,7 +23,7 @@ export function h(tag, props, ...children) {
       attr(el, name, value)
     }
   }
-  el.append(...children.flat(Infinity).filter((c) => c !== null && c !== undefined && c !== false))
+  el.append(...nodes(children))
   return el
 }
 
@@ -30,13 +39,35 @@ export function attr(el, name, value) {
 
 // text sets the text of an element, but only if it changes.
 export function text(el, value) {
-  const s = String(value)
+  const s = visible(String(value))
   if (el.textContent !== s) el.textContent = s
 }
 
 // fill replaces the children of an element.
 export function fill(el, ...children) {
-  el.replaceChildren(...children.flat(Infinity).filter(Boolean))
+  el.replaceChildren(...nodes(children))
+}
+
+// cut sets the text of an element that may be too small for it. All of it is in the tooltip.
+export function cut(el, value) {
+  text(el, value)
+  attr(el, 'title', visible(value))
+}
+
+// say sets the text of an element, and hides the element if the text is empty.
+export function say(el, value) {
+  text(el, value)
+  el.hidden = value === ''
+}
+
+const versions = new WeakMap() // of elements that "refill" manages
+
+// refill replaces the children of an element with the result of make, but only if version has changed. So the focus and
+// the selected text stay.
+export function refill(el, version, make) {
+  if (versions.get(el) === version) return
+  versions.set(el, version)
+  fill(el, make())
 }
 
 const children = new WeakMap() // of elements that "keyed" manages, by key

@@ -2,6 +2,9 @@ const numbers = new Intl.NumberFormat('en')
 
 export const count = (n) => numbers.format(n)
 
+// plural formats a count with its noun: "1 job", "2 jobs".
+export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`
+
 // short formats a count with few characters.
 export function short(n) {
   if (n < 10000) return numbers.format(n)
@@ -80,4 +83,15 @@ export function decoded(k) {
   } catch {
     return k
   }
+}
+
+// queueKey returns the queue of a job or schedule as used in paths.
+export const queueKey = (of) => of.queueKey ?? key(of.queue)
+
+export const jobLink = (id) => `#/job/${encodeURIComponent(id)}`
+
+// bytesOf returns the bytes of a body or result. encoding is "text" or "base64".
+export function bytesOf(content, encoding) {
+  if (encoding === 'base64') return Uint8Array.from(atob(content), (c) => c.charCodeAt(0))
+  return new TextEncoder().encode(content)
 }

@@ -1,102 +1,27 @@
-import { act, ask, get, mayAct, poll } from './api.js'
-import { attr, button, h, keyed, row, table, text } from './dom.js'
-import { bytes, client, count, key, latency, span, time } from './format.js'
+import { get, poll } from './api.js'
+import { h, keyed, row, say, table, text } from './dom.js'
+import { bytes, count, latency, span, time } from './format.js'
 import { tiles } from './chart.js'
-import { live } from './live.js'
 
 // listing returns a view with a title and a hint. It requests the path every so many milliseconds and passes the answer
-// to draw. The path can be a function that returns it.
-function listing(title, hint, path, every, content, draw) {
+// to draw. The path can be a function that returns it. controls are shown beside the title.
+export function listing(title, hint, path, every, content, draw, controls) {
+  content.hidden = true
   const problem = h('p', { class: 'empty', role: 'status' }, 'Loading…')
   const load = poll(every, async () => {
     try {
       draw(await get(typeof path === 'function' ? path() : path))
       problem.hidden = true
+      content.hidden = false
     } catch (error) {
-      problem.hidden = false
-      text(problem, error.message)
+      problem.className = 'problem'
+      say(problem, error.message)
     }
   })
-  return { el: h('div', null, h('div', { class: 'head' }, h('h1', null, title)), hint && h('p', { class: 'muted' }, hint), content, problem), title, update: load }
+  return { el: h('div', null, h('div', { class: 'head' }, h('h1', null, title), controls), hint && h('p', { class: 'muted' }, hint), problem, content), title, update: load }
 }
 
 const make = (columns) => () => row(columns)
-
-// cut sets the text of an element that may be too small for it. All of it is in the tooltip.
-function cut(el, value) {
-  text(el, value)
-  attr(el, 'title', value)
-}
-
-const schedulesPage = 100 // how many rows "Show more" adds
-const schedulesMax = 1000 // in an answer
-
-export function schedules() {
-  const columns = [
-    { name: 'name', label: 'Schedule', class: 'first' }, { name: 'when', label: 'When', class: 'when' }, { name: 'job', label: 'Queue and job', class: 'adds' },
-    { name: 'next', label: 'Next run', class: 'time' }, { name: 'last', label: 'Last run', class: 'time' }, { name: 'runs', label: 'Runs', num: true }, { name: 'do', label: 'Do' },
-  ]
-  const t = table('Schedules', columns)
-  const example = h('code')
-  const empty = h('div', { class: 'empty', hidden: true }, h('p', null, 'There is no schedule. This command adds one, for 3:30 each day:'), example)
-  const rest = h('p', { class: 'muted', hidden: true }, `These are the first ${count(schedulesMax)}. The command SCHEDULES lists all.`)
-  let shown = schedulesPage
-  const more = button('Show more', () => {
-    shown = Math.min(shown + schedulesPage, schedulesMax)
-    view.update(true)
-  })
-  more.hidden = true
-  const keyOf = (s) => s.nameKey ?? key(s.name)
-
-  async function remove(s) {
-    if (!await ask(`Delete ${s.name}?`, 'This schedule adds no more jobs. Those that it has added stay.', 'Delete', { dangerous: true })) return
-    await act('DELETE', `/v1/schedules/${keyOf(s)}`, 'Deleted.')
-    view.update(true)
-  }
-
-  function makeRow(s) {
-    const r = row(columns)
-    r.name = r.cells.name.appendChild(h('span', { class: 'clip' }))
-    r.when = r.cells.when.appendChild(h('span', { class: 'clip mono' }))
-    r.warning = h('small', { class: 'warning' })
-    r.cells.when.append(r.warning)
-    r.link = h('a')
-    r.body = h('code')
-    r.options = h('small')
-    r.cells.job.append(r.link, r.body, r.options)
-    r.cells.do.append(button('Delete…', () => remove(s), 'danger'))
-    return r
-  }
-
-  function updateRow(r, s) {
-    const { cells } = r
-    cut(r.name, s.name)
-    cut(r.when, s.when)
-    r.warning.hidden = !s.warning
-    text(r.warning, s.warning ? `Warning: ${s.warning}` : '')
-    cut(r.link, s.queue)
-    attr(r.link, 'href', `#/queue/${s.queueKey ?? key(s.queue)}`)
-    cut(r.body, s.body === '' ? '""' : s.body)
-    cut(r.options, [...s.options, ...(s.catchUp ? ['CATCHUP'] : [])].join(' '))
-    text(cells.next, s.next === 0 ? 'never' : time(s.next * 1000))
-    text(cells.last, s.last === 0 ? '–' : time(s.last * 1000))
-    text(cells.runs, count(s.runs))
-    cells.do.hidden = !mayAct()
-  }
-
-  const path = () => `/v1/schedules?count=${Math.min(shown + 1, schedulesMax)}`
-  const view = listing('Schedules', 'At these times, the cluster adds a job to a queue. The next and the last run are shown in the time zone of your browser.', path, 2000,
-    h('div', null, h('div', { class: 'card' }, t.el, empty), more, rest), ({ schedules: list }) => {
-      t.el.hidden = list.length === 0
-      empty.hidden = list.length > 0
-      text(example, `redis-cli -p ${client(live.node.address).split(':').pop()} SCHEDULE nightly "30 3 * * *" reports "run" 0`)
-      more.hidden = list.length <= shown
-      rest.hidden = list.length < schedulesMax
-      t.el.querySelector('th:last-child').hidden = !mayAct()
-      keyed(t.body, list.slice(0, shown), keyOf, makeRow, updateRow)
-    })
-  return view
-}
 
 export function clients() {
   const columns = [
@@ -106,7 +31,7 @@ export function clients() {
   const t = table('Clients', columns)
   const empty = h('p', { class: 'empty', hidden: true }, 'Nobody is connected to the RESP port.')
   const states = { b: 'waits for jobs', O: 'monitors', c: 'is being closed', U: 'unix socket' }
-  return listing('Clients', 'Who is connected to the RESP port.', '/v1/clients', 2000, h('div', { class: 'card' }, t.el, empty), ({ clients: list }) => {
+  return listing('Clients', 'Who is connected to the RESP port of this node.', '/v1/clients', 2000, h('div', { class: 'card' }, t.el, empty), ({ clients: list }) => {
     empty.hidden = list.length > 0
     keyed(t.body, list, (c) => c.id, make(columns), ({ cells }, c) => {
       text(cells.addr, c.addr)

@@ -1,7 +1,13 @@
+import { client, shortNode } from './format.js'
+
 // This file keeps the state of the node up to date. The node sends it each second.
 
 const listeners = new Set()
 let source = null
+let timer = 0 // of the next attempt to connect
+
+const silenceMax = 10000 // milliseconds without an event after which the connection counts as lost
+const retryAfter = 3000
 
 // nodeURL returns an absolute URL on the node. A relative URL would inherit a password from the URL of the page, and
 // browsers refuse such requests.
@@ -11,8 +17,8 @@ export const nodeURL = (path) => `${location.origin}${path}`
 //
 //   clock   how many milliseconds the clock of the node is ahead
 //   since   when the last event arrived, by the clock of the browser
-//   locked  whether the node asks for a password
-export const live = { connected: false, locked: false, since: 0, node: null, queues: new Map(), history: new Map(), step: 5, samples: 180, clock: 0 }
+//   problem why there are no events, or ''
+export const live = { connected: false, problem: '', since: 0, node: null, queues: new Map(), history: new Map(), step: 5, samples: 180, clock: 0 }
 
 // The parts of a sample: jobs that came, jobs that left, and jobs that were queued, in the whole cluster. The first three
 // parts are those of this node.
@@ -31,6 +37,12 @@ export const series = (key, part) => (live.history.get(key) ?? []).map((s) => (p
 
 // now returns the time of the node in Unix milliseconds.
 export const now = () => Date.now() + live.clock
+
+// nodeName returns the address of a node for people, or the start of its ID if it is not a member.
+export function nodeName(id) {
+  const node = id === live.node.id ? live.node : live.node.peers.find((p) => p.id === id)
+  return node ? client(node.address) : shortNode(id)
+}
 
 // listen registers a function that is called after each change of the state.
 export function listen(listener) {
@@ -70,39 +82,69 @@ function updateNode(data) {
   live.node = data.node
   live.clock = data.at - Date.now()
   live.connected = true
-  live.locked = false
+  live.problem = ''
   live.since = Date.now()
+  watch()
   notifyListeners()
 }
 
 const notifyListeners = () => listeners.forEach((listener) => listener())
 
-// connect opens the stream of events. If the answer is an error, browsers do not try again. So retry finds out whether
-// the node asks for a password, and connects again.
-function connect() {
-  source?.close()
-  source = new EventSource(nodeURL('/v1/events'))
-  source.addEventListener('state', (e) => state(JSON.parse(e.data)))
-  source.addEventListener('change', (e) => change(JSON.parse(e.data)))
-  source.addEventListener('error', () => {
-    live.connected = false
-    notifyListeners()
-    if (source.readyState === EventSource.CLOSED) setTimeout(retry, 3000)
+function connectAfter(ms, action) {
+  clearTimeout(timer)
+  timer = setTimeout(action, ms)
+}
+
+// watch notices a node that keeps the connection open but sends nothing.
+function watch() {
+  connectAfter(silenceMax, () => {
+    lost('The node does not answer.')
+    connect()
   })
 }
 
-async function retry() {
-  const answer = await fetch(nodeURL('/v1/nodes')).catch(() => null)
-  live.locked = answer?.status === 401
-  if (!document.hidden) connect()
+function lost(why) {
+  live.connected = false
+  live.problem = why
+  notifyListeners()
+}
+
+// connect opens the stream of events. If the answer is an error, browsers neither tell it nor try again.
+function connect() {
+  source?.close()
+  if (document.hidden && live.node) return
+  const stream = new EventSource(nodeURL('/v1/events'))
+  source = stream
+  watch()
+  stream.addEventListener('state', (e) => state(JSON.parse(e.data)))
+  stream.addEventListener('change', (e) => change(JSON.parse(e.data)))
+  stream.addEventListener('error', async () => {
+    const why = stream.readyState === EventSource.CLOSED ? await refusal() : 'The node cannot be reached.'
+    if (stream !== source) return
+    lost(why)
+    if (stream.readyState === EventSource.CLOSED) connectAfter(retryAfter, connect)
+  })
+}
+
+// refusal asks for the events again, to read the error.
+async function refusal() {
+  try {
+    const answer = await fetch(nodeURL('/v1/events'), { signal: AbortSignal.timeout(retryAfter) })
+    if (answer.ok) return '' // the timeout closes this stream
+    if (answer.status === 401) return 'The node asks for a password: reload the page.'
+    const { error } = await answer.json().catch(() => ({}))
+    return error ? `${error.code}: ${error.message}` : `The node answers ${answer.status}.`
+  } catch {
+    return 'The node cannot be reached.'
+  }
 }
 
 // follow keeps the stream open only while the page is visible, because browsers limit the number of connections to a
 // node.
 export function follow() {
   document.addEventListener('visibilitychange', () => {
-    if (!document.hidden) connect()
-    else source?.close()
+    clearTimeout(timer)
+    connect()
   })
   connect()
 }

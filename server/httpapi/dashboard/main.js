@@ -1,17 +1,26 @@
-import { attr, h, text } from './dom.js'
-import { decoded, key, time } from './format.js'
+import { attr, h, say, text } from './dom.js'
+import { decoded, jobLink, time } from './format.js'
 import { follow, listen, live } from './live.js'
 import { overview } from './overview.js'
 import { queue } from './queue.js'
 import { job } from './job.js'
-import { aof, clients, config, schedules, slowlog } from './lists.js'
+import { aof, clients, config, slowlog } from './lists.js'
+import { schedules } from './schedules.js'
+import { search, searchLink } from './search.js'
+import { workers } from './workers.js'
 
-const views = { '': overview, queue, job, schedules, clients, slowlog, aof, config }
+// A view is a function of the parts of its URL, and of a signal that aborts when the user leaves it. It returns
+// {el, title, update, focus, query}: update is called after each event, focus is the ID of the element that gets the
+// focus, and query is the text for the search box.
+const views = { '': overview, queue, job, search, workers, schedules, clients, slowlog, aof, config }
 const main = document.getElementById('main')
 const nav = document.getElementById('nav')
 const status = document.getElementById('live')
 const offline = document.getElementById('offline')
+const searchBox = document.getElementById('goto')
+const connecting = h('p', { class: 'empty' }, 'Connecting…')
 let view = null
+let visit = new AbortController() // of the current view
 
 // route returns the name of the view in the URL, and its arguments.
 function route() {
@@ -26,34 +35,49 @@ function navigate(first) {
     location.hash = '#/'
     return
   }
-  view = views[name](rest)
-  main.replaceChildren(view.el)
+  visit.abort()
+  visit = new AbortController()
+  view = views[name](rest, visit.signal)
+  searchBox.value = view.query ?? ''
+  view.el.hidden = live.node === null
+  main.replaceChildren(connecting, view.el)
   main.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: 'nearest', inline: 'center' })
   document.title = `${view.title} · ${location.host} · Disqo`
   for (const a of nav.children) attr(a, 'aria-current', a.getAttribute('href') === `#/${name}` && 'page')
   nav.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' })
-  if (!first) (view.focus || main).focus({ preventScroll: true })
+  if (!first) (document.getElementById(view.focus) ?? main).focus({ preventScroll: true })
   update()
 }
 
 function update() {
-  text(status, live.connected ? 'live' : live.node ? 'no connection' : 'connecting')
+  const started = live.node !== null
+  text(status, live.connected ? 'live' : started || live.problem ? 'no connection' : 'connecting')
   attr(status, 'class', `live ${live.connected ? 'on' : ''}`)
-  const lost = !live.connected && live.node !== null
-  offline.hidden = !lost
-  if (lost) text(offline, `No connection since ${time(live.since)}: what you see is old.${live.locked ? ' The node asks for a password: load the page anew.' : ''}`)
+  const lost = started && !live.connected
+  say(offline, lost ? `No connection since ${time(live.since)}: what you see is old. ${live.problem}` : live.problem)
   attr(main, 'class', lost && 'old')
-  if (live.node && view) view.update()
+  connecting.hidden = started || live.problem !== ''
+  if (!view) return
+  view.el.hidden = !started
+  if (started) view.update()
 }
 
-// The field "go" accepts a job ID or the name of a queue.
+// A job ID, maybe with a token, leads to its job. Anything else is searched for.
 document.getElementById('go').addEventListener('submit', (e) => {
   e.preventDefault()
-  const field = document.getElementById('goto')
-  const wanted = field.value.trim()
-  if (wanted === '') return
-  field.value = ''
-  location.hash = /^D-[0-9a-f]{8}-/.test(wanted) ? `#/job/${encodeURIComponent(wanted)}` : `#/queue/${key(wanted)}`
+  const wanted = searchBox.value.trim()
+  const [, id] = /^(D-[0-9a-f]{8}-\S{24}-[0-9a-f]{4})(:\d+)?$/.exec(wanted) ?? []
+  const before = location.hash
+  location.hash = id ? jobLink(id) : searchLink({ text: wanted })
+  if (location.hash === before) navigate(false)
+})
+
+document.addEventListener('keydown', (e) => {
+  const typing = e.target.closest('input:not([type=checkbox], [type=radio]), textarea, select, dialog')
+  if (e.key !== '/' || e.ctrlKey || e.metaKey || e.altKey || typing) return
+  e.preventDefault()
+  searchBox.focus()
+  searchBox.select()
 })
 
 document.getElementById('skip').addEventListener('click', () => main.focus())
@@ -90,6 +114,5 @@ setTheme(themes.includes(stored) ? stored : 'auto')
 
 window.addEventListener('hashchange', () => navigate(false))
 listen(update)
-main.replaceChildren(h('p', { class: 'empty' }, 'Connecting…'))
 navigate(true)
 follow()

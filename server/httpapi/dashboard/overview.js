@@ -1,7 +1,8 @@
-import { attr, badge, button, fill, h, keyed, row, table, text } from './dom.js'
+import { attr, badge, button, fill, h, keyed, row, say, table, text } from './dom.js'
 import { bytes, client, count, latency, rate, short, shortNode, span } from './format.js'
-import { backlog, flow, meter, queueTiles, spark, tiles } from './chart.js'
+import { backlog, flow, meter, queueTiles, spark, stateTiles, tiles } from './chart.js'
 import { OUT, live, now, series, totals } from './live.js'
+import { searchLink } from './search.js'
 
 const page = 100 // how many rows "Show more" adds
 
@@ -36,6 +37,12 @@ const age = ({ oldest }) => (oldest === 0 ? 0 : Math.max(0, now() - oldest))
 
 // jobsHere says how many jobs this node has, of a queue or in all. It is for clusters.
 export const jobsHere = (jobs) => `At this node, with copies for others: ${['queued', 'active', 'delayed', 'dead'].map((n) => `${count(jobs[n])} ${n}`).join(', ')}`
+
+// partialTotals returns a warning if the totals lack some nodes, and otherwise ''.
+export function partialTotals() {
+  const [counted, known] = [live.node.cluster?.nodes ?? 1, live.node.peers.length + 1]
+  return counted < known ? `Incomplete: the totals are those of ${count(counted)} of ${count(known)} nodes.` : ''
+}
 
 const queueColumns = [
   { name: 'name', label: 'Queue', sort: true, class: 'first' },
@@ -117,14 +124,18 @@ function nodes() {
   }
 }
 
+// linkedStates returns tiles whose labels lead to the jobs in their states.
+const linkedStates = () => stateTiles.map(([state, label]) => [state, h('a', { href: searchLink({ state }) }, label)])
+
 const kept = { sort: 'queued', down: true, filter: '' } // kept while the user visits other pages
 
 export function overview() {
   const clusterTitle = h('h2')
-  const clusterFigures = queueTiles()
-  const figures = tiles([['queued', 'Queued'], ['active', 'Active'], ['delayed', 'Delayed'], ['dead', 'Dead'], ['in', 'In /s'], ['out', 'Out /s'],
+  const clusterFigures = queueTiles(linkedStates())
+  const figures = tiles([...linkedStates(), ['in', 'In /s'], ['out', 'Out /s'],
     ['clients', 'Clients'], ['memory', 'Memory']])
-  const clusterSection = h('section', null, clusterTitle, clusterFigures.el)
+  const partial = h('p', { class: 'problem warn', hidden: true })
+  const clusterSection = h('section', { class: 'top-most' }, clusterTitle, clusterFigures.el)
   const here = h('p', { class: 'muted' })
   const memory = meter('memory used')
   const waiting = h('small')
@@ -179,6 +190,7 @@ export function overview() {
     figures.el.hidden = !clusterSection.hidden
     text(here, `${jobsHere(jobs)}; ${rate(node.in)} in /s, ${rate(node.out)} out /s; ${count(node.clients)} clients, ${count(node.blocked)} waiting.`)
     clusterFigures.update(all)
+    say(partial, partialTotals())
     const [taking, known] = [node.cluster?.nodes ?? 1, node.peers.length + 1]
     text(clusterTitle, taking === known ? `All ${count(known)} nodes` : `${count(taking)} of ${count(known)} nodes`)
     charts[0].update(all.in, all.out)
@@ -195,17 +207,17 @@ export function overview() {
     more.hidden = found.length <= shown
     const unlisted = queueCount - live.queues.size
     rest.hidden = unlisted <= 0
-    text(rest, `${count(live.queues.size)} queues are listed, in this order; ${count(unlisted)} more are not: go to them by their names, above.`)
+    text(rest, `${count(live.queues.size)} queues are listed, in this order; ${count(unlisted)} more are not: search for their exact names, above.`)
     empty.hidden = found.length > 0
     text(empty, live.queues.size > 0 ? 'No queue is called so.' : 'There is no queue. The first job, or the first consumer that waits, makes one.')
   }
 
   const el = h('div', null,
     h('h1', { class: 'hidden' }, 'Overview'),
-    identity, clusterSection, figures.el, h('div', { class: 'charts' }, charts.map((c) => c.el)), here,
-    h('section', null, h('h2', null, 'Nodes'), lostCopies, h('div', { class: 'card' }, cluster.el)),
+    partial, clusterSection, figures.el, h('div', { class: 'charts' }, charts.map((c) => c.el)),
     h('section', null,
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
-      rest, h('div', { class: 'card' }, queues.el, empty), more))
+      rest, h('div', { class: 'card' }, queues.el, empty), more),
+    h('section', null, h('h2', null, 'Nodes'), lostCopies, h('div', { class: 'card' }, cluster.el), here, identity))
   return { el, title: 'Overview', update }
 }

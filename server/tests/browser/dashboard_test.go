@@ -16,7 +16,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A user adds a job, and the page shows it without a reload. The user can also kick a dead job, and bury and delete
+// A user adds a job, and the page shows it without a reload. The user can also retry a dead job, and bury and delete
 // others.
 func TestUse(t *testing.T) {
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestUse(t *testing.T) {
 	b.see(`"to": "<b>you</b>"`)
 	b.click("Hex")
 	b.see("00000000  7b 22 74 6f 22 3a 22 3c")
-	b.click("Kick")
+	b.click("Retry")
 	b.see("Queued again.")
 	b.see("now in its queue")
 	require.Contains(t, c.Do("SHOW", id), "\r\nqueued\r\n")
@@ -85,8 +85,8 @@ func TestUse(t *testing.T) {
 	b.see("{\n  \"id\": 12345678901234567890,\n  \"a\": 1.0,\n  \"a\": [],\n  \"t\": \"x, \\\"{y}\"\n}")
 	require.LessOrEqual(t, b.eval("document.documentElement.scrollWidth"), 1280.0)
 	require.Equal(t, ":1\r\n", c.Do("KICKJOB", odd))
-	b.eval(`[...document.querySelectorAll("button")].find((e) => e.textContent === "Kick")?.click()`) // the button may already be gone
-	b.until(`document.body.innerText.includes("Nothing was done") || [...document.querySelectorAll("button")].every((e) => e.textContent !== "Kick")`)
+	b.eval(`[...document.querySelectorAll("button")].find((e) => e.textContent === "Retry")?.click()`) // the button may already be gone
+	b.until(`document.body.innerText.includes("Nothing was done") || [...document.querySelectorAll("button")].every((e) => e.textContent !== "Retry")`)
 	b.visit("#/constructor")
 	b.see("Nodes")
 	b.visit("#/queue/mail")
@@ -281,7 +281,7 @@ func TestKeyboard(t *testing.T) {
 	b.do(chromedp.KeyEvent(kb.Escape))
 	b.until("document.querySelector('dialog') === null")
 	require.NotEqual(t, "$-1\r\n", c.Do("SHOW", id))
-	for _, view := range []string{"#/", "#/queue/mail", "#/queue/mail/dead", jobView(id), "#/clients", "#/slowlog", "#/aof", "#/config"} {
+	for _, view := range []string{"#/", "#/queue/mail", "#/queue/mail/dead", jobView(id), "#/search/mail", "#/workers", "#/clients", "#/slowlog", "#/aof", "#/config"} {
 		b.visit(view)
 		b.until("document.querySelector('main h1') !== null")
 		require.Empty(t, b.unnamed(), view)
@@ -296,13 +296,16 @@ func TestReadOnly(t *testing.T) {
 	c := servertest.Start(t, "--http-port", "0", "--dashboard", "ro", "--appendonly", "yes").Dial(t)
 	id := c.Job("mail", "x", "REPLICATE", "1")
 	b := open(t, c, "", false)
-	const buttons = "[...document.querySelectorAll('main button, main summary')].filter((e) => e.checkVisibility() && !e.classList.contains('sort')).length"
+	const buttons = "[...document.querySelectorAll('main button, main summary, main [type=checkbox]')].filter((e) => e.checkVisibility() && !e.matches('.sort, .browse')).length"
 	b.visit("#/queue/mail")
 	b.tile("queued", "1")
 	require.EqualValues(t, 0, b.eval(buttons))
-	b.visit(jobView(id))
-	b.see("now in its queue")
-	require.EqualValues(t, 0, b.eval(buttons))
+	require.Equal(t, ":1\r\n", c.Do("BURY", c.Job("mail", "y", "REPLICATE", "1"), "REASON", "bounced"))
+	for _, view := range [][2]string{{"#/queue/mail/dead", "1 job"}, {"#/search", "2 jobs"}, {"#/schedules", "There is no schedule."}, {jobView(id), "now in its queue"}} {
+		b.visit(view[0])
+		b.see(view[1])
+		require.EqualValues(t, 0, b.eval(buttons), view[0])
+	}
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "dashboard", "yes"))
 	b.until(buttons + " > 2")
 

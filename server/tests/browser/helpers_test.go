@@ -42,6 +42,14 @@ func (b *tab) allow(parts ...string) { b.allowed = append(b.allowed, parts...) }
 // open starts a browser with the dashboard of a broker. The credentials are "user:password@" or "".
 func open(t *testing.T, c *servertest.Client, credentials string, dark bool) *tab {
 	t.Helper()
+	b := launch(t, c, credentials, dark)
+	b.see("live")
+	return b
+}
+
+// launch is like open, but does not wait until the page is connected.
+func launch(t *testing.T, c *servertest.Client, credentials string, dark bool) *tab {
+	t.Helper()
 	program := servertest.Need(t, "chromium", "chromium-browser", "google-chrome")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.UserDataDir(t.TempDir()), chromedp.Flag("hide-scrollbars", true))
@@ -79,7 +87,6 @@ func open(t *testing.T, c *servertest.Client, credentials string, dark bool) *ta
 	require.NoError(t, err)
 	b.resize(1280, 800, false)
 	b.do(chromedp.Navigate(strings.Replace(b.base, "://", "://"+credentials, 1) + "/"))
-	b.see("live")
 	return b
 }
 
@@ -111,6 +118,57 @@ func (b *tab) see(text string) {
 	b.t.Helper()
 	quoted, _ := json.Marshal(text)
 	b.until(fmt.Sprintf("document.body.innerText.includes(%s)", quoted))
+}
+
+// seeIn waits until an element shows a text.
+func (b *tab) seeIn(selector, text string) {
+	b.t.Helper()
+	quoted, _ := json.Marshal(text)
+	b.until(fmt.Sprintf("[...document.querySelectorAll(%q)].some((e) => e.checkVisibility() && e.innerText.includes(%s))", selector, quoted))
+}
+
+// rows waits until the table of jobs has so many rows.
+func (b *tab) rows(n int) {
+	b.t.Helper()
+	b.until(fmt.Sprintf("document.querySelectorAll('#jobs tbody tr').length === %d", n))
+}
+
+// clickInRow clicks the first element that matches a selector, in the row with a text.
+func (b *tab) clickInRow(text, selector string) {
+	b.t.Helper()
+	quoted, _ := json.Marshal(text)
+	b.until(fmt.Sprintf(`(() => {
+		const el = [...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes(%s)).map((e) => e.querySelector(%q)).find(Boolean)
+		el?.click()
+		return el !== undefined
+	})()`, quoted, selector))
+}
+
+// set replaces the text of a field.
+func (b *tab) set(selector, text string) {
+	b.t.Helper()
+	quoted, _ := json.Marshal(text)
+	b.until(fmt.Sprintf("document.querySelector(%q) !== null", selector))
+	b.eval(fmt.Sprintf(`{
+		const el = document.querySelector(%q)
+		el.value = %s
+		for (const name of ['input', 'change']) el.dispatchEvent(new Event(name, { bubbles: true }))
+	}`, selector, quoted))
+}
+
+// search submits a text in the search box, and waits for the next view.
+func (b *tab) search(text string) {
+	b.t.Helper()
+	b.eval("document.querySelector('main h1').id = 'before'")
+	b.set("#goto", text)
+	b.eval("document.getElementById('go').requestSubmit()")
+	b.until("document.getElementById('before') === null")
+}
+
+// hasNoMarkup checks that no text of a user has become an element or has run.
+func (b *tab) hasNoMarkup() {
+	b.t.Helper()
+	require.Equal(b.t, true, b.eval("window.evil === undefined && document.querySelector('main img, main script, dialog img') === null"))
 }
 
 // tile waits until the page shows this number.
@@ -163,7 +221,7 @@ func (b *tab) unnamed() (list []string) {
 			continue
 		}
 		switch role := strings.Trim(string(n.Role.Value), `"`); role {
-		case "button", "link", "textbox", "searchbox", "radio", "tab", "spinbutton", "image", "img", "meter", "dialog", "table":
+		case "button", "link", "textbox", "searchbox", "checkbox", "combobox", "progressbar", "radio", "tab", "spinbutton", "image", "img", "meter", "dialog", "table":
 			controls++
 			if n.Name == nil || strings.Trim(string(n.Name.Value), `"`) == "" {
 				list = append(list, fmt.Sprintf("%s %d", role, n.BackendDOMNodeID))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 
 var (
 	screenshots = flag.String("pictures", "", "directory for screenshots of the pages")
+	everyView   = flag.Bool("every", false, "save a screenshot of every view, not only those for the docs")
 	lead        = flag.Duration("lead", 0, "time under load before the screenshots")
 )
 
@@ -50,7 +52,7 @@ var shop = []queueLoad{
 // run adds and consumes jobs until ctx ends. It sends errors to failed.
 func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- error, addr string) {
 	client := func() *redis.Client {
-		return redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ReadTimeout: time.Minute})
+		return redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ClientName: q.name + "-1", ReadTimeout: time.Minute})
 	}
 	begun := time.Now()
 	wg.Go(func() {
@@ -100,6 +102,22 @@ func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- e
 	})
 }
 
+// addCustomer adds the jobs of one customer, in all states. It returns the ID of one that has a result.
+func addCustomer(t *testing.T, c, worker *servertest.Client) string {
+	t.Helper()
+	const job = `{"job_class":"%s","job_id":"5a75e572-8895-4bea-8bcf-a927de67a1f9","queue_name":"exports","arguments":[{"_aj_globalid":"gid://shop/User/42"},{"to":"zoe@example.com","format":"pdf"}],"executions":0}`
+	done := worker.Job("exports", fmt.Sprintf(job, "StatementJob"), "KEEP", "86400", "UNIQUE", "statement-42")
+	require.Equal(t, "+OK\r\n", worker.Do("CLIENT", "SETNAME", "exports-1"))
+	require.Contains(t, worker.Do("GETJOB", "FROM", "exports"), done)
+	require.Equal(t, ":1\r\n", worker.Do("ACKJOB", done, "RESULT", `{"file":"s3://statements/42.pdf","pages":12}`))
+	worker.Job("exports", fmt.Sprintf(job, "ArchiveJob"), "RETRY", "3600")
+	require.Contains(t, worker.Do("GETJOB", "FROM", "exports"), "ArchiveJob")
+	c.Job("mail", `{"to":"zoe@example.com","template":"reminder"}`, "DELAY", "7200")
+	bury(t, c, c.Job("mail", `{"to":"zoe@example.com","template":"invoice"}`, "DELAY", "60"), "REASON", "552 Mailbox full")
+	c.Job("imports", `{"file":"contacts.csv","owner":"zoe@example.com"}`)
+	return done
+}
+
 // All views fit a desktop and a phone while a cluster is under load. With -pictures the test also saves the screenshots
 // for the docs.
 func TestLooks(t *testing.T) {
@@ -110,8 +128,10 @@ func TestLooks(t *testing.T) {
 	var load sync.WaitGroup
 	t.Cleanup(load.Wait)
 	t.Cleanup(stop)
-	id := c.Job("webhooks", `{"url":"https://example.com/hook","event":"order.paid","order":{"id":4711,"total":"99.90 EUR","items":["SKU-1","SKU-2"]}}`, "MAXTRIES", "2")
-	require.Equal(t, ":1\r\n", c.Do("BURY", id, "REASON", "410 Gone"))
+	for _, reason := range []string{"410 Gone", "410 Gone", "410 Gone", "x509: certificate has expired"} {
+		bury(t, c, c.Job("webhooks", `{"url":"https://example.org/hook","event":"order.refunded"}`, "MAXTRIES", "2"), "REASON", reason)
+	}
+	setSchedule(t, c, "nightly-report", "CRON_TZ=Europe/Berlin 30 3 * * *", "reports", `{"report":"daily"}`, "0", "RETRY", "3600", "CATCHUP")
 	failed := make(chan error, 2*len(shop))
 	for i := range shop {
 		shop[i].run(ctx, &load, failed, c.Conn.RemoteAddr().String())
@@ -127,11 +147,16 @@ func TestLooks(t *testing.T) {
 	require.Equal(t, "+out\r\n", c.Do("PAUSE", "billing", "out"))
 	wait(*lead / 10)
 	servertest.Until(t, "there is a backlog", waitTimeout, func() bool { return c.Do("QLEN", "imports") != ":0\r\n" && c.Do("QLEN", "billing") != ":0\r\n" })
-	const shown = "overview-desktop overview-dark overview-phone queue-dark queue-phone job-desktop" // the screenshots for the docs
+	id := addCustomer(t, c, nodes[1].Dial(t))
+	const shown = "overview-desktop overview-phone search-desktop queue-dark job-desktop workers-dark" // the screenshots for the docs
 	views := []struct{ name, hash, sees string }{
 		{"overview", "#/", "paused"},
 		{"queue", "#/queue/webhooks/dead", "410 Gone"},
-		{"job", jobView(id), `"order.paid"`},
+		{"search", "#/search/zoe%40example.com", "5 jobs"},
+		{"job", jobView(id), `"pages": 12`},
+		{"finished", "#/queue/exports/finished", "42.pdf"},
+		{"workers", "#/workers", "ArchiveJob"},
+		{"schedules", "#/schedules", "nightly-report"},
 		{"clients", "#/clients", "getjob"},
 		{"slowlog", "#/slowlog", "Commands that took longer than"},
 		{"aof", "#/aof", "batches written"},
@@ -147,12 +172,13 @@ func TestLooks(t *testing.T) {
 		}
 		b := open(t, c, "", look.dark)
 		b.until("document.body.innerText.split('of 64 MiB').length === 4") // all nodes show their memory
+		b.allow("404")                                                     // a worker's job may end before the page has read it
 		b.resize(look.width, look.height, look.phone)
 		for _, v := range views {
 			b.visit(v.hash)
 			b.see(v.sees)
 			require.LessOrEqual(t, b.eval("document.documentElement.scrollWidth"), float64(look.width), "%s is wider than the %s", v.name, look.name)
-			if name := v.name + "-" + look.name; *screenshots != "" && slices.Contains(strings.Fields(shown), name) {
+			if name := v.name + "-" + look.name; *screenshots != "" && (*everyView || slices.Contains(strings.Fields(shown), name)) {
 				b.screenshot(filepath.Join(*screenshots, name+".png"))
 			}
 		}

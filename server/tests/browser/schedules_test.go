@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,4 +139,80 @@ func TestManySchedules(t *testing.T) {
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "dashboard", "ro"))
 	b.visit(jobView(id))
 	b.see("<b>user 7</b>")
+}
+
+// storedJob returns the arguments of ADDJOB that the only schedule has, and whether it catches up.
+func storedJob(t *testing.T, c *servertest.Client) (job []any, catchUp bool) {
+	t.Helper()
+	fields := servertest.Decode(t, c.Do("SCHEDULES")).([]any)[0].([]any)
+	return fields[13].([]any), fields[11] == int64(1)
+}
+
+// A user adds a schedule with a preview of its times, and runs it. Editing keeps whatever the user does not touch.
+func TestEditSchedule(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	b := open(t, c, "", false)
+	b.allow("400", "404")
+	b.visit("#/schedules")
+	add := func(body string) {
+		b.click("Add a schedule…")
+		b.set("#schedule-name", "nightly")
+		b.set("#schedule-queue", "reports")
+		b.set("#schedule-body", body)
+		b.set("#schedule-when", "61 3 * * *")
+		b.until("document.querySelector('#preview.wrong') !== null")
+		b.set("#schedule-when", "30 3 1 1 *")
+		b.until(`document.getElementById('preview').innerText.match(/\d\d:\d\d:00/g)?.length === 5`)
+	}
+	add("run")
+	b.click("Options")
+	require.Empty(t, b.unnamed())
+	b.set("#schedule-retry", "soon")
+	b.click("Save")
+	b.seeIn("dialog .problem", "RETRY")
+	b.set("#schedule-retry", "60")
+	b.click("Save")
+	b.cell("nightly", "When", "30 3 1 1 *")
+	add("another")
+	b.click("Save")
+	b.seeIn("dialog .problem", "A schedule with this name exists.")
+	b.click("Cancel")
+	b.click("Run now")
+	b.click("a job")
+	b.seeIn("#body", "run")
+	require.Equal(t, ":1\r\n", c.Do("QLEN", "reports"))
+
+	b.visit("#/schedules")
+	options := []string{"5000", "REPLICATE", "1", "DELAY", "2", "RETRY", "30", "TTL", "900", "MAXLEN", "9", "PRIORITY", "0", "MAXTRIES", "4", "BACKOFF", "5", "50", "FOR", "7", "KEEP", "60", "ASYNC"}
+	for i, test := range []struct{ queue, body, key string }{
+		{"reports", "\xff\x00\r\n" + strings.Repeat("\x80", 5000), "two\nlines"},
+		{"a+b &c", "\ufeffone\r\ntwo\rthree\x00 ", "CATCHUP"},
+		{"\xfe", "", "zoë"},
+	} {
+		setSchedule(t, c, slices.Concat([]string{"nightly", "@daily", test.queue, test.body}, options, []string{"UNIQUE", test.key, "CATCHUP"})...)
+		before, _ := storedJob(t, c)
+		b.click("Edit…")
+		when := fmt.Sprintf("%d 4 * * *", i)
+		b.set("#schedule-when", when)
+		b.click("Save")
+		b.cell("nightly", "When", when)
+		after, catchUp := storedJob(t, c)
+		require.True(t, catchUp)
+		require.Equal(t, before[:3], after[:3])
+		require.Equal(t, optionsOf(before), optionsOf(after))
+	}
+}
+
+// optionsOf returns the values of a job's options by name. Their order and case do not matter.
+func optionsOf(job []any) map[string][]any {
+	options := map[string][]any{}
+	for words := job[3:]; len(words) > 0; {
+		name, values := strings.ToUpper(words[0].(string)), 1
+		if n, special := map[string]int{"ASYNC": 0, "BACKOFF": 2}[name]; special {
+			values = n
+		}
+		options[name], words = words[1:1+values], words[1+values:]
+	}
+	return options
 }

@@ -1,0 +1,41 @@
+// This file has the form for new jobs, and the fields for the options of ADDJOB, which schedules have too.
+
+import { act } from './api.js'
+import { h } from './dom.js'
+
+// The options that have a field, by the names of their query parameters: [label, placeholder].
+export const jobOptions = {
+  priority: ['Priority', '1024'], delay: ['Delay, s', '0'], retry: ['Retry, s', '300'], ttl: ['TTL, s', '86400'], maxtries: ['Tries', 'no limit'],
+  backoff: ['Back-off, s', 'such as 1,3600'], keep: ['Keep, s', 'not kept'], unique: ['Unique key', 'none'],
+}
+
+// labelled returns a control with its label.
+export const labelled = (label, control) => h('p', null, h('label', { for: control.id }, label), control)
+
+// textField returns a labelled input whose ID starts with prefix.
+export const textField = (prefix, name, label, more) => labelled(label, h('input', { id: `${prefix}-${name}`, name, type: 'text', autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...more }))
+
+export const optionFields = (prefix, options) => h('div', { class: 'options' }, Object.entries(options).map(([name, [label, placeholder]]) => textField(prefix, name, label, { placeholder })))
+
+const drafts = new Map() // text in the form that was not sent yet, by queue
+
+// addForm returns the form that adds a job to the queue with the key k, and then calls done.
+export function addForm(k, done) {
+  const body = h('textarea', { id: 'add-body', name: 'body', rows: 4, spellcheck: 'false' })
+  const form = h('form', { class: 'add', on: { submit, input: () => drafts.set(k, new FormData(form)) } },
+    labelled('Body', body), optionFields('add', jobOptions), h('p', { class: 'buttons' }, h('button', { class: 'primary' }, 'Add the job')))
+
+  async function submit(e) {
+    e.preventDefault()
+    const query = new URLSearchParams(Object.keys(jobOptions).map((name) => [name, form.elements[name].value.trim()]).filter(([, value]) => value !== ''))
+    if (!await act('POST', `/v1/queues/${k}/jobs?${query}`, (a) => `Added ${a.id}.`, new Blob([body.value]))) return
+    body.value = ''
+    drafts.delete(k)
+    body.focus()
+    done()
+  }
+
+  const draft = drafts.get(k)
+  for (const [name, value] of draft ?? []) form.elements[name].value = value
+  return h('details', { open: draft !== undefined }, h('summary', null, 'Add a job'), form)
+}

@@ -1,0 +1,194 @@
+import { incomplete, mayAct, notice } from './api.js'
+import { apply, confirmDelete, remove } from './bulk.js'
+import { button, h, keyed, say, table, text } from './dom.js'
+import { count, plural } from './format.js'
+import { columnsFor, dueAt, jobRow, updateJobRow } from './jobrow.js'
+import { now } from './live.js'
+import { progress } from './progress.js'
+import { Page, Scan, restAfter } from './scan.js'
+import { selection } from './selection.js'
+
+const pageSize = 50
+const sortedMax = 150 // a list is read this far at first, so that a short one is complete and can be sorted
+const selectedMax = 1_000_000 // IDs in the memory of the browser
+
+// The order of a complete list, by the state of its jobs.
+const newestFirst = { words: 'newest first', rank: (j) => -(j.endedAt || j.diedAt || j.ctime / 1e6) }
+const orders = {
+  queued: { words: 'oldest first', rank: (j) => j.ctime },
+  active: { words: 'longest running first', rank: (j) => j.worker?.since ?? j.ctime / 1e6 },
+  delayed: { words: 'soonest first', rank: dueAt },
+}
+
+// jobList returns a table of jobs, which the user can select and change. Its options are:
+//
+//   paths     the scans whose jobs it lists, each job once
+//   peek      if set, the path of the only page that it shows; paths are still what "all matches" means
+//   state     of its jobs, which decides the columns and the order: a state, "next" or "any"
+//   none      the text for an empty list
+//   wanted    a text to mark in bodies
+//   repeats   whether it reads the jobs again from time to time
+//   onChange  is called after the user has changed jobs
+//   leaving   a signal that ends its work
+export function jobList({ paths, peek, state, none, wanted, repeats, onChange, leaving }) {
+  const columns = columnsFor(state)
+  const order = orders[state] ?? newestFirst
+  const jobs = table('Jobs', columns)
+  const work = progress(leaving)
+  const chosen = selection({ changed: draw, selectAll, act })
+  const status = h('span', { class: 'muted', role: 'status' })
+  const warning = h('p', { class: 'problem warn', role: 'status', hidden: true })
+  const empty = h('p', { class: 'empty' })
+  const more = button('Show more', showMore, 'browse')
+  const newPass = () => ({ scan: peek ? new Page(peek, 'jobs') : new Scan(paths, 'jobs'), found: new Map(), sorted: false })
+  let pass = newPass() // the one in the table
+  let limit = pageSize // of the rows
+  let outcome = null // of the last reading that the user started; null while it runs
+  let changing = false // an action or "Select all matches" is running
+  let repeatAt = 0
+
+  // read continues a pass until it has enough jobs, or all.
+  async function read(p, enough, signal, afterStep) {
+    while (!p.scan.done && p.found.size <= enough) {
+      for (const job of await p.scan.next(signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
+      afterStep?.()
+    }
+    if (!p.scan.done || peek || limit > pageSize) return // rows must not move after "Show more"
+    p.found = new Map([...p.found].sort(([, a], [, b]) => order.rank(a) - order.rank(b)))
+    p.sorted = true
+  }
+
+  // timed runs a task of work, and sets when the list may be read again.
+  async function timed(task) {
+    const begun = performance.now()
+    const result = await work.run(task)
+    if (result !== 'replaced') repeatAt = performance.now() + restAfter(Math.min(performance.now() - begun, result === 'done' ? Infinity : 300))
+    return result
+  }
+
+  // load reads the jobs of the table, and shows them as they arrive.
+  async function load() {
+    outcome = null
+    const result = await timed((signal, show) => {
+      const tell = () => {
+        show(`Searching: ${count(pass.found.size)} found in ${plural(pass.scan.steps, 'step')}`)
+        draw()
+      }
+      tell()
+      return read(pass, Math.max(sortedMax, limit), signal, tell)
+    })
+    outcome = result === 'replaced' ? outcome : result
+    draw()
+  }
+
+  // repeat reads the jobs again, and replaces the table at the end.
+  async function repeat() {
+    const fresh = newPass()
+    const result = await timed((signal) => read(fresh, sortedMax, signal))
+    if (result !== 'done' || !chosen.isEmpty() || limit > pageSize) return
+    pass = fresh
+    outcome = result
+    draw()
+  }
+
+  function reload() {
+    pass = newPass()
+    limit = pageSize
+    chosen.replace(new Map())
+    return load()
+  }
+
+  function showMore() {
+    if (pass.found.size > limit) limit += pageSize
+    load()
+  }
+
+  async function change(task) {
+    changing = true
+    outcome ??= 'stopped' // the task replaces the reading
+    draw()
+    await work.run(task)
+    changing = false
+  }
+
+  // selectAll finds all matches first. So the user sees their number before anything happens, and later jobs are spared.
+  async function selectAll() {
+    await change(async (signal, show) => {
+      const scan = new Scan(paths, 'jobs')
+      const states = new Map()
+      while (!scan.done && states.size < selectedMax) {
+        show(`Selecting: ${count(states.size)} found`)
+        for (const job of await scan.next(signal)) states.set(job.id, job.state)
+      }
+      if (!scan.done) notice(`Only the first ${count(states.size)} matches are selected.`, 'bad')
+      if (scan.silentNodes.size > 0) notice(`The selection may lack jobs. ${incomplete(scan.silentNodes)}`, 'bad')
+      chosen.replace(states)
+    })
+    draw()
+  }
+
+  async function act(action, states) {
+    if (action === remove && !await confirmDelete([...states.values()])) return
+    await change((signal, show) => apply(action, [...states.keys()], signal, show))
+    if (leaving.aborted) return
+    el.focus({ preventScroll: true }) // the button is about to disappear
+    onChange?.()
+    reload()
+  }
+
+  function makeRow(job) {
+    const r = jobRow(columns, job, wanted)
+    r.box.addEventListener('change', () => chosen.set([r.job], r.box.checked))
+    return r
+  }
+
+  function updateRow(r, job) {
+    r.job = job
+    r.box.checked = chosen.has(job.id)
+    r.box.hidden = !mayAct()
+    updateJobRow(r, job)
+  }
+
+  function describe(shown) {
+    const { scan, found, sorted } = pass
+    if (shown === 0 || outcome === null) return ''
+    if (peek) return `The next ${plural(shown, 'job')}`
+    if (!scan.done) return outcome === 'done' ? `The first ${count(shown)} found` : `Stopped with ${count(found.size)} found`
+    return `${shown < found.size ? `${count(shown)} of ` : ''}${plural(found.size, 'job')}${sorted && shown > 1 ? `, ${order.words}` : ''}`
+  }
+
+  function emptyText() {
+    if (pass.scan.done) return pass.scan.silentNodes.size > 0 ? 'The nodes that answered have no such job.' : none
+    return { stopped: 'Stopped before anything was found.', failed: '' }[outcome] ?? 'Loading…'
+  }
+
+  function draw() {
+    const rows = [...pass.found.values()].slice(0, limit)
+    const complete = pass.scan.done && pass.found.size <= limit
+    keyed(jobs.body, rows, (job) => job.id, makeRow, updateRow)
+    jobs.el.hidden = rows.length === 0
+    say(empty, rows.length === 0 ? emptyText() : '')
+    card.hidden = jobs.el.hidden && empty.hidden
+    say(warning, incomplete(pass.scan.silentNodes))
+    text(status, describe(rows.length))
+    chosen.update(rows, complete && !(peek && rows.length === pageSize), changing)
+    const hasHiddenRows = pass.found.size > limit
+    more.hidden = complete || changing || (outcome === null && !hasHiddenRows)
+    text(more, hasHiddenRows ? 'Show more' : outcome === 'failed' ? 'Try again' : 'Continue')
+  }
+
+  const card = h('div', { class: 'card' }, jobs.el, empty)
+  const el = h('div', { id: 'jobs', tabindex: -1 }, h('div', { class: 'toolbar' }, chosen.el, work.el, status), work.problem, warning, card, more)
+  let started = false
+  return {
+    el,
+    reload,
+    update() {
+      const untouched = chosen.isEmpty() && limit === pageSize && outcome !== 'stopped'
+      if (!started) load()
+      else if (repeats && untouched && !work.busy() && performance.now() >= repeatAt) repeat()
+      started = true
+      draw()
+    },
+  }
+}

@@ -1,0 +1,88 @@
+import { act, incomplete, mayAct } from './api.js'
+import { attr, button, cut, h, keyed, row, say, table, text } from './dom.js'
+import { count, key, plural } from './format.js'
+import { progress } from './progress.js'
+import { Scan, restAfter } from './scan.js'
+
+const firstRows = 5
+const moreRows = 50
+const groupsMax = 10_000 // each job may have a reason of its own
+
+const columns = [{ name: 'reason', label: 'Reason', class: 'first reason' }, { name: 'count', label: 'Jobs', num: true }, { name: 'do', label: 'Do', class: 'do' }]
+
+// reasons returns the dead jobs of a queue, grouped by reason. chosen is the key of the reason whose jobs are listed
+// below, if any. onChange is called after a retry.
+export function reasons(queueKey, chosen, onChange, leaving) {
+  const t = table('Dead jobs by reason', columns)
+  const work = progress(leaving)
+  const warning = h('p', { class: 'muted', hidden: true })
+  const card = h('div', { class: 'card', hidden: true }, t.el)
+  let shown = firstRows
+  const more = button('More reasons', () => {
+    shown += moreRows
+    draw()
+  }, 'browse')
+  let groups = [] // {key, reason, count}, the largest first
+  let repeatAt = 0
+
+  // read counts the reasons. The first time, it shows the numbers as they grow.
+  async function read(signal, show, first) {
+    const scan = new Scan([`/v1/queues/${queueKey}/reasons?cluster=true`], 'reasons')
+    const found = new Map()
+    let [jobs, others] = [0, 0]
+    while (!scan.done) {
+      for (const r of await scan.next(signal)) {
+        const k = r.reasonKey ?? key(r.reason)
+        jobs += r.count
+        if (found.has(k)) found.get(k).count += r.count
+        else if (found.size < groupsMax) found.set(k, { ...r, key: k })
+        else others += r.count
+      }
+      if (!first && !scan.done) continue
+      groups = [...found.values()].sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
+      say(warning, [!scan.done && `Only ${plural(jobs, 'job')} are counted so far.`, others > 0 && `${plural(others, 'job')} have further reasons.`, incomplete(scan.silentNodes)].filter(Boolean).join(' '))
+      if (!scan.done) show('Counting')
+      draw()
+    }
+  }
+
+  async function load(first) {
+    const begun = performance.now()
+    const result = await work.run((signal, show) => read(signal, show, first))
+    if (result !== 'replaced') repeatAt = result === 'stopped' ? Infinity : performance.now() + restAfter(performance.now() - begun)
+  }
+
+  async function retry(group, pressed) {
+    pressed.disabled = true
+    await act('POST', `/v1/queues/${queueKey}:kick?cluster=true&reason=${group.key}`, (a) => `${plural(a.changed, 'job')} queued again.`)
+    pressed.disabled = false
+    onChange()
+  }
+
+  function makeRow(group) {
+    const r = row(columns)
+    const link = h('a', { class: 'clip', href: `#/queue/${queueKey}/dead/reason/${group.key}` })
+    cut(link, group.reason || '(no reason)')
+    attr(r.el, 'aria-current', group.key === chosen && 'true')
+    r.cells.reason.append(link)
+    r.cells.do.append(button('Retry all', (e) => retry(group, e.currentTarget)))
+    return r
+  }
+
+  function draw() {
+    keyed(t.body, groups.slice(0, shown), (g) => g.key, makeRow, (r, g) => text(r.cells.count, count(g.count)))
+    for (const tr of t.el.rows) tr.lastChild.hidden = !mayAct()
+    card.hidden = groups.length === 0
+    more.hidden = groups.length <= shown
+  }
+
+  const all = chosen !== undefined && h('p', { class: 'muted' }, 'Only the jobs with one reason are listed. ', h('a', { href: `#/queue/${queueKey}/dead` }, 'List all dead jobs'))
+  return {
+    el: h('div', { id: 'reasons' }, work.problem, card, more, work.el, warning, all),
+    reload: () => load(true),
+    update() {
+      if (!work.busy() && performance.now() >= repeatAt) load(repeatAt === 0)
+      draw()
+    },
+  }
+}

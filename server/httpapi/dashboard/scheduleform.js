@@ -1,0 +1,140 @@
+// This file has the dialog that adds or changes a schedule.
+
+import { jobOptions, labelled, optionFields, textField } from './addjob.js'
+import { get, notice, request } from './api.js'
+import { button, fill, h, say } from './dom.js'
+import { bytesOf, key, queueKey, time } from './format.js'
+
+const previewCount = 5
+const previewDelay = 200 // milliseconds after the last key
+
+const options = {
+  ...jobOptions, for: ['Key taken for, s', '0'], maxlen: ['Skip at length', 'no limit'], replicate: ['Copies', 'default'], sync: ['Copies to wait for', 'default'],
+}
+const flags = { catchup: 'Make up for runs missed while the cluster was down', async: 'Do not wait for copies' }
+
+// parametersOf converts the options of a stored schedule, which are words of ADDJOB, to query parameters.
+function parametersOf(schedule) {
+  const words = [...schedule.options]
+  const parameters = { catchup: Boolean(schedule.catchUp) }
+  while (words.length > 0) {
+    const name = words.shift().toLowerCase()
+    parameters[name] = name === 'async' || words.splice(0, name === 'backoff' ? 2 : 1).join(',')
+  }
+  return parameters
+}
+
+const checkbox = (name, label) => h('p', null, h('input', { type: 'checkbox', id: `schedule-${name}`, name }), h('label', { for: `schedule-${name}` }, label))
+
+// describe returns what an expression means, and whether something is wrong with it.
+async function describe(when) {
+  if (when === '') return ['A cron expression, @daily, or @every 90s. CRON_TZ=Europe/Berlin before it sets the time zone.', false]
+  try {
+    const { times, warning } = await get(`/v1/schedules:preview?when=${key(when)}&count=${previewCount}`)
+    return [[warning && `Warning: ${warning}. `, 'Next, in your time zone: ', times.map((t, i) => [i > 0 && ', ', h('time', null, time(t))])], Boolean(warning)]
+  } catch (error) {
+    return [error.message, true]
+  }
+}
+
+// preview shows the next times of the expression in a field while the user types.
+function preview(field, el) {
+  let timer = 0
+  async function load() {
+    const when = field.value.trim()
+    const [words, wrong] = await describe(when)
+    if (when !== field.value.trim()) return
+    fill(el, words)
+    el.classList.toggle('wrong', wrong)
+  }
+  field.addEventListener('input', () => {
+    clearTimeout(timer)
+    timer = setTimeout(load, previewDelay)
+  })
+  load()
+}
+
+function newForm(title, cancel) {
+  const field = (name, label, more) => textField('schedule', name, label, { required: true, ...more })
+  return h('form', null,
+    h('h2', { id: 'schedule-title' }, title),
+    h('div', { class: 'pair' }, field('name', 'Name'), field('queue', 'Queue')),
+    field('when', 'When', { placeholder: '30 3 * * *', 'aria-describedby': 'preview' }),
+    h('p', { id: 'preview', class: 'muted', role: 'status' }),
+    labelled('Body', h('textarea', { id: 'schedule-body', name: 'body', rows: 4, spellcheck: 'false' })),
+    checkbox('base64', 'The body is given in base64'),
+    h('details', null, h('summary', null, 'Options'), optionFields('schedule', options), Object.entries(flags).map(([name, label]) => checkbox(name, label))),
+    h('p', { class: 'problem', role: 'alert', hidden: true }),
+    h('p', { class: 'buttons' }, button('Cancel', cancel), h('button', { class: 'primary' }, 'Save')))
+}
+
+// fillIn shows a stored schedule in the form. A field cannot hold every text: it drops or changes line breaks. So the
+// result maps the name of each field to what it shows and to the stored value, escaped for a query, which is sent again
+// unless the user edits the field. An option without a field is in it too.
+function fillIn(form, schedule) {
+  const stored = new Map()
+  const values = { ...parametersOf(schedule), name: schedule.name, queue: schedule.queue, when: schedule.when, body: schedule.body, base64: schedule.encoding === 'base64' }
+  const escaped = { name: schedule.nameKey, queue: queueKey(schedule) }
+  for (const [name, value] of Object.entries(values)) {
+    const field = form.elements.namedItem(name)
+    if (field) field[field.type === 'checkbox' ? 'checked' : 'value'] = value
+    stored.set(name, { shown: field?.value, escaped: escaped[name] ?? key(String(value)) })
+  }
+  form.elements.name.readOnly = true
+  form.querySelector('details').open = schedule.options.length > 0 || values.catchup
+  return stored
+}
+
+function bodyOf(form, schedule, stored) {
+  const { body, base64 } = form.elements
+  try {
+    return bytesOf(stored.get('body')?.shown === body.value ? schedule.body : body.value, base64.checked ? 'base64' : 'text')
+  } catch {
+    throw new Error('The body is not valid base64.')
+  }
+}
+
+// save sends the schedule in the form. It throws the error if it is refused.
+async function save(form, schedule, stored) {
+  function valueOf(name) {
+    const field = form.elements.namedItem(name)
+    if (field?.type === 'checkbox') return field.checked ? 'true' : ''
+    return stored.has(name) && stored.get(name).shown === field?.value ? stored.get(name).escaped : key(field.value.trim())
+  }
+  const path = `/v1/schedules/${valueOf('name')}`
+  const names = new Set(['when', 'queue', ...Object.keys(options), ...Object.keys(flags), ...Object.keys(schedule ? parametersOf(schedule) : {})])
+  const query = [...names].filter((name) => valueOf(name) !== '').map((name) => `${key(name)}=${valueOf(name)}`).join('&')
+  const body = bodyOf(form, schedule, stored)
+  const exists = !schedule && await get(path).then(() => true, (error) => (error.status === 404 ? false : Promise.reject(error)))
+  if (exists) throw new Error('A schedule with this name exists. Choose another name, or edit that schedule.')
+  await request('PUT', `${path}?${query}`, new Blob([body]))
+}
+
+// editSchedule shows the dialog for a stored schedule, or for a new one. It resolves to whether the user saved it.
+export function editSchedule(schedule) {
+  const form = newForm(schedule ? 'Edit the schedule' : 'Add a schedule', () => dialog.close())
+  const stored = schedule ? fillIn(form, schedule) : new Map()
+  const dialog = h('dialog', { class: 'large', 'aria-labelledby': 'schedule-title' }, form)
+  preview(form.elements.when, form.querySelector('#preview'))
+  form.addEventListener('submit', async (e) => {
+    e.preventDefault()
+    const [submit, problem] = [form.querySelector('.primary'), form.querySelector('.problem')]
+    submit.disabled = true
+    try {
+      await save(form, schedule, stored)
+      dialog.close('saved')
+      notice('Saved.')
+    } catch (error) {
+      say(problem, error.message)
+      problem.scrollIntoView({ block: 'nearest' })
+    }
+    submit.disabled = false
+  })
+  document.body.append(dialog)
+  dialog.showModal()
+  if (schedule) form.elements.when.focus()
+  return new Promise((resolve) => dialog.addEventListener('close', () => {
+    dialog.remove()
+    resolve(dialog.returnValue === 'saved')
+  }))
+}

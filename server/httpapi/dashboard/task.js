@@ -1,0 +1,87 @@
+// This file recognizes the jobs of Celery, Active Job and Laravel.
+
+import { bytesOf } from './format.js'
+import { Fields, Literal, field, oneLine, parse } from './json.js'
+import { unserialize } from './php.js'
+
+const isText = (value) => typeof value === 'string'
+const positional = (values) => (Array.isArray(values) ? values.map((v) => ['', v]) : [])
+const named = (value) => (value instanceof Fields ? value.entries : [])
+
+// attempt returns the result of read, or undefined if it throws. Anybody can add a body that only looks like a task.
+function attempt(read) {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
+}
+
+// celery reads a message of kombu. Its body is [args, kwargs, more] in protocol 2, and an object in protocol 1. If the
+// body is pickled or compressed, the headers have the arguments as Python prints them.
+function celery(message) {
+  const [headers, properties, body] = ['headers', 'properties', 'body'].map((name) => field(message, name))
+  if (!(properties instanceof Fields) || !isText(body)) return null
+  const encoding = field(properties, 'body_encoding') === 'base64' ? 'base64' : 'text'
+  const content = attempt(() => parse(new TextDecoder().decode(bytesOf(body, encoding))))
+  const name = field(headers, 'task') ?? field(content, 'task')
+  const [args, kwargs] = Array.isArray(content) ? content : [field(content, 'args'), field(content, 'kwargs')]
+  const printed = ['args', 'kwargs'].map((n) => [n, field(headers, `${n}repr`)]).filter(([, v]) => isText(v) && v !== '{}')
+  const readable = Array.isArray(args)
+  return { framework: 'Celery', name, args: readable ? [...positional(args), ...named(kwargs)] : printed.map(([n, v]) => [n, new Literal(v)]) }
+}
+
+// rubyValue removes what Active Job adds to restore the types of arguments.
+function rubyValue(value) {
+  if (Array.isArray(value)) return value.map(rubyValue)
+  if (!(value instanceof Fields)) return value
+  const record = field(value, '_aj_globalid')
+  if (isText(record)) return new Literal(record)
+  const own = value.entries.filter(([key]) => !key.startsWith('_aj_')).map(([key, v]) => [key, rubyValue(v)])
+  const wrapsOneValue = field(value, '_aj_serialized') !== undefined && own.length === 1
+  return wrapsOneValue ? own[0][1] : new Fields(own)
+}
+
+function activeJob(message) {
+  const args = field(message, 'arguments')
+  return Array.isArray(args) ? { framework: 'Active Job', name: field(message, 'job_class'), args: positional(args.map(rubyValue)) } : null
+}
+
+// The properties that Laravel's traits add to every job.
+const laravelProperties = new Set(['job', 'connection', 'queue', 'chainConnection', 'chainQueue', 'chainCatchCallbacks', 'delay', 'afterCommit', 'middleware', 'chained',
+  'messageGroup', 'deduplicator'])
+
+const isUnset = (value) => (Array.isArray(value) ? value.length === 0 : value instanceof Literal && value.text === 'null')
+
+// phpValue shortens the references to Eloquent models.
+function phpValue(value) {
+  if (Array.isArray(value)) return value.map(phpValue)
+  if (!(value instanceof Fields)) return value
+  const [model, id] = [field(value, 'class'), field(value, 'id')]
+  if (value.name.endsWith('\\ModelIdentifier') && isText(model) && id !== undefined) return new Literal(`${model} ${oneLine(id)}`)
+  return new Fields(value.entries.map(([key, v]) => [key, phpValue(v)]), value.name)
+}
+
+// laravel reads a payload. Its command is a serialized object, unless it is encrypted. A job that was pushed by name has
+// plain data instead.
+function laravel(message) {
+  const data = field(message, 'data')
+  if (!isText(field(message, 'job')) || data === undefined) return null
+  const task = { framework: 'Laravel', name: field(message, 'displayName') }
+  const command = field(data, 'command')
+  if (!isText(command)) return { ...task, args: data instanceof Fields ? data.entries : positional([data].flat()) }
+  const object = attempt(() => unserialize(command))
+  if (!(object instanceof Fields)) return { ...task, args: [['', new Literal('(encrypted or unreadable)')]] }
+  return { ...task, args: phpValue(object).entries.filter(([key, v]) => !(laravelProperties.has(key) && isUnset(v))) }
+}
+
+// mayBeTask reports whether a body starts like that of a framework.
+export const mayBeTask = (job) => job.encoding === 'text' && /^\{\s*"(body|job_class|uuid|displayName)"/.test(job.body)
+
+// taskOf returns {framework, name, args} for the job of a framework, and otherwise null. An argument is [name, text]; its
+// name is '' if it has none.
+export function taskOf(job) {
+  const message = job.encoding === 'text' && /"(properties|job_class|displayName)"/.test(job.body) && attempt(() => parse(job.body))
+  const task = message && [celery, activeJob, laravel].map((read) => read(message)).find((t) => isText(t?.name))
+  return task ? { ...task, args: task.args.map(([name, value]) => [name, oneLine(value)]) } : null
+}

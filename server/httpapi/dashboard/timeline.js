@@ -1,0 +1,59 @@
+import { attr, h, keyed, text } from './dom.js'
+import { count, span, time } from './format.js'
+import { dueAt, workerName } from './jobrow.js'
+import { now } from './live.js'
+
+const outcomes = { done: 'done', deleted: 'deleted before it was done', expired: 'expired before it was done' }
+
+// failures says what went wrong with a job so far, or returns ''.
+function failures(job) {
+  return [
+    job.nacks > 0 && `given back ${count(job.nacks)} ×`,
+    job.additionalDeliveries > 0 && `delivered again ${count(job.additionalDeliveries)} ×`,
+    job.tries > 0 && `${count(job.tries)}${job.maxTries > 0 ? ` of ${count(job.maxTries)}` : ''} tries used`,
+    job.reason && job.state !== 'dead' && `last failure: ${job.reason}`,
+  ].filter(Boolean).join(', ')
+}
+
+// present has, by state, the events that say where a job is and what happens next.
+const present = {
+  queued: () => [[null, 'now in its queue']],
+  delayed: (job) => [[dueAt(job), `queued, after its ${job.backingOff ? 'back-off' : 'delay'}`]],
+  active: (job) => [
+    job.worker ? [job.worker.since, `delivered to ${workerName(job.worker)}`] : [null, 'delivered'],
+    job.nextRequeueWithin > 0 && [dueAt(job), 'queued again, unless acknowledged'],
+  ],
+  dead: (job) => [[job.diedAt || null, job.reason ? `dead: ${job.reason}` : 'dead']],
+  finished: (job) => [[job.endedAt, outcomes[job.outcome] ?? job.outcome]],
+  acked: () => [[null, 'acknowledged']],
+}
+
+// eventsOf returns what happened to a job, and what will happen if nobody changes it, as [time or null, text].
+function eventsOf(job) {
+  const made = job.ctime / 1e6
+  const due = made + job.delay * 1000
+  const waited = job.delay > 0 && job.state !== 'delayed' && due < (job.endedAt || job.diedAt || now())
+  return [
+    [made, 'added'],
+    waited && [due, 'delay ended'],
+    failures(job) && [null, failures(job)],
+    ...present[job.state]?.(job) ?? [],
+    job.state === 'finished' ? [job.endedAt + job.keep * 1000, 'forgotten, as its KEEP ends'] : [job.readAt + job.ttl * 1000, 'deleted, as its TTL ends'],
+  ].filter(Boolean)
+}
+
+function make([, what]) {
+  const when = h('time', { class: 'muted' })
+  return { el: h('li', null, h('span', null, what), when), when }
+}
+
+function update({ el, when }, [at]) {
+  const ahead = at !== null && at > now() + 500
+  attr(el, 'class', ahead ? 'ahead' : 'past')
+  when.hidden = at === null
+  if (at === null) return
+  attr(when, 'datetime', new Date(at).toISOString())
+  text(when, `${time(at)} · ${ahead ? `in ${span(at - now())}` : at > now() - 1000 ? 'now' : `${span(now() - at)} ago`}`)
+}
+
+export const drawTimeline = (el, job) => keyed(el, eventsOf(job), ([, what]) => what, make, update)

@@ -1,0 +1,47 @@
+//go:build integration
+
+package browser
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// The pages show who works on what, also at another node.
+func TestWorkers(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	c, busy, waiting := nodes[0].Dial(t), nodes[1].Dial(t), nodes[0].Dial(t)
+	b := open(t, c, "", false)
+	b.click("Workers")
+	b.see("No worker is connected.")
+
+	const name = "<img/src=x/onerror=window.evil=1>"
+	require.Equal(t, "+OK\r\n", busy.Do("CLIENT", "SETNAME", name))
+	id := busy.Job("mail", "to ada")
+	require.Contains(t, busy.Do("GETJOB", "FROM", "mail"), id)
+	waiting.Send(string(servertest.Command("GETJOB", "FROM", "sms", "push")))
+	b.see("2 connections, working on 1 job.")
+	b.seeIn("tr", "sms")
+	b.seeIn(".badge", "waiting")
+	b.set("#filter", "MAIL")
+	b.see("1 connection, working on 1 job.")
+	for _, text := range []string{name, busy.Conn.LocalAddr().String(), nodes[1].Addr, "working", "to ada"} {
+		b.seeIn("tbody tr", text)
+	}
+	b.hasNoMarkup()
+
+	b.clickInRow(name, ".held a")
+	b.see("delivered to " + name)
+	b.visit("#/queue/mail/active")
+	b.seeIn("#jobs tr", name)
+	b.rows(1)
+	b.hasNoMarkup()
+
+	b.click("Workers")
+	nodes[1].Stop(t)
+	b.see("Incomplete: no answer from " + nodes[1].Addr)
+}
