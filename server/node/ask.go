@@ -123,9 +123,9 @@ func (n *Node) awaitAnswers(open map[store.NodeID]string, answers chan answer, d
 
 // mayAnswer reports whether it is worth asking a peer.
 func (n *Node) mayAnswer(id store.NodeID) bool {
-	v := n.peers.view.Load()
-	number, known := n.peers.index.Find(id)
-	return known && v.Linked.Or(v.Leavers).Or(v.Congested).Has(number) && knows(n.peers.links.State(id), wire.KindAsk)
+	link := n.peers.links.State(id)
+	silent := link.PingSent != 0 && n.clock.Now()-link.PingSent > AskWait.Milliseconds()
+	return link.Up && !silent && knows(link, wire.KindAsk)
 }
 
 // begin notes a request, and returns its number.

@@ -2,7 +2,9 @@ package index
 
 import (
 	"encoding/binary"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -137,5 +139,30 @@ func BenchmarkIndex(b *testing.B) {
 				x.Insert(h)
 			}
 		})
+	}
+}
+
+// Ranges give each id once, also while the table grows and shrinks.
+func TestAppendBetween(t *testing.T) {
+	t.Parallel()
+	x, s := newIndex()
+	random := rand.New(rand.NewPCG(3, 4))
+	var live []uint32
+	for step := range 4000 {
+		if step < 2000 {
+			live = append(live, s.insert(x, jobid.New(1, [2]uint64{random.Uint64(), random.Uint64()}, [4]byte{}, 60, false)))
+		} else {
+			x.Remove(s.ids[live[0]])
+			live = live[1:]
+		}
+		if x.old.n == 0 && step%100 != 0 {
+			continue
+		}
+		cut := random.Uint32() >> 1
+		got := x.AppendBetween(nil, 0, cut)
+		require.False(t, slices.ContainsFunc(got, func(h uint32) bool { return s.ids[h].Sum() > cut }))
+		got = x.AppendBetween(got, cut+1, math.MaxUint32)
+		slices.Sort(got)
+		require.True(t, slices.Equal(live, got), "step %d", step)
 	}
 }
