@@ -3,7 +3,7 @@ package store
 import (
 	"bytes"
 	"cmp"
-	"math"
+	"slices"
 	"sort"
 
 	"github.com/disqo/disqo/store/jobid"
@@ -60,15 +60,20 @@ func (j *Job) Reason() []byte {
 	return j.Attributes.Reason
 }
 
-// searchBatch is about how many jobs a call of FindBetween visits. keyLookups is for how many queues it looks a key up instead.
-const (
-	searchBatch = 256
-	keyLookups  = 2048
-)
+// Sums is a range of the Sum of ids.
+type Sums struct{ Low, High uint32 }
 
-// FindSpan returns the length of a range of sums that FindBetween gets through quickly. It is at least 1.
-func (s *jobTable) FindSpan(f *Filter) uint64 {
-	return (math.MaxUint32 + 1) * searchBatch / uint64(max(searchBatch, s.jobsToVisit(f)))
+func (r Sums) has(id *ID) bool { return id.Sum()-r.Low <= r.High-r.Low }
+
+// keyLookups is for how many queues a search looks a key up, instead of visiting the jobs.
+const keyLookups = 2048
+
+// SearchSize returns how many jobs a search of all sums looks at, and about how many bytes these have.
+func (s *jobTable) SearchSize(f *Filter) (jobs int, bytes int64) {
+	if jobs = s.jobsToVisit(f); jobs > 0 {
+		bytes = s.used - s.usage.Total()
+	}
+	return jobs, bytes
 }
 
 // jobsToVisit returns how many jobs of the index a search must look at. It is 0 if the counts show that none is selected, or if the
@@ -121,39 +126,81 @@ func (s *jobTable) appendKeyOwners(handles []uint32, f *Filter) []uint32 {
 	return handles
 }
 
-// FindBetween calls yield with the jobs whose id has a Sum from low to high, and which a filter selects by the State of their Sighting.
-// They come in any order. It returns how many jobs it has looked at.
-func (s *jobTable) FindBetween(now int64, f *Filter, low, high uint32, yield func(*Job)) (visited int) {
-	handles := make([]uint32, 0, 2*searchBatch)
+// FindBetween calls yield with the jobs in a range that a filter selects by the State of their Sighting, in any order. Its time
+// depends on the length of the range.
+func (s *jobTable) FindBetween(now int64, f *Filter, r Sums, yield func(*Job)) {
+	var handles []uint32
 	if s.looksKeyUp(f) {
 		handles = s.appendKeyOwners(handles, f)
 	} else if s.jobsToVisit(f) > 0 {
-		handles = s.index.AppendBetween(handles, low, high)
+		handles = s.index.AppendBetween(make([]uint32, 0, 512), r.Low, r.High)
 	}
-	var q *queue
-	if f.Queue != nil {
-		q = s.lookup(f.Queue)
-	}
-	for _, h := range s.inQueue(handles, q) {
-		if state, _ := s.stateInCluster(now, h); !f.States.Has(state) {
-			continue
-		}
-		if j := s.jobView(h); low <= j.ID.Sum() && j.ID.Sum() <= high && s.selectsInAnyState(f, j) {
+	sieve := s.sieveOf(f, r)
+	for _, h := range slices.DeleteFunc(handles, func(h uint32) bool { return !sieve.passes(s.slots.get(h)) }) {
+		if j := s.selected(now, f, h); j != nil {
 			yield(j)
 		}
 	}
-	return len(handles)
 }
 
-// inQueue keeps the jobs of a queue, or all if q is nil. The loop is short, so the processor waits for many slots at the same time.
-func (s *jobTable) inQueue(handles []uint32, q *queue) []uint32 {
-	kept := handles[:0]
-	for _, h := range handles {
-		if j := s.slots.get(h); j.state < NumStates && (q == nil || j.queue == q.num) {
-			kept = append(kept, h)
+// SweepBetween finds the same jobs as FindBetween, but reads all slots in the order of memory, which is much faster for each. It visits up to
+// n positions from pos on (0 at first), until yield returns false. It returns the position to continue from, -1 at the end.
+func (s *jobTable) SweepBetween(now int64, f *Filter, r Sums, pos int64, n int, yield func(*Job) bool) int64 {
+	sieve, end := s.sieveOf(f, r), int64(s.slots.limit())-1
+	for stop := min(end, pos+int64(n)); pos < stop; {
+		slab := s.slots.slabs[pos/slabSlots]
+		if slab == nil {
+			pos = (pos/slabSlots + 1) * slabSlots
+			continue
+		}
+		slot := &slab.slot[pos%slabSlots]
+		if pos++; !sieve.passes(slot) || slot.id == (ID{}) {
+			continue
+		}
+		if j := s.selected(now, f, uint32(pos)); j != nil && !yield(j) {
+			return pos
 		}
 	}
-	return kept
+	if pos < end {
+		return pos
+	}
+	return -1
+}
+
+// sieve has the conditions of a search that need only the slot of a job.
+type sieve struct {
+	sums     Sums
+	states   States // of this node's copy
+	queue    uint32
+	anyQueue bool
+}
+
+func (s *jobTable) sieveOf(f *Filter, r Sums) sieve {
+	v := sieve{sums: r, states: f.States, anyQueue: f.Queue == nil}
+	if f.States.Has(Queued) || f.States.Has(Delayed) {
+		v.states |= Active.Of()
+	}
+	if q := s.lookup(f.Queue); q != nil {
+		v.queue = q.num
+	} else if !v.anyQueue {
+		v.states = 0
+	}
+	return v
+}
+
+func (v *sieve) passes(j *slot) bool {
+	return v.states.Has(j.state) && (v.anyQueue || j.queue == v.queue) && v.sums.has(&j.id)
+}
+
+// selected returns the view of a job if a filter selects it by the State of its Sighting, else nil.
+func (s *jobTable) selected(now int64, f *Filter, h uint32) *Job {
+	if state, _ := s.stateInCluster(now, h); !f.States.Has(state) || len(f.Reason) > 0 && s.slots.attributes(h) == nil {
+		return nil
+	}
+	if j := s.jobView(h); s.selectsInAnyState(f, j) {
+		return j
+	}
+	return nil
 }
 
 // Place is where a job is in an order of its queue.

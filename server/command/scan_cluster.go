@@ -48,8 +48,11 @@ func (p *page) tooLarge() bool { return len(p.s.Reply.B)-p.from >= p.s.ReplyLimi
 
 func (p *page) full() bool { return p.missing <= 0 || p.tooLarge() }
 
+// pageTime is the time after which a scan begins no further step for its reply.
+const pageTime = 120 * time.Millisecond
+
 // late reports whether the client should get what was found so far.
-func (p *page) late() bool { return !p.busyloop && time.Since(p.began) > node.SearchTime }
+func (p *page) late() bool { return !p.busyloop && time.Since(p.began) > pageTime }
 
 // scanCluster replies to a scan. step writes the elements from a position on, and returns the next position. finish may be nil; it
 // writes the last elements.
@@ -61,7 +64,7 @@ func scanCluster(s *session.Session, a *scanArgs, step func(p *page, from uint64
 	}
 	next := a.cursor
 	for more := true; more && err == nil && next < node.EndPosition; more = !p.full() && !p.late() {
-		if next, err = step(p, next); err == nil && a.busyloop && s.Stopping() {
+		if next, err = step(p, next); err == nil && a.busyloop && (s.Stopping() || s.Client.Killed.Load()) {
 			err = session.ErrLeaving
 		}
 	}

@@ -1,46 +1,18 @@
 package node
 
 import (
-	"cmp"
-	"math"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/disqo/disqo/server/glob"
 	"github.com/disqo/disqo/store"
 )
 
-// A position orders jobs in the same way at all nodes, however many jobs and shards they have. So one number is the cursor of a
-// scan of the whole cluster, and stays valid when jobs move, and when nodes join or leave.
-//
-//	the top 4 bits of the hash of the queue (its section) | the Sum of the id, 32 bits
 const (
-	sectionShift = 12 // from the hash of a queue to its section
-	sumBits      = 32
-
-	// EndPosition is after all positions.
-	EndPosition = 1 << (16 - sectionShift) << sumBits
-)
-
-// PositionOf returns the position of a job.
-func PositionOf(id *store.ID) uint64 { return sectionStart(id.Hash()) | uint64(id.Sum()) }
-
-func sectionStart(hash uint16) uint64 { return uint64(hash>>sectionShift) << sumBits }
-
-// shardsAt returns the numbers of the shards that have the section of a position: from first to last-1.
-func (n *Node) shardsAt(position uint64) (first, last int) {
-	low := int(position>>sumBits) << sectionShift
-	return low >> n.hashShift, (low+1<<sectionShift-1)>>n.hashShift + 1
-}
-
-const (
-	// SearchTime is how long a step of a search goes on while it has not found enough.
-	SearchTime = 120 * time.Millisecond
-
-	searchLeast = 1 << 15  // so much work is done however long it takes; a job is one unit, and so are searchUnit steps of matching
-	searchUnit  = 64       //
-	matchBatch  = 64 << 10 // steps of matching for which a shard's lock is held at most; some 100 microseconds
+	searchTime  = 80 * time.Millisecond // how long a step of a search goes on while it has not found enough
+	searchLeast = 1 << 15               // so much work is done however long it takes; each job is one unit
+	matchUnit   = 64                    // so many steps of matching are one unit, too
+	matchBatch  = 64 << 10              // steps of matching for which a shard's lock is held at most; some 100 microseconds
 )
 
 // Search is one step of a search for jobs. Only one goroutine may use it.
@@ -58,7 +30,7 @@ type Search struct {
 
 // spent reports whether a step has had its time.
 func (q *Search) spent() bool {
-	return q.work > searchLeast && !q.began.IsZero() && time.Since(q.began) > SearchTime
+	return q.work > searchLeast && !q.began.IsZero() && time.Since(q.began) > searchTime
 }
 
 // verdict is what is known about a job that the filter of a search selects.
@@ -94,7 +66,7 @@ func (q *Search) judge(j *store.Job) verdict {
 
 func (q *Search) feed(text []byte) {
 	steps := len(text) * q.Body.Cost()
-	q.stepsLeft, q.work = q.stepsLeft-steps, q.work+steps/searchUnit
+	q.stepsLeft, q.work = q.stepsLeft-steps, q.work+steps/matchUnit
 	q.Body.Feed(text)
 }
 
@@ -126,7 +98,7 @@ func (n *Node) bodyMatches(q *Search, id *store.ID) bool {
 }
 
 // SearchJobs is ScanJobs for the jobs that a search selects, by the states of this node's copies. The views have their keys.
-// With timed, a search of bodies ends after SearchTime.
+// With timed, a search of bodies ends after searchTime.
 func (n *Node) SearchJobs(q *Search, cursor uint64, steps int, timed bool, yield func(*store.Job) bool) uint64 {
 	if timed && q.Body != nil {
 		q.began = time.Now()
@@ -164,62 +136,6 @@ func (n *Node) SearchJobs(q *Search, cursor uint64, steps int, timed bool, yield
 		more = more && cursor != 0
 	}
 	return cursor
-}
-
-// candidate is a job that the filter of a search selects.
-type candidate struct {
-	position uint64
-	id       store.ID
-	verdict  verdict
-}
-
-// FindJobs returns the jobs from one position to just before next that a search selects, by the State of their Sighting, in the order
-// of their positions. It stops after about limit jobs, or after SearchTime.
-func (n *Node) FindJobs(q *Search, from uint64, limit int) (ids []store.ID, next uint64) {
-	end := uint64(EndPosition)
-	if q.Queue != nil {
-		start := sectionStart(store.Hash16(q.Queue))
-		from, end = max(from, start), start+1<<sumBits
-	}
-	var batch []candidate
-	for q.began = time.Now(); from < end; from = next {
-		if len(ids) >= limit || q.spent() {
-			return ids, from
-		}
-		batch, next = n.candidatesFrom(q, from, batch[:0])
-		for i, c := range batch {
-			if i > 0 && c.position != batch[i-1].position && (len(ids) >= limit || c.verdict == unread && q.spent()) {
-				return ids, c.position
-			}
-			if c.verdict == wanted || n.bodyMatches(q, &c.id) {
-				ids = append(ids, c.id)
-			}
-		}
-	}
-	return ids, EndPosition
-}
-
-// candidatesFrom appends the candidates among the next few hundred jobs from a position on, in order.
-func (n *Node) candidatesFrom(q *Search, from uint64, batch []candidate) (_ []candidate, next uint64) {
-	first, last := n.shardsAt(from)
-	next = (from | math.MaxUint32) + 1
-	for i := first; i < last; i++ {
-		n.shards[i].read(func(s *store.Shard) { next = min(next, from+s.FindSpan(&q.Filter)) })
-	}
-	for i := first; i < last; i++ {
-		q.read(&n.shards[i], func(s *store.Shard) {
-			visited := s.FindBetween(n.clock.Now(), &q.Filter, uint32(from), uint32(next-1), func(j *store.Job) {
-				if position := PositionOf(&j.ID); position>>sumBits == from>>sumBits { // a shard may have several sections
-					if v := q.judge(j); v != unwanted {
-						batch = append(batch, candidate{position, j.ID, v})
-					}
-				}
-			})
-			q.work += visited
-		})
-	}
-	slices.SortFunc(batch, func(a, b candidate) int { return cmp.Compare(a.position, b.position) })
-	return batch, next
 }
 
 // Sight is Get, and also says what this node knows about the state of the job in the cluster.

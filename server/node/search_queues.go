@@ -26,7 +26,7 @@ const sharesBytes = 1 << 20
 
 // FindQueueShares is FindJobs for the queues that are live or have jobs. visible runs under a shard's lock.
 func (n *Node) FindQueueShares(from uint64, limit int, visible func(name string) bool) (shares []QueueShare, next uint64) {
-	for size := 0; from < EndPosition; from = (from>>sumBits + 1) << sumBits {
+	for size := 0; from < EndPosition; from = sectionEnd(from) {
 		section := n.queueSharesFrom(from, visible)
 		for i, q := range section {
 			if full := len(shares) >= limit || size >= sharesBytes; full && (i == 0 || q.Position != section[i-1].Position) {
