@@ -90,6 +90,9 @@ const (
 // bit is free.
 const flagAckAwaited = flagLeaseIntact
 
+// flagHeldBack says of a job in WaitRepl that it had its copies while View.Starting was set. It has no lease either.
+const flagHeldBack = flagLeaseIntact
+
 // flagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
 const flagsOfStandby = flagUnclaimed | flagMayBeLeased | flagInherited
 

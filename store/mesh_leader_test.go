@@ -122,6 +122,7 @@ func TestAddWaitsUntilTheLeaderKnowsItsNode(t *testing.T) {
 	m.pass(20)
 	require.Empty(t, n.added)
 	n.s.view.Starting = false
+	require.NoError(t, n.s.Verify(0))
 	m.pass(copiesFirst)
 	require.Equal(t, map[ID]error{id: nil}, n.added)
 	require.Equal(t, []string{"queued", "active"}, m.states(id))

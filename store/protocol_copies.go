@@ -341,10 +341,14 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 		}
 		return
 	}
-	// The producer may go on with a list command, and the leader collects jobs only from nodes that it knows.
-	if hidden := j.state == WaitRepl && s.view.Starting; s.synced(h) && !hidden {
+	switch {
+	case !s.synced(h):
+	case j.state == WaitRepl && s.view.Starting:
+		c.flags |= flagHeldBack // a list command may follow, and the leader collects jobs only from nodes that it knows
+	default:
 		s.notifyAdder(h, nil, fx)
 		if j.state == WaitRepl {
+			c.flags &^= flagHeldBack
 			s.endWaitRepl(now, h, j, fx)
 		}
 	}

@@ -406,7 +406,7 @@ func (s *Shard) verifyCopies(h uint32, j *slot, c *copies) error {
 		return s.badJob(h, "it is acknowledged everywhere, but still here")
 	case j.state == WaitRepl && (c.flags&flagSpreading == 0 || j.flags&keptFlags != 0):
 		return s.badJob(h, "it waits for copies, but this node makes none, or it was queued before")
-	case j.state == WaitRepl && c.flags&flagExternal == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
+	case j.state == WaitRepl && c.flags&(flagExternal|flagHeldBack) == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
 		return s.badJob(h, "it waits for copies that it has")
 	case j.state == Active && (c.isDormant() || c.flags&flagInherited != 0) && !s.isStandby(h):
 		return s.badJob(h, "this node has it, but leaves it to another one")
