@@ -251,8 +251,11 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	}
 	asked := c != nil && c.asked != askNever
 	othersMayExpectIt := again || asked || why == byNack
-	switch others := s.others(h); {
-	case others.Empty():
+	// A leader that is gathering would claim an element that is said to be queued here, though a consumer gets it at once.
+	deliversFirst := why == byTimer && q.waiters.first != nil && s.follows(s.view.Leader) && s.isGathered(h)
+	others := s.others(h)
+	switch {
+	case others.Empty(), deliversFirst:
 	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
 	case why == byTakeover, why == byMove && s.requeued(h):
@@ -265,7 +268,9 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	} else {
 		s.logState(h, true, fx)
 	}
-	s.serveWaiters(now, q, fx)
+	if s.serveWaiters(now, q, fx); deliversFirst {
+		s.announce(now, others, h, fx)
+	}
 	return true
 }
 

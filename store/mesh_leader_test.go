@@ -127,3 +127,27 @@ func TestAddWaitsUntilTheLeaderKnowsItsNode(t *testing.T) {
 	require.Equal(t, map[ID]error{id: nil}, n.added)
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 }
+
+// The lease of an element ends at a follower, where a consumer waits. A leader that is gathering must not hear that the element
+// is queued there, or it would queue it too.
+func TestElementThatAFollowerDeliversAgainIsNotClaimed(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	follower, leader := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "element", 2, 2, 1)
+	sp.TTL = Forever
+	id, _ := follower.add(sp)
+	m.pass(5)
+	require.Len(t, follower.fetch("q", 1), 1)
+	follower.apply(func(s *Shard) {
+		_, err := s.Block(m.now, listName, Taking{}, &testWaiter{}, &follower.fx)
+		require.NoError(t, err)
+	})
+	m.pass(500)
+	m.lead(1)
+	for range 700 {
+		m.pass(1)
+		leader.apply(func(s *Shard) { s.Claim(m.now, 0, 1<<20, &leader.fx) })
+		require.Equal(t, []string{"active", "active"}, m.states(id))
+	}
+}
