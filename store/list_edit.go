@@ -187,7 +187,7 @@ func ShiftJob(now int64, from, to *Shard, m *Move, shift *Shift, fx *Effects) er
 	if to.makeLive(q, now); q.jobs.Len() == 0 {
 		source := from.queues[j.queue]
 		from.fixTail(source, fx)
-		to.setTail(q, source.list.tail, fx)
+		to.turnList(now, q, source.list.tail, fx)
 		q.list.pushed, q.list.stack, q.list.front = source.list.pushed, source.list.stack, 0
 	} else {
 		to.recordList(q, fx)

@@ -187,11 +187,11 @@ func (s *protocol) onList(now int64, from uint16, m *wire.List, fx *Effects) {
 	if q == nil || q.refs == 0 || m.Element != (ID{}) && !s.lives(&m.Element) {
 		return
 	}
-	if tail := Side(m.Tail); q.list.tail == 0 && (tail == Left || tail == Right) {
+	believed := s.view.Role == Follower && from == s.view.Leader
+	if tail := Side(m.Tail); (tail == Left || tail == Right) && (q.list.tail == 0 || believed && tail != q.list.tail) {
 		s.setTail(q, tail, fx)
 		s.recordList(q, fx)
 	}
-	believed := s.view.Role == Follower && from == s.view.Leader
 	if e := q.list.expiry; m.Stamp == 0 || e != nil && m.Stamp <= e.stamp && (!believed || m.Stamp == e.stamp && m.Expires == e.at) {
 		return
 	}

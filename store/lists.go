@@ -89,12 +89,12 @@ type list struct {
 
 // placePush says where a new job belongs that is pushed to side. The first push to an empty queue decides where its
 // tail is, but a single job that is pushed to the other end, because it is urgent, does not.
-func (s *jobTable) placePush(now int64, q *queue, j *slot, side Side, fx *Effects) {
+func (s *protocol) placePush(now int64, q *queue, j *slot, side Side, fx *Effects) {
 	l := &q.list
 	s.makeLive(q, now)
 	empty := q.jobs.Len() == 0
 	if keepsPushingHere := empty && side == l.pushed; l.tail == 0 || keepsPushingHere {
-		s.setTail(q, side, fx)
+		s.turnList(now, q, side, fx)
 	}
 	if l.pushed = side; empty {
 		l.front = 0
@@ -306,6 +306,15 @@ func RemovalSize(name []byte, holders int) int {
 // ElementSize returns the size of the record of an element with so many holders, without its body.
 func ElementSize(name []byte, holders int) int {
 	return putFixed + len(name) + holdersSize(uint16(holders))
+}
+
+// turnList is setTail at the node that serves a list. If that turns the list around, the followers are told. They also learn
+// the direction from their copies, but a copy may overtake the MOVED of an earlier element.
+func (s *protocol) turnList(now int64, q *queue, side Side, fx *Effects) {
+	turns := q.list.tail == side.opposite()
+	if s.setTail(q, side, fx); turns && s.view.Role != Unled {
+		s.sendList(now, q, ID{}, s.view.Current, fx)
+	}
 }
 
 // setTail says where the tail of a list is.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -150,4 +151,36 @@ func TestElementThatAFollowerDeliversAgainIsNotClaimed(t *testing.T) {
 		leader.apply(func(s *Shard) { s.Claim(m.now, 0, 1<<20, &leader.fx) })
 		require.Equal(t, []string{"active", "active"}, m.states(id))
 	}
+}
+
+// A push turns a list around, and its copy overtakes the MOVED of an element from the same millisecond, which waits for the
+// log. The follower must end with the leader's direction.
+func TestFollowerHearsThatAListHasTurned(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	leader, follower := m.nodes[0], m.nodes[1]
+	push := func(side Side) {
+		sp := m.spec("q", "element", 2, 1, 300)
+		sp.TTL, sp.Side = Forever, side
+		leader.add(sp)
+	}
+	for _, side := range []Side{Right, Left} {
+		push(side)
+		require.Len(t, leader.fetch("q", 1), 1)
+	}
+	push(Left)
+	var first []networkMessage
+	held := []networkMessage{m.inFlight[0]} // the first copy stands for the MOVED
+	for _, l := range m.inFlight[1:] {
+		if l.kind == wire.KindList {
+			held = append(held, l)
+		} else {
+			first = append(first, l)
+		}
+	}
+	m.inFlight = slices.Concat(first, held)
+	m.pass(5)
+	require.Equal(t, Left, leader.s.lookup(listName).list.tail)
+	require.Equal(t, Left, follower.s.lookup(listName).list.tail)
 }
