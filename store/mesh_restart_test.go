@@ -131,3 +131,23 @@ func TestLeaseOutlastsRestart(t *testing.T) {
 		require.NotEqual(t, "queued", m.states(ids[i])[0])
 	}
 }
+
+// A client gives a job back at another node than the one that delivered it. That one must log the end of its lease, or it
+// keeps the job out of all queues after a restart.
+func TestLeaseThatEndedElsewhereIsLogged(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n, other := m.nodes[0], m.nodes[1]
+	id, _ := n.add(m.spec("q", "body", 2, 2, 300))
+	m.pass(5)
+	require.Len(t, n.fetch("q", 1), 1)
+	m.pass(200)
+	records := logSnapshot(n)
+	restartFromLog(n, Trust{Complete: true, Peers: true}, records...)
+	queued := &wire.Queued{Location: wire.Location{ID: id, Node: n.numberOf(other.num), Number: 20, Left: 300_000}, ByClient: true}
+	var fx Effects
+	n.s.onQueued(m.now, n.numberOf(other.num), queued, &fx)
+	require.Len(t, fx.Journal.Ends, 1)
+	restartFromLog(n, Trust{Complete: true, Peers: true}, append(records, fx.Journal.Buf)...)
+	require.False(t, n.s.slots.copies(n.s.index.Find(&id)).leasedAt(Self))
+}

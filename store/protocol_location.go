@@ -349,13 +349,16 @@ func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
+		ownLease := c.leasedAt(Self)
 		switch {
 		case c.node == Self:
 			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
 		case forced && a.concernsThirdNode(now, c): // acceptLocation keeps this from going in circles
 			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
 		}
-		s.acceptLocation(now, h, a, forced, fx)
+		if s.acceptLocation(now, h, a, forced, fx); ownLease {
+			s.logState(h, false, fx) // or the lease would be back after a restart
+		}
 	}
 }
 
