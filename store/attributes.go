@@ -11,7 +11,7 @@ type attributes struct {
 	informAt                 int64 // when to tell the holders again that the job died or came back, milliseconds; 0: never
 	priority                 uint32
 	backoffFirst, backoffMax uint32
-	reason                   uint32 // where the arena has the reason
+	reason                   uint32 // where the arena has the extension, if there is one, and the reason
 	generation               uint32
 	maxTries                 uint16
 	tries                    uint16
@@ -28,6 +28,7 @@ const (
 	attrBackingOff             // the job waits after a failed delivery
 	attrReasonNew              // the reason is not in the log yet
 	attrCounted                // the job is in queue.deadHere
+	attrExtended               // the job has KEEP, or a time of death
 )
 
 const (
@@ -36,8 +37,9 @@ const (
 	// MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
 	MaxReason = wire.MaxReason
 
-	attributesSize   = 40                          // bytes of attributes, and what Used counts for them
-	attributesRecord = 2 + 2 + wire.AttributesSize // bytes in a record without other holders and without a reason
+	attributesSize   = 40                                                // bytes of attributes, and what Used counts for them
+	attributesRecord = 2 + 2 + wire.AttributesSize                       // bytes in a record without other holders and without a reason
+	extensionRecord  = stateSize + attributesRecord + wire.ExtensionSize // bytes of the state that follows a put for the extension
 )
 
 // backingOff reports whether a job with these attributes, which may be nil, waits after a failure.
@@ -87,7 +89,7 @@ func (s *jobTable) dropAttributes(h uint32) {
 	if a == nil {
 		return
 	}
-	s.used -= int64(arena.ChunkSize(int(a.reasonLen)))
+	s.used -= int64(arena.ChunkSize(a.chunk()))
 	s.arena.Release(a.reason)
 	delete(s.informed, h)
 	*a = attributes{}
@@ -123,30 +125,88 @@ func (s *jobTable) setPriority(h uint32, priority uint32, changes uint16) {
 	}
 }
 
+// chunk returns the bytes that attributes need in the arena.
+func (a *attributes) chunk() int {
+	if a.flags&attrExtended != 0 {
+		return wire.ExtensionSize + int(a.reasonLen)
+	}
+	return int(a.reasonLen)
+}
+
+// recordSize returns the bytes that attributes add to the records of a job whose holders take so many.
+func (a *attributes) recordSize(holders int) int64 {
+	size := attributesRecord + int(a.reasonLen)
+	if a.flags&attrExtended != 0 {
+		size += extensionRecord + holders
+	}
+	return int64(size)
+}
+
 // setReason keeps a copy of the reason of a failure.
 func (s *jobTable) setReason(h uint32, a *attributes, text []byte) {
-	text = text[:min(len(text), MaxReason)]
-	if string(text) == string(s.arena.Get(a.reason, int(a.reasonLen))) {
-		return
+	v := a.view(&s.arena)
+	if text = text[:min(len(text), MaxReason)]; string(text) != string(v.Reason) {
+		v.Reason = text
+		s.setChunk(h, a, &v)
+		a.flags |= attrReasonNew
 	}
-	if segment := s.slots.recordedIn(h); s.inLog(segment) {
-		s.liveBytes.add(segment, int64(len(text))-int64(a.reasonLen))
+}
+
+// setExtension sets KEEP, in seconds, and the time of death, in milliseconds.
+func (s *jobTable) setExtension(h uint32, a *attributes, keep uint32, diedAt int64) {
+	if v := a.view(&s.arena); v.Keep != keep || v.DiedAt != diedAt {
+		v.Keep, v.DiedAt = keep, diedAt
+		s.setChunk(h, a, &v)
 	}
-	s.used += int64(arena.ChunkSize(len(text)) - arena.ChunkSize(int(a.reasonLen)))
-	s.arena.Release(a.reason)
+}
+
+// setChunk gives attributes the extension and the reason of v, which may be a view of them.
+func (s *jobTable) setChunk(h uint32, a *attributes, v *Attributes) {
+	old := *a
+	if a.reasonLen, a.flags = uint16(len(v.Reason)), a.flags&^attrExtended; v.Extended() {
+		a.flags |= attrExtended
+	}
 	var mem []byte
-	a.reason, mem = s.arena.Alloc(len(text))
-	a.reasonLen = uint16(copy(mem, text))
-	a.flags |= attrReasonNew
+	a.reason, mem = s.arena.Alloc(a.chunk())
+	if mem = mem[:0]; v.Extended() {
+		mem = wire.AppendExtension(mem, v)
+	}
+	_ = append(mem, v.Reason...)
+	s.arena.Release(old.reason)
+	s.used += int64(arena.ChunkSize(a.chunk()) - arena.ChunkSize(old.chunk()))
+	if segment := s.slots.recordedIn(h); s.inLog(segment) {
+		holders := holdersSize(s.slots.get(h).repl)
+		s.liveBytes.add(segment, a.recordSize(holders)-old.recordSize(holders))
+	}
+}
+
+// keepOf returns KEEP of a job, in seconds.
+func (s *jobTable) keepOf(h uint32) uint32 {
+	if a := s.slots.attributes(h); a != nil && a.flags&attrExtended != 0 {
+		return a.view(&s.arena).Keep
+	}
+	return 0
+}
+
+// dropKeep makes a job one that is not kept when it ends.
+func (s *jobTable) dropKeep(h uint32) {
+	if s.keepOf(h) != 0 {
+		s.setExtension(h, s.slots.attributes(h), 0, 0)
+	}
 }
 
 // view returns the attributes as others see them. The memory of the reason belongs to the store.
 func (a *attributes) view(memory *arena.Arena) Attributes {
-	return Attributes{
+	v := Attributes{
 		Priority: a.priority, BackoffFirst: a.backoffFirst, BackoffMax: a.backoffMax, Generation: a.generation,
 		MaxTries: a.maxTries, Tries: a.tries, PriorityChanges: a.priorityChanges,
-		BackingOff: a.flags&attrBackingOff != 0, Reason: memory.Get(a.reason, int(a.reasonLen)),
+		BackingOff: a.flags&attrBackingOff != 0, Reason: memory.Get(a.reason, a.chunk()),
 	}
+	if a.flags&attrExtended != 0 {
+		_ = v.ReadExtension(v.Reason) // setChunk has written it
+		v.Reason = v.Reason[wire.ExtensionSize:]
+	}
+	return v
 }
 
 // attributesOf returns the attributes of a job as others see them, nil if it has none.
@@ -171,6 +231,9 @@ func (s *jobTable) attributesWithoutReason(h uint32) *Attributes {
 // setAttributes gives a job the attributes of its producer, of a record or of a message.
 func (s *jobTable) setAttributes(h uint32, from *Attributes) {
 	a := s.addAttributes(h)
+	if a.flags&attrExtended != 0 || from.Extended() {
+		s.setExtension(h, a, max(s.keepOf(h), from.Keep), from.DiedAt) // version 0.2 leaves KEEP out
+	}
 	a.priority, a.backoffFirst, a.backoffMax, a.generation = from.Priority, from.BackoffFirst, from.BackoffMax, from.Generation
 	a.maxTries, a.tries, a.priorityChanges = from.MaxTries, from.Tries, from.PriorityChanges
 	a.flags &^= attrBackingOff
@@ -186,6 +249,9 @@ func (s *jobTable) setAttributes(h uint32, from *Attributes) {
 func recordSizeOf(a *Attributes) int {
 	if a == nil {
 		return 0
+	}
+	if a.Extended() {
+		return attributesRecord + extensionRecord + len(a.Reason)
 	}
 	return attributesRecord + len(a.Reason)
 }

@@ -61,6 +61,14 @@ func (s *jobTable) logTime(ms int64) int64 {
 	return min(max(1, ms-s.shift), maxTime-1)
 }
 
+// nodeTime is the inverse of logTime.
+func (s *jobTable) nodeTime(ms int64) int64 {
+	if ms == 0 {
+		return 0
+	}
+	return min(max(1, ms+s.shift), maxTime-1)
+}
+
 // jobViewInLogTime is jobView with times of the log's clock.
 func (s *jobTable) jobViewInLogTime(h uint32) *Job {
 	j := s.jobView(h)
@@ -87,8 +95,9 @@ func (s *jobTable) toNodeTime(h uint32) {
 			j.ctime = max(0, j.ctime+s.shift*1e6)
 			j.etime = min(max(1, j.etime+s.shift), maxTime-1)
 		}
-		if j.qtime != 0 {
-			j.qtime = min(max(1, j.qtime+s.shift), maxTime-1)
-		}
+		j.qtime = s.nodeTime(j.qtime)
 	})
+	if v := s.attributesOf(h); v != nil {
+		s.setExtension(h, s.slots.attributes(h), v.Keep, s.nodeTime(v.DiedAt))
+	}
 }

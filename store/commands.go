@@ -204,6 +204,17 @@ func (s *Shard) AckDelivery(now int64, id *ID, token int64, fx *Effects) (bool, 
 	return true, nil
 }
 
+// AckWithResult is AckDelivery with a result of up to MaxResult bytes. Those who wait for the job get it, and with KEEP it is
+// kept.
+func (s *Shard) AckWithResult(now int64, id *ID, token int64, result []byte, fx *Effects) (bool, error) {
+	if result == nil {
+		result = []byte{}
+	}
+	s.beginEnding(id, &End{At: now, Result: result})
+	defer s.stopEnding()
+	return s.AckDelivery(now, id, token, fx)
+}
+
 // FastAck deletes a job, and tells its holders once to do the same, or all nodes if it is not known here. A node that
 // does not get the message keeps the job. FastAck reports whether the job was known.
 func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
@@ -214,6 +225,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 		s.sendAfterLog(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
 	}
+	s.finishAs(now, h, wire.Acknowledged, fx)
 	s.end(h, Done, false, fx)
 	s.notifyAdder(h, nil, fx)
 	to := s.others(h)
@@ -225,12 +237,20 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	return true
 }
 
-// Delete removes a job from this node, in whatever state, and reports whether it was known.
+// Delete removes a job from this node, in whatever state, and reports whether it was known. If that ends a job with
+// KEEP, it is a finished one then.
 func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
-	s.freeKey(id, fx)
+	f := s.finished.find(id)
+	if f != nil {
+		s.dropFinished(f, fx)
+		fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0
+	}
 	h := s.index.Find(id)
-	if h == 0 {
-		return false
+	if h != 0 && s.others(h).Empty() {
+		s.finishAs(now, h, wire.Deleted, fx)
+	}
+	if s.freeKey(id, fx); h == 0 {
+		return f != nil
 	}
 	if s.others(h).Empty() {
 		s.end(h, Gone, false, fx)

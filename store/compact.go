@@ -59,9 +59,9 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 		}
 		return false
 	}
-	for ; n > 0 && pos < queuePositions; n-- {
+	for ; n > 0 && pos < finishedPositions; n-- {
 		if pos >= int64(s.slots.limit())-1 {
-			pos = queuePositions
+			pos = finishedPositions
 			break
 		}
 		if s.slots.slabs[pos/slabSlots] == nil {
@@ -79,6 +79,12 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 			return pos, need
 		}
 		pos++
+	}
+	if pos >= finishedPositions && pos < queuePositions {
+		pos = s.rewriteFinished(pos, n, below, fits, fx)
+	}
+	if pos < queuePositions {
+		return pos, need
 	}
 	if pos == queuePositions && s.clock.known && s.clock.recordedIn < below {
 		if !fits(clockSize) {
@@ -117,5 +123,8 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 	return pos, 0
 }
 
-// queuePositions is the position of the first queue. Those of jobs are lower.
-const queuePositions = 1 << 40
+// The positions of the first finished job and the first queue. Those of other jobs are lower.
+const (
+	finishedPositions = 1 << 32
+	queuePositions    = 1 << 40
+)

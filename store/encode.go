@@ -67,7 +67,7 @@ func (j *Job) decode(src []byte) (name []byte, err error) {
 // validate refuses what no node writes.
 func (j *Job) validate(queue []byte) error {
 	switch {
-	case j.State >= NumStates:
+	case j.State > Dead:
 		return wire.Corrupt("state %d", j.State)
 	case j.Created < 0 || !wire.ValidTime(j.Expires) || !wire.ValidTime(j.NextQueue):
 		return wire.Corrupt("impossible time")

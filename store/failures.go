@@ -176,6 +176,7 @@ func (s *protocol) leaseReplaced(now int64, h uint32, nacked bool, by uint16, fx
 func (s *protocol) die(now int64, h uint32, fx *Effects) {
 	a := s.addAttributes(h)
 	a.generation++
+	s.setExtension(h, a, s.keepOf(h), now)
 	s.markDead(now, h)
 	s.countJobEvent(s.slots.get(h), EventDied)
 	s.logStateAndAttributes(h, true, fx)
@@ -190,6 +191,7 @@ const lastGeneration = 1<<32 - 3
 func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	a.generation++
+	s.setExtension(h, a, s.keepOf(h), 0)
 	a.tries, j.nacks, j.redeliveries = 0, 0, 0
 	s.revive(now, h)
 	s.countJobEvent(j, EventKicked)

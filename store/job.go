@@ -9,10 +9,11 @@ const (
 	Queued                 // waits for a consumer
 	Acked                  // acknowledged; kept until all holders know
 	Dead                   // failed too often, or buried: not delivered until it is put back
+	Finished               // ended, and kept because of KEEP. Only views have this state
 	NumStates              // the number of states
 )
 
-var stateNames = [NumStates]string{"wait-repl", "active", "queued", "acked", "dead"}
+var stateNames = [NumStates]string{"wait-repl", "active", "queued", "acked", "dead", "finished"}
 
 // Delayed is the state of a job that waits for the end of its DELAY or back-off. Only a Filter and a Sighting tell it from Active.
 const Delayed = NumStates
@@ -74,6 +75,7 @@ type Job struct {
 	Token        int64       // of a delivery, if the consumer wants one; see tokens.go
 	Attributes   *Attributes // nil: the job has none
 	Key          string      // only in the view of Get; "": it has none
+	End          *End        // of a finished job
 	Holders      Set         // nodes that may hold the job
 	Confirmed    Set         // of these: in WaitRepl those that said that they hold it, in Acked those that know of the acknowledgement
 }

@@ -317,12 +317,7 @@ func (s *jobTable) replayKey(r *record) {
 func (s *jobTable) settleKeys(now int64) {
 	s.keys.oldUntil = now + keyStartWait
 	for _, o := range s.keys.byID {
-		if o.until != 0 {
-			o.until = min(max(1, o.until+s.shift), maxTime-1)
-		}
-		if o.added != 0 {
-			o.added = min(max(1, o.added+s.shift), maxTime-1)
-		}
+		o.until, o.added = s.nodeTime(o.until), s.nodeTime(o.added)
 		if !s.lives(&o.id) {
 			o.markEnded(keepersMax) // the log does not say how the job went, nor how many copies it had
 			s.endKey(&o.id, s.index.Find(&o.id) == 0)

@@ -53,7 +53,7 @@ const (
 
 	// The same for a job with attributes; n may be 0.
 	recPutAttributes   = 8 // flags 1 | sync 2 | holders | attributes (wire.AppendAttributes) | job
-	recStateAttributes = 9 // as state | sync 2 | holders | attributes
+	recStateAttributes = 9 // as state | sync 2 | holders | attributes | their extension, if they need it
 )
 
 // The flags in records of jobs. Those from keptElsewhere on are for jobs with other holders.
@@ -125,14 +125,14 @@ const holdersSizeMax = 8
 const MinPutSize = putFixed
 
 // StateSize bounds the records of a change that adds no job, for each job that it concerns, without reasons.
-const StateSize = stateSize + 4 + holdersSizeMax*20 + wire.AttributesSize
+const StateSize = stateSize + 4 + holdersSizeMax*20 + wire.AttributesSize + wire.ExtensionSize
 
 // putSize is what liveBytes counts for the record of a job. It changes only with the attributes and their reason.
 func (s *jobTable) putSize(h uint32) int64 {
 	j := s.slots.get(h)
 	size := putFixed + int64(len(s.queues[j.queue].name)) + int64(j.bodyLen) + int64(holdersSize(j.repl))
 	if a := s.slots.attributes(h); a != nil {
-		size += attributesRecord + int64(a.reasonLen)
+		size += a.recordSize(holdersSize(j.repl))
 	}
 	return size
 }
@@ -140,14 +140,14 @@ func (s *jobTable) putSize(h uint32) int64 {
 // recordSize returns the size of the record that logJob writes.
 func (s *jobTable) recordSize(h uint32) int64 {
 	j := s.slots.get(h)
-	size := putFixed + len(s.queues[j.queue].name) + int(j.bodyLen)
+	size, holders := putFixed+len(s.queues[j.queue].name)+int(j.bodyLen), 0
 	if s.slots.copies(h) != nil {
-		size += 2 + 2 + len(NodeID{})*min(s.holders(h).Len(), wire.MaxNodes)
+		holders = 2 + 2 + len(NodeID{})*min(s.holders(h).Len(), wire.MaxNodes)
 	}
 	if a := s.slots.attributes(h); a != nil {
-		size += attributesRecord + int(a.reasonLen)
+		size += int(a.recordSize(holders))
 	}
-	return int64(size)
+	return int64(size + holders)
 }
 
 // Attach starts logging: changes go to segment, or a later one, of a log that begins with the segment since. Both are
@@ -186,6 +186,9 @@ func (s *jobTable) logJob(h uint32, fx *Effects) {
 	jn.Buf = AppendJob(jn.Buf, s.jobViewInLogTime(h))
 	jn.end()
 	jn.Awaited = true
+	if a != nil && a.flags&attrExtended != 0 { // version 0.2 ignores further bytes only in a state
+		s.logStateAndAttributes(h, true, fx)
+	}
 }
 
 // noteRecord notes that the record of a job is in the present segment.
@@ -254,6 +257,11 @@ func (s *jobTable) logStateAndAttributes(h uint32, awaited bool, fx *Effects) {
 		jn.Buf = s.appendNewAttributes(jn.Buf, a)
 	} else {
 		jn.Buf = wire.AppendAttributes(jn.Buf, s.attributesWithoutReason(h))
+	}
+	if a.flags&attrExtended != 0 {
+		v := a.view(&s.arena)
+		v.DiedAt = s.logTime(v.DiedAt)
+		jn.Buf = wire.AppendExtension(jn.Buf, &v)
 	}
 	jn.Ends[len(jn.Ends)-1] = len(jn.Buf)
 }

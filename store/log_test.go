@@ -122,6 +122,13 @@ func (l *loggedShard) requireSame(fresh *testShard) {
 		got := fresh.s.keys.byID[id]
 		require.Equal(l.t, []any{want.keyName, want.added, want.until, want.over}, []any{got.keyName, got.added, got.until, got.over})
 	}
+	require.Equal(l.t, l.s.FinishedJobs(), fresh.s.FinishedJobs())
+	for _, f := range l.s.finished.places() {
+		if f != nil {
+			got, _ := fresh.s.Show(&f.ID)
+			require.Equal(l.t, l.s.finishedView(f), got)
+		}
+	}
 	require.Len(l.t, fresh.s.tokens, len(l.s.tokens))
 	for id, want := range l.s.tokens {
 		require.Equal(l.t, want.value, fresh.s.tokens[id].value)
@@ -174,6 +181,9 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 			l.s.SetView(&View{Known: peers.Known}) // nobody can be asked about the key
 			defer l.s.SetView(peers)
 		}
+		if l.rnd.IntN(2) == 0 {
+			spec.Attributes = &Attributes{Priority: DefaultPriority, Keep: uint32(1 + l.rnd.IntN(500))}
+		}
 		if _, err := l.s.Add(l.now, spec, &l.fx); err == nil {
 			*known = append(*known, spec.ID)
 		}
@@ -188,7 +198,14 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 			l.s.Return(l.now, &last, lease, turn, &l.fx)
 		}
 	case 6:
-		l.s.Ack(l.now, &id, &l.fx)
+		switch l.rnd.IntN(4) {
+		case 0:
+			l.s.Ack(l.now, &id, &l.fx)
+		case 1:
+			l.s.Bury(l.now, &id, fmt.Append(nil, l.rnd.IntN(99)), &l.fx)
+		default:
+			_, _ = l.s.AckWithResult(l.now, &id, 0, make([]byte, l.rnd.IntN(3)), &l.fx)
+		}
 	case 7:
 		l.s.Nack(l.now, &id, nil, &l.fx)
 	case 8:
@@ -205,6 +222,7 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 		}
 	case 13:
 		l.s.Evict(l.now, l.rnd.IntN(2), &l.fx)
+		l.s.EvictFinished(maxTime, 1, l.rnd.IntN(4)/3, &l.fx)
 	case 14:
 		l.s.Delete(l.now, &id, &l.fx)
 	case 15, 16:

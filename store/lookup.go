@@ -7,13 +7,16 @@ import (
 // A node asks the others which queue has a job before it acts for a user who is limited to some queues. The questions
 // and answers change no job; package node keeps track of them, see server/node/lookup.go.
 
-// QueueOf returns the queue of a job. It also knows a job that is over, as long as its key stays taken.
+// QueueOf returns the queue of a job. It also knows a job that is over, as long as it is kept or its key stays taken.
 func (s *Shard) QueueOf(id *ID) (queue string, ok bool) {
 	if h := s.index.Find(id); h != 0 {
 		return s.queues[s.slots.get(h).queue].name, true
 	}
 	if o := s.keys.byID[*id]; o != nil {
 		return o.queue, true
+	}
+	if f := s.finished.find(id); f != nil {
+		return f.Job.Queue, true
 	}
 	return "", false
 }

@@ -20,7 +20,12 @@ type (
 	Attributes = wire.Attributes
 	// Outcome says how a job has ended.
 	Outcome = wire.Outcome
+	// End says how and when a job has ended, and has its result.
+	End = wire.End
 )
+
+// MaxResult is the maximum length of the result of a job, in bytes.
+const MaxResult = wire.MaxResult
 
 // Self is the number of this node.
 const Self = nodeset.Self

@@ -21,6 +21,7 @@ const (
 	noteKey      = 5 // see logKey
 	noteSchedule = 6 // see settings.Schedule
 	noteExpiry   = 7 // see logExpiry
+	noteFinished = 8 // see finished_log.go
 
 	noteHead = stateSize + 4 + 1
 )

@@ -43,6 +43,7 @@ import (
 //	protocol_leave.go     a node leaves the cluster or stops
 //	protocol_stopping.go  it leaves copies at nodes that stay
 //	protocol_kept_keys.go the keys of finished jobs outlast restarts
+//	protocol_finished.go  so do jobs with KEEP, and their results
 type protocol struct {
 	jobTable
 	adders        map[uint32]Adder  // producers that wait for copies, by job
@@ -62,6 +63,7 @@ type protocol struct {
 	recentEnds    recentEnds
 	ackPace       pace // of the acknowledgements that no consumer has sent just now
 	watches       watches
+	ending        ending
 	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
 	catchUp       catchUp
 	expiry        entryExpiry

@@ -45,6 +45,8 @@ func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 
 // noteDeleted notes that a job ends because it was deleted.
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
+	s.finishAs(now, h, wire.Deleted, fx)
+	s.dropKeep(h) // markAcked must not finish it as done
 	s.end(h, Gone, false, fx)
 	if s.keys.byID[s.slots.get(h).id] != nil {
 		s.noteEndWithUnknownKey(now)
@@ -66,6 +68,8 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	outcome, added, deleted := Done, error(nil), uint16(0)
 	if successor != (ID{}) {
 		outcome, added, deleted = Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
+	} else {
+		s.finishAs(now, h, wire.Acknowledged, fx)
 	}
 	s.end(h, outcome, false, fx)
 	s.notifyAdder(h, added, fx)
@@ -98,11 +102,11 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 		s.sendAfterLog(s.others(h), &wire.DelJob{ID: id, Deleted: deleted}, fx)
 		s.drop(now, h, fx)
 		if astray {
-			s.keepOrphanAck(now, &id, ack{deleted: deleted}, fx)
+			s.keepOrphanAck(now, &id, ack{deleted: deleted, end: s.endOf(now, &id)}, fx)
 		}
 		return
 	}
-	s.sendAcked(h, pending, fx)
+	s.sendAcked(now, h, pending, fx)
 	s.reschedule(h, func() {
 		c.actAt = now + collectPause(c.tries) + s.jitter()
 		if planted.Is(planted.NoRetryOfSetAck) {
@@ -128,6 +132,11 @@ func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
 func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID, fx *Effects) {
 	if m.FreeKey {
 		s.freeKey(&m.ID, fx)
+	}
+	if m.End != nil {
+		s.mergeEnd(now, &m.ID, m.End, fx)
+		s.beginEnding(&m.ID, m.End)
+		defer s.stopEnding()
 	}
 	h := s.index.Find(&m.ID)
 	if h == 0 {
@@ -161,6 +170,9 @@ func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor ID, fx
 		return true
 	}
 	if deleted {
+		if s.broughtEnd(&j.id) == nil { // the sender does not keep it: its producer may have got no id
+			s.dropKeep(h)
+		}
 		s.noteDeleted(now, h, fx)
 	}
 	return s.markAcked(now, h, j, successor, fx)
@@ -238,6 +250,7 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 		s.passOnDelJob(h, from, m, fx)
 		switch {
 		case !m.Deleted && !m.FreeKey:
+			s.finishAs(now, h, wire.Acknowledged, fx)
 			s.end(h, Done, false, fx)
 		case !s.handedOver(h): // otherwise only this copy is deleted
 			s.end(h, Gone, false, fx)
@@ -258,10 +271,10 @@ func (s *protocol) passOnDelJob(h uint32, from uint16, m *wire.DelJob, fx *Effec
 }
 
 // answerAcked tells a node that a job is acknowledged that it sent a message about.
-func (s *protocol) answerAcked(h uint32, holders Set, from uint16, fx *Effects) {
+func (s *protocol) answerAcked(now int64, h uint32, holders Set, from uint16, fx *Effects) {
 	s.addHolders(h, holders, fx)
 	s.setPending(h, s.pending(h).With(from))
-	s.sendAcked(h, SetOf(from), fx)
+	s.sendAcked(now, h, SetOf(from), fx)
 }
 
 // onHolders is called when a node names holders of a job.
@@ -295,7 +308,7 @@ func (s *protocol) removeHolder(now int64, h uint32, node uint16, fx *Effects) {
 }
 
 // sendAcked tells nodes that a job is acknowledged. If it was moved, the caller of the change must call TellMoved.
-func (s *protocol) sendAcked(h uint32, to Set, fx *Effects) {
+func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
 	j := s.slots.get(h)
 	if to.Empty() {
 		return
@@ -304,5 +317,6 @@ func (s *protocol) sendAcked(h uint32, to Set, fx *Effects) {
 		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: ID(note), To: to})
 		return
 	}
-	s.sendAfterLog(to, &wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil}, fx)
+	m := &wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil, End: s.endOf(now, &j.id)}
+	s.sendAfterLog(to, m, fx)
 }

@@ -220,7 +220,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 		s.strandIfGone(now, h)
 	} else {
 		if s.slots.get(h).state == Acked {
-			s.answerAcked(h, holders, from, fx)
+			s.answerAcked(now, h, holders, from, fx)
 			return nil
 		}
 		s.learnHolders(h, from, holders, fx)
@@ -305,7 +305,7 @@ func (s *protocol) onGotJob(now int64, from uint16, m *wire.GotJob, fx *Effects)
 	j := s.slots.get(h)
 	if j.state == Acked {
 		if j.retry > 0 && !s.holders(h).Has(from) {
-			s.answerAcked(h, SetOf(from), from, fx)
+			s.answerAcked(now, h, SetOf(from), from, fx)
 		}
 		return
 	}

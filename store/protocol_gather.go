@@ -40,7 +40,7 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 		case !j.isElement():
 		case j.state == Acked:
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
-				s.sendAcked(h, leader, fx)
+				s.sendAcked(now, h, leader, fx)
 			}
 		case s.reportBusy(now, h, leader, fx):
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
@@ -109,7 +109,7 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 		case h == 0:
 			wanted = append(wanted, ids[i])
 		case s.slots.get(h).state == Acked:
-			s.answerAcked(h, SetOf(from), from, fx)
+			s.answerAcked(now, h, SetOf(from), from, fx)
 		default:
 			if s.addHolders(h, SetOf(from), fx); !s.isGathered(h) {
 				s.strand(now, h) // Claim passes it over, because it has attributes that the follower does not know

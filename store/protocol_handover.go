@@ -187,7 +187,7 @@ func (s *protocol) leaveTo(now int64, from uint16, m *wire.Copy, fx *Effects) {
 func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, fx *Effects) bool {
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(h, m.Holders.With(from), from, fx)
+		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return false
 	}
 	if j.retry > 0 {

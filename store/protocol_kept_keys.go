@@ -16,21 +16,22 @@ import (
 
 const keepersMax = 3
 
-// KeyRound is one walk through the kept keys of a shard.
+// KeyRound is one walk through the kept keys and the finished jobs of a shard.
 type KeyRound struct {
 	Nodes Set // the nodes that can keep keys; with this one, unless it stops
 	// Empty has the nodes that have started empty, if that is why the keys are sent. The other keepers get a key only once.
 	Empty Set
 	// Attempt is above 0 if this node stops. All keepers get each key, once in an attempt.
 	Attempt uint8
-	Sent    int // keys so far
+	Sent    int // keys and jobs so far
 
-	after keyOwner // the last key that was visited
+	after       keyOwner // the last key that was visited
+	finishedPos int      // of the next finished job
 }
 
-// SendKeys goes on with a round for up to n keys. When it reports that the round is done, r is ready for the next shard.
+// SendKeys goes on with a round for up to n keys and n finished jobs. When it reports that the round is done, r is ready for the next shard.
 func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
-	done = true
+	done, batch := true, n
 	s.keys.kept.Ascend(&r.after, func(o *keyOwner) bool {
 		if n--; n < 0 {
 			done = false
@@ -42,8 +43,8 @@ func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool)
 		r.after.queue, r.after.id = o.queue, o.id
 		return true
 	})
-	if done {
-		r.after = keyOwner{}
+	if done = s.sendFinished(now, r, batch, fx) && done; done {
+		r.after, r.finishedPos = keyOwner{}, 0
 	}
 	return done
 }

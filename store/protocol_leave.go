@@ -131,7 +131,7 @@ func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) boo
 			return false
 		}
 		if !s.pending(h).In(s.view.Linked) {
-			s.entrustAck(&id, ack{deleted: deleted}, fx)
+			s.entrustAck(&id, ack{deleted: deleted, end: s.endOf(now, &id)}, fx)
 		}
 	}
 	return !s.pending(h).And(s.view.Linked).Empty()

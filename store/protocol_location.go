@@ -55,7 +55,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(h, SetOf(from), from, fx)
+		s.answerAcked(now, h, SetOf(from), from, fx)
 		return
 	}
 	if !s.holders(h).Has(from) { // other holders may not know it either, and queue the job at the same time
@@ -277,7 +277,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		}
 	}
 	if j.state == Acked {
-		s.answerAcked(h, SetOf(a.from), a.from, fx)
+		s.answerAcked(now, h, SetOf(a.from), a.from, fx)
 		return
 	}
 	stranger := !a.firstHand() && !s.holders(h).Has(a.Node)

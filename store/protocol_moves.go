@@ -144,7 +144,7 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*
 
 // renewed returns the attributes of a job that was moved: what its producer said, without its history.
 func renewed(a *Attributes) *Attributes {
-	return &Attributes{Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries}
+	return &Attributes{Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries, Keep: a.Keep}
 }
 
 // Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.

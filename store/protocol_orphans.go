@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/memory"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -17,17 +18,34 @@ import (
 type ack struct {
 	token   int64 // the delivery that is acknowledged; 0: whatever the latest one is
 	deleted bool  // no client has acknowledged the job: it was deleted
+	end     *End  // nil: the job has no result, and this node does not keep it
 }
 
 // merge returns the acknowledgement that ends the job whenever a or b does.
 func (a ack) merge(b ack) ack {
+	end := a.end
+	if end == nil || b.end != nil && b.token > a.token {
+		end = b.end
+	}
 	switch {
-	case a == ack{} || b == ack{}:
-		return ack{}
+	case a.token == 0 && !a.deleted || b.token == 0 && !b.deleted:
+		return ack{end: end}
 	case a.deleted || b.deleted: // one with a token may be outdated, so it does not make the job done
 		return ack{deleted: true}
 	}
-	return ack{token: max(a.token, b.token)}
+	return ack{token: max(a.token, b.token), end: end}
+}
+
+// cost returns the bytes that Used counts for an orphan ack.
+func (a ack) cost() int64 {
+	if a.end == nil {
+		return orphanAckCost
+	}
+	return orphanAckCost + orphanEndCost + memory.StringCost(len(a.end.Result))
+}
+
+func (a ack) message(id *ID) *wire.OrphanAck {
+	return &wire.OrphanAck{ID: *id, Token: a.token, Deleted: a.deleted, End: a.end}
 }
 
 // orphanAck is an acknowledgement of a job that this node does not know.
@@ -45,6 +63,7 @@ type orphanAck struct {
 const (
 	orphanAckLasts = 3600_000 // how long an orphan ack is kept at most, in milliseconds
 	orphanAckCost  = 140      // bytes that Used counts for one
+	orphanEndCost  = 56       // and for its end, without the result
 )
 
 // addOrphanAck is keepOrphanAck for a client. It refuses with ErrTooManyAcks.
@@ -57,7 +76,7 @@ func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) err
 	if counted && !s.limits.OrphanAcks.Take() {
 		return ErrTooManyAcks
 	}
-	if s.keepOrphanAck(now, id, ack{token: token}, fx); counted {
+	if s.keepOrphanAck(now, id, ack{token: token, end: s.broughtEnd(id)}, fx); counted {
 		s.orphanAcks[*id].counted = true
 	}
 	return nil
@@ -70,7 +89,7 @@ func (s *protocol) sendAckOnce(now int64, id *ID, token int64, fx *Effects) erro
 		return ErrTooManyAcks
 	}
 	s.noteEndWithUnknownKey(now)
-	s.sendAfterLog(s.view.Known, &wire.OrphanAck{ID: *id, Token: token}, fx)
+	s.sendAfterLog(s.view.Known, ack{token: token, end: s.broughtEnd(id)}.message(id), fx)
 	return nil
 }
 
@@ -80,13 +99,18 @@ func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 	if s.view.Known.Empty() {
 		return
 	}
+	if a.end != nil {
+		a.end = &End{Fate: a.end.Fate, At: a.end.At, Left: a.end.Left, Result: bytes.Clone(a.end.Result)}
+	}
 	o := s.orphanAcks[*id]
 	if o == nil {
 		o = &orphanAck{ack: a, etime: now + min(orphanAckLasts, int64(id.TTLMinutes())*60_000+60_000)}
 		s.orphanAcks[*id] = o
-		s.account(&s.usage.Other, orphanAckCost)
+		s.account(&s.usage.Other, a.cost())
 	}
-	o.ack = o.merge(a)
+	merged := o.merge(a)
+	s.account(&s.usage.Other, merged.cost()-o.cost())
+	o.ack = merged
 	s.sendOrphanAck(now, id, o, fx)
 }
 
@@ -107,7 +131,7 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 	mayHaveMoved := id.AtMostOnce() || o.tries > 2
 	switch {
 	case !s.view.Known.In(o.confirmed):
-		s.sendAfterLog(to.Minus(o.confirmed), &wire.OrphanAck{ID: *id, Token: o.token, Deleted: o.deleted}, fx)
+		s.sendAfterLog(to.Minus(o.confirmed), o.message(id), fx)
 	case mayHaveMoved && !o.again:
 		o.confirmed, o.again, o.tries = Set{}, true, 0
 	default:
@@ -154,6 +178,8 @@ func (s *protocol) onOrphanAck(now int64, from uint16, m *wire.OrphanAck, fx *Ef
 		s.onOrphanAckOfUnknown(now, from, m, fx)
 		return
 	}
+	s.beginEnding(&m.ID, m.End)
+	defer s.stopEnding()
 	outdated, inFlight := m.Token != 0 && s.Outdated(&m.ID, m.Token), s.copyInFlight(h, from)
 	if outdated || !s.acceptAck(now, h, m.Deleted, ID{}, fx) {
 		s.sendGotAck(from, &m.ID, true, fx)
@@ -170,16 +196,17 @@ func (s *protocol) onOrphanAck(now int64, from uint16, m *wire.OrphanAck, fx *Ef
 
 // onOrphanAckOfUnknown is onOrphanAck for a job that this node does not know either.
 func (s *protocol) onOrphanAckOfUnknown(now int64, from uint16, m *wire.OrphanAck, fx *Effects) {
+	a := ack{m.Token, m.Deleted, m.End}
 	if s.view.Leaving {
 		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
 		// this message.
-		s.sendAfterLog(s.view.Linked.Without(from), &wire.OrphanAck{ID: m.ID, Token: m.Token, Deleted: m.Deleted}, fx)
+		s.sendAfterLog(s.view.Linked.Without(from), a.message(&m.ID), fx)
 	}
 	if s.view.Ending {
 		return
 	}
 	if m.Keep {
-		s.keepOrphanAck(now, &m.ID, ack{m.Token, m.Deleted}, fx)
+		s.keepOrphanAck(now, &m.ID, a, fx)
 	}
 	s.sendGotAck(from, &m.ID, false, fx)
 }
@@ -209,7 +236,7 @@ func (s *protocol) dropOrphanAck(id *ID) {
 		return
 	}
 	delete(s.orphanAcks, *id)
-	s.account(&s.usage.Other, -orphanAckCost)
+	s.account(&s.usage.Other, -o.cost())
 	if o.counted {
 		s.limits.OrphanAcks.Give()
 	}
@@ -230,6 +257,8 @@ func (s *protocol) ackedBefore(now int64, from uint16, m *wire.Copy, fx *Effects
 	if err != nil {
 		return true, err
 	}
+	s.beginEnding(&m.ID, o.end)
+	defer s.stopEnding()
 	if s.dropOrphanAck(&m.ID); o.deleted {
 		s.noteDeleted(now, h, fx)
 	}
@@ -276,6 +305,8 @@ func (s *protocol) entrustOrphanAcks(fx *Effects) {
 // entrustAck asks another node to keep the acknowledgement of a job.
 func (s *protocol) entrustAck(id *ID, a ack, fx *Effects) {
 	if !s.view.Linked.Empty() {
-		s.sendAfterLog(SetOf(s.anyOf(s.view.Linked)), &wire.OrphanAck{ID: *id, Token: a.token, Deleted: a.deleted, Keep: true}, fx)
+		m := a.message(id)
+		m.Keep = true
+		s.sendAfterLog(SetOf(s.anyOf(s.view.Linked)), m, fx)
 	}
 }

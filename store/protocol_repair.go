@@ -307,7 +307,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(h, m.Holders.With(from), from, fx)
+		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return
 	}
 	s.addHolders(h, m.Holders.With(from), fx)

@@ -98,7 +98,7 @@ func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects)
 	case h == 0:
 		s.send(SetOf(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
 	case s.slots.get(h).state == Acked:
-		s.answerAcked(h, SetOf(from), from, fx)
+		s.answerAcked(now, h, SetOf(from), from, fx)
 	default:
 		s.sendAfterLog(SetOf(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
 		if s.slots.get(h).retry == 0 {
@@ -255,6 +255,9 @@ func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
 		a = s.addAttributes(h)
 	}
 	was := *a
+	if v := a.view(&s.arena); its.Extended() { // this copy may have come from version 0.2, or the job may have died at two nodes
+		s.setExtension(h, a, max(v.Keep, its.Keep), max(v.DiedAt, its.DiedAt))
+	}
 	r.newFailures = its.Tries > a.tries
 	if latest := r.newFailures || r.freshReason || a.reasonLen == 0; latest && len(its.Reason) > 0 {
 		s.setReason(h, a, its.Reason)

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+
 	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
@@ -18,6 +20,7 @@ type Ended struct {
 	Queue   string
 	Outcome Outcome
 	Reason  string // of a dead job
+	Result  []byte // of a job that is done; nil: there is none
 	Watched bool   // a client of this node waits for that
 	Here    bool   // it died here: other nodes do not report that
 }
@@ -122,6 +125,9 @@ func (s *protocol) dropWatch(id *ID) {
 
 // outcome returns what this node knows about the end of a job.
 func (s *protocol) outcome(id *ID) Outcome {
+	if f := s.finished.find(id); f != nil {
+		return f.outcome()
+	}
 	h := s.index.Find(id)
 	if h == 0 {
 		return wire.Unknown
@@ -191,6 +197,12 @@ func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
 // sendEnded tells nodes how a job has ended. "Done" waits for the log, so that no restart takes it back.
 func (s *protocol) sendEnded(id *ID, to Set, outcome Outcome, fx *Effects) {
 	m := &wire.Ended{ID: *id, Outcome: outcome}
+	if f := s.finished.find(id); f != nil {
+		m.Queue = []byte(f.Job.Queue)
+	}
+	if outcome == Done {
+		m.Result = s.resultOf(id)
+	}
 	if h := s.index.Find(id); h != 0 {
 		m.Queue = []byte(s.queues[s.slots.get(h).queue].name) // not every user may hear of every queue
 		if a := s.attributesOf(h); a != nil && outcome == Died {
@@ -223,7 +235,7 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 		}
 		outcome = Gone
 	}
-	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Reason: string(m.Reason), Watched: true}
+	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Reason: string(m.Reason), Result: bytes.Clone(m.Result), Watched: true}
 	if w.own = false; w.nodes.Empty() {
 		s.dropWatch(&m.ID)
 	}
@@ -242,7 +254,10 @@ func (s *protocol) end(h uint32, outcome Outcome, here bool, fx *Effects) {
 	}
 	e := Ended{ID: j.id, Queue: s.queues[j.queue].name, Outcome: outcome, Here: here}
 	if a := s.slots.attributes(h); a != nil && outcome == Died {
-		e.Reason = string(s.arena.Get(a.reason, int(a.reasonLen)))
+		e.Reason = string(a.view(&s.arena).Reason)
+	}
+	if outcome == Done {
+		e.Result = bytes.Clone(s.resultOf(&j.id))
 	}
 	if w != nil {
 		e.Watched = w.own

@@ -6,8 +6,8 @@ type Classes uint8
 // Purgeable has the classes of jobs that can be purged: all but acknowledged ones.
 const Purgeable Classes = 1<<ClassWaiting | 1<<ClassActive | 1<<ClassDelayed | 1<<ClassQueued | 1<<ClassDead
 
-// PurgeKeys is what a purge has in place of acknowledged jobs: the keys that FOR keeps of finished jobs. Version 0.2
-// ignores it.
+// PurgeKeys is what a purge has in place of acknowledged jobs: the jobs that KEEP keeps, and the keys that FOR keeps.
+// Version 0.2 ignores it.
 const PurgeKeys Classes = 1 << ClassAcked
 
 // Of returns the set with one class.
@@ -32,8 +32,9 @@ type Purging struct {
 
 	Deleted, Freed int // jobs and keys so far
 
-	pos     int64 // of the next job; -1: the keys are next
-	lastKey ID
+	pos         int64 // of the next job; -1: the keys are next
+	finishedPos int
+	lastKey     ID
 }
 
 // PurgeStep goes on with a purge for up to n jobs or keys, and reports whether it is done.
@@ -48,6 +49,9 @@ func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *Effects) (done bool)
 	}
 	if p.Classes&PurgeKeys == 0 {
 		return true
+	}
+	if !s.purgeFinished(p, n, fx) {
+		return false
 	}
 	for ; n > 0; n-- {
 		o := s.keys.nextKept(p.Queue, p.lastKey)

@@ -68,7 +68,7 @@ const recSetHead = 6
 type record struct {
 	kind         byte  // recPut, recState, recDel, recQueue, recFlush, or 0 for a note
 	note         byte  // the kind of a note
-	flags        byte  // of a put or state, see keptFlags
+	flags        byte  // of a put or state, see keptFlags; of a finished job, its form
 	id           ID    // of a put, state or del
 	job          Job   // of a put, without its attributes and queue
 	jobState     State // of a state, like the next three
@@ -87,6 +87,7 @@ type record struct {
 	token        int64          // of a token, with id
 	key          string         // of a key, with id and queue
 	until        int64          // of a key or expiry
+	finished     *wire.Finished // with id, queue, holders and until; nil if it was dropped
 	noteTime     int64          // of a setting, key or expiry; 0: version 0.2 wrote it
 }
 
@@ -131,6 +132,8 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			r.entry, err = settings.ParseSchedule(note)
 		case noteExpiry:
 			err = r.decodeExpiry(rec, note)
+		case noteFinished:
+			err = r.decodeFinished(note, index)
 		}
 		return err
 	}
@@ -174,7 +177,7 @@ func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
 	le := binary.LittleEndian
 	r.kind, r.flags, r.id, r.jobState = recState, rec[1], ID(rec[2:26]), State(rec[26])
 	r.nextQueue, r.nacks, r.redeliveries = int64(le.Uint64(rec[27:])), le.Uint16(rec[35:]), le.Uint16(rec[37:])
-	if r.jobState >= NumStates || !wire.ValidTime(r.nextQueue) {
+	if r.jobState > Dead || !wire.ValidTime(r.nextQueue) {
 		return wire.Corrupt("state %d, next queue %d", r.jobState, r.nextQueue)
 	}
 	if rec[0] == recState {
@@ -182,7 +185,9 @@ func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
 	}
 	rest, err := r.cutHolders(rec[stateSize:], index)
 	if err == nil && rec[0] == recStateAttributes {
-		r.attributes, _, err = wire.CutAttributes(rest)
+		if r.attributes, rest, err = wire.CutAttributes(rest); err == nil {
+			err = r.attributes.ReadExtension(rest)
+		}
 	}
 	return err
 }
@@ -211,6 +216,7 @@ const (
 	KindToken    = "token"    // the latest token of a job
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
+	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
 	KindNote     = "note"     // something that this program does not know
 )
 
@@ -238,6 +244,7 @@ type Record struct {
 	Token      int64    // of a token
 	Key        string   // of a key; "": it is free
 	Schedule   Schedule // of a schedule
+	End        *End     // of a finished job, which is kept until Until; nil: it was dropped
 	Until      int64    // of a key: until when it stays taken at least, in milliseconds; 0: as long as the job lives. Of an expiry: its time; 0: never
 }
 
@@ -282,6 +289,11 @@ func ParseRecord(rec []byte) (Record, error) {
 			r.Kind, r.Token = KindToken, d.token
 		case noteKey:
 			r.Kind, r.Key, r.Until = KindKey, d.key, d.until
+		case noteFinished:
+			r.Kind, r.Until, d.flags = KindFinished, d.until, 0
+			if d.finished != nil {
+				r.End = &d.finished.End
+			}
 		case noteSchedule:
 			r.Kind, r.Schedule = KindSchedule, *d.entry.(*Schedule)
 		}

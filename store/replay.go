@@ -48,6 +48,8 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 		s.replayToken(&r.id, r.token)
 	case noteKey:
 		s.replayKey(&r)
+	case noteFinished:
+		s.replayFinished(&r)
 	}
 	return nil
 }
@@ -189,6 +191,11 @@ func (s *jobTable) replayFlush(low, high uint16) {
 			s.forget(h)
 		}
 	}
+	for _, f := range s.finished.places() {
+		if f != nil && in(f.ID.Hash()) {
+			s.forgetFinished(f)
+		}
+	}
 	for id, o := range s.keys.byID {
 		if in(id.Hash()) {
 			s.dropKey(o)
@@ -237,6 +244,9 @@ func (s *jobTable) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *
 		s.shift, s.keepsPositions = trust.Shift, trust.Peers
 		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
 	}
+	if pos == 0 {
+		s.settleFinished(now)
+	}
 	next = s.walk(pos, n, func(h uint32) { s.settleJob(now, h, trust, fx, sum) })
 	if next < 0 {
 		s.settleEntries()
@@ -254,6 +264,11 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 	j := s.slots.get(h)
 	alone := s.others(h).Empty()
 	switch {
+	case alone && j.etime <= now && now < j.etime+int64(s.keepOf(h))*1000: // other holders would know better how it ended
+		sum.Expired++
+		s.finish(now, h, &End{Fate: wire.Expired, At: j.etime, Left: j.etime + int64(s.keepOf(h))*1000 - now}, fx)
+		s.remove(h, fx)
+		return
 	case j.etime <= now:
 		sum.Expired++
 		s.forget(h)

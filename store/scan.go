@@ -6,8 +6,8 @@ package store
 // ScanJobs visits up to n positions from pos on, and calls yield with each job there until yield returns false. It
 // returns the position to continue from, -1 at the end, and the number of positions that it visited.
 func (s *jobTable) ScanJobs(pos int64, n int, yield func(*Job) bool) (next int64, visited int) {
-	end := int64(s.slots.limit()) - 1
-	for more := true; pos < end && more; visited++ {
+	end, more := int64(s.slots.limit())-1, true
+	for ; pos < end && more; visited++ {
 		if visited == n {
 			return pos, visited
 		}
@@ -16,15 +16,27 @@ func (s *jobTable) ScanJobs(pos int64, n int, yield func(*Job) bool) (next int64
 			continue
 		}
 		pos++
-		if h := uint32(pos); s.slots.has(h) {
+		if h := uint32(pos); s.slots.has(h) && !s.isFinished(h) {
 			more = yield(s.jobView(h))
 		}
 	}
-	if pos >= end {
-		return -1, visited
+	if pos < end {
+		return pos, visited
 	}
-	return pos, visited
+	all := s.finished.places()
+	for pos = max(pos, finishedPositions); pos-finishedPositions < int64(len(all)); pos, visited = pos+1, visited+1 {
+		if visited == n || !more {
+			return pos, visited
+		}
+		if f := all[pos-finishedPositions]; f != nil {
+			more = yield(s.finishedView(f))
+		}
+	}
+	return -1, visited
 }
+
+// isFinished reports whether a job is shown as a finished one instead.
+func (s *jobTable) isFinished(h uint32) bool { return s.finished.find(&s.slots.get(h).id) != nil }
 
 // ScanQueues is ScanJobs for live queues. If all is set, it also finds queues that only have delayed jobs, or copies
 // for other nodes.

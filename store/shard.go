@@ -95,6 +95,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if s.expiries.next != 0 && s.view.Role.decides() {
 		at = min(at, s.expiries.next)
 	}
+	if s.finished != nil {
+		at = min(at, s.nextFinished().until)
+	}
 	if s.news.at != 0 {
 		at = min(at, s.news.at)
 	}

@@ -56,6 +56,8 @@ type jobTable struct {
 	tokens map[ID]jobToken // of jobs that were delivered with one
 	keys   *keys           // of jobs that were added with one
 
+	finished *finishedJobs // nil while there are none
+
 	loadedLists    map[string]loadedList // while loading: what the log says about lists, by queue
 	loadedExpiries map[string]expiry     // the same for their expiry times
 	expiries       expiries
@@ -81,7 +83,7 @@ func (s *jobTable) init(now int64) {
 	s.names, s.lastNamed = map[string]*queue{}, nil
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
 	s.evictable = s.newOrder()
-	s.usage.Queues, s.usage.Keys = 0, 0
+	s.finished, s.usage.Queues, s.usage.Keys, s.usage.Finished = nil, 0, 0, 0
 	s.used = s.usage.Total() // the other parts stay
 	s.liveBytes, s.loading, s.loadedLists = tally{}, false, nil
 	s.informed, s.wide, s.tokens = map[uint32]Set{}, nil, map[ID]jobToken{}
@@ -243,7 +245,7 @@ func (s *jobTable) jobView(h uint32) *Job {
 	v.ID, v.Queue, v.Body, v.State, v.Repl = j.id, s.queues[j.queue].name, mem, j.state, j.repl
 	v.Nacks, v.Redeliveries, v.Retry, v.DeliverySeq = j.nacks, j.redeliveries, j.retry, j.flags>>seqShift
 	v.Created, v.Expires, v.NextQueue, v.Holders = j.ctime, j.etime, j.qtime, s.holders(h)
-	v.Delay, v.Token, v.Attributes, v.Key, v.Confirmed = 0, 0, nil, "", Set{}
+	v.Delay, v.Token, v.Attributes, v.Key, v.End, v.Confirmed = 0, 0, nil, "", nil, Set{}
 	if a := s.slots.attributes(h); a != nil {
 		s.shownAttributes = a.view(&s.arena)
 		v.Attributes = &s.shownAttributes

@@ -11,7 +11,7 @@ func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	s.tickOrphanAcks(now, fx)
 	s.tickClaims(now, fx)
 	s.tickNews(now, fx)
-	if s.ExpireLists(now, budget, fx) {
+	if s.ExpireLists(now, budget, fx) || s.expireFinished(now, budget, fx) {
 		return true
 	}
 	for budget > 0 && len(fx.Outbox.Buf) < maxOutbox {
@@ -36,6 +36,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 			s.countJobEvent(j, EventExpired)
 		}
 		if j.state != Acked {
+			s.finishAs(now, h, wire.Expired, fx)
 			s.end(h, Gone, false, fx)
 		}
 		s.drop(now, h, fx)

@@ -3,6 +3,7 @@ package store
 // Usage says what the memory of a shard is used for, in bytes.
 type Usage struct {
 	Jobs      int64 // with their bodies, attributes and tokens
+	Finished  int64 // jobs that KEEP keeps after their end
 	Queues    int64
 	Keys      int64 // of unique jobs, also those that FOR keeps after the job
 	Schedules int64 // also deleted ones that other nodes may not have heard of
@@ -12,12 +13,13 @@ type Usage struct {
 
 // Total returns the sum of all parts.
 func (u *Usage) Total() int64 {
-	return u.Jobs + u.Queues + u.Keys + u.Schedules + u.Settings + u.Other
+	return u.Jobs + u.Finished + u.Queues + u.Keys + u.Schedules + u.Settings + u.Other
 }
 
 // Add adds the usage of another shard.
 func (u *Usage) Add(o Usage) {
 	u.Jobs += o.Jobs
+	u.Finished += o.Finished
 	u.Queues += o.Queues
 	u.Keys += o.Keys
 	u.Schedules += o.Schedules

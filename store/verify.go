@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -140,7 +141,7 @@ func (s *Shard) verifyStructure(now int64) error {
 // verifyJob checks that all parts of the shard know a job, and adds it to the sums.
 func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.state >= NumStates || int(j.queue) >= len(s.queues) || s.queues[j.queue] == nil {
+	if j.state > Dead || int(j.queue) >= len(s.queues) || s.queues[j.queue] == nil {
 		return s.badJob(h, "it has no state or no queue")
 	}
 	if s.index.Find(&j.id) != h {
@@ -163,8 +164,8 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	if t := s.slots.attributes(h); t != nil {
 		sum.attributed++
-		sum.used += attributesSize + int64(arena.ChunkSize(int(t.reasonLen)))
-		if !s.arena.Claim(sum.chunks, t.reason, int(t.reasonLen)) {
+		sum.used += attributesSize + int64(arena.ChunkSize(t.chunk()))
+		if !s.arena.Claim(sum.chunks, t.reason, t.chunk()) {
 			return s.badJob(h, "its reason is missing, or belongs to another job")
 		}
 		if t.informAt != 0 {
@@ -267,6 +268,11 @@ func (s *Shard) verifySums(sum *recount) error {
 			sum.live[o.recordedIn] += o.recordSize()
 		}
 	}
+	for _, f := range s.finished.places() {
+		if f != nil && s.inLog(f.recordedIn) {
+			sum.live[f.recordedIn] += f.recordSize()
+		}
+	}
 	for row := range s.settings.All {
 		if s.inLog(row.Segment) {
 			sum.live[row.Segment] += entryRecordSize(row.Entry)
@@ -302,7 +308,7 @@ func (s *Shard) verifyOthers() error {
 			return broken("job %s has a token, but is unknown or acknowledged", id)
 		}
 	}
-	if err := s.verifyKeys(); err != nil {
+	if err := cmp.Or(s.verifyKeys(), s.verifyFinished()); err != nil {
 		return err
 	}
 	for name, nodes := range s.demand {

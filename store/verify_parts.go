@@ -127,3 +127,22 @@ func (w *wheel) verify() error {
 	}
 	return broken("%d timers for %d jobs", timers, w.slots.live)
 }
+
+// verifyFinished checks that each finished job is in the index and in both orders.
+func (s *jobTable) verifyFinished() error {
+	t, jobs := s.finished, 0
+	for _, f := range t.places() {
+		if f == nil {
+			continue
+		}
+		byEnd, _ := t.byEnd.Get(f)
+		byUntil, _ := t.byUntil.Get(f)
+		if jobs++; t.find(&f.ID) != f || byEnd != f || byUntil != f {
+			return broken("the finished job %s is not listed", f.ID)
+		}
+	}
+	if t != nil && (jobs == 0 || jobs != t.byID.Len() || jobs != t.byEnd.Len() || jobs != t.byUntil.Len() || jobs+len(t.free) != len(t.all)) {
+		return broken("%d finished jobs, %d in the index, %d and %d in the orders", jobs, t.byID.Len(), t.byEnd.Len(), t.byUntil.Len())
+	}
+	return nil
+}

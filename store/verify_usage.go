@@ -20,6 +20,14 @@ func (s *Shard) recountUsage() (u Usage) {
 	for _, d := range s.demand {
 		u.Other += demandCost(d)
 	}
-	u.Other += orphanAckCost*int64(len(s.orphanAcks)) + watchCost*int64(s.watches.Len())
+	for _, f := range s.finished.places() {
+		if f != nil {
+			u.Finished += f.cost()
+		}
+	}
+	for _, o := range s.orphanAcks {
+		u.Other += o.cost()
+	}
+	u.Other += watchCost * int64(s.watches.Len())
 	return u
 }

@@ -67,6 +67,11 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *store.Record, rec []by
 		fmt.Fprintf(out, " %s token=%d", r.ID, r.Token)
 	case store.KindKey:
 		fmt.Fprintf(out, " %s queue=%q key=%q until=%s", r.ID, r.Queue, r.Key, formatTime(r.Until))
+	case store.KindFinished:
+		if fmt.Fprintf(out, " %s", r.ID); r.End != nil {
+			fmt.Fprintf(out, " queue=%q outcome=%s ended=%s until=%s", r.Queue, r.End.Fate, formatTime(r.End.At), formatTime(r.Until))
+			fmt.Fprintf(out, " result=%d %s", len(r.End.Result), quoteBody(r.End.Result, whole))
+		}
 	case store.KindSchedule:
 		fmt.Fprintf(out, " name=%q ran=%s runs=%d does=%s", r.Schedule.Name, formatTime(r.Schedule.Ran), r.Schedule.Runs, r.Schedule.Text)
 	}

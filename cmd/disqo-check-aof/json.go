@@ -26,18 +26,21 @@ type line struct {
 	Low   *uint16 `json:"low,omitempty"`
 	High  *uint16 `json:"high,omitempty"`
 	// System is the time of the system's clock at that moment.
-	System *int64 `json:"system,omitempty"`
-	Paused *int64 `json:"paused,omitempty"` // when Pause was set
-	Purged *int64 `json:"purged,omitempty"` // until when jobs were purged
-	Tail   string `json:"tail,omitempty"`
-	Token  int64  `json:"token,omitempty"`
-	Key    string `json:"key,omitempty"`
-	Until  int64  `json:"until,omitempty"` // when the key is free
-	Name   string `json:"name,omitempty"`  // of a schedule
-	Ran    int64  `json:"ran,omitempty"`
-	Runs   uint32 `json:"runs,omitempty"`
-	Does   string `json:"does,omitempty"`
-	Error  string `json:"error,omitempty"`
+	System  *int64    `json:"system,omitempty"`
+	Paused  *int64    `json:"paused,omitempty"` // when Pause was set
+	Purged  *int64    `json:"purged,omitempty"` // until when jobs were purged
+	Tail    string    `json:"tail,omitempty"`
+	Token   int64     `json:"token,omitempty"`
+	Key     string    `json:"key,omitempty"`
+	Until   int64     `json:"until,omitempty"` // when the key is free, or the finished job is dropped
+	Outcome string    `json:"outcome,omitempty"`
+	Ended   int64     `json:"ended,omitempty"`
+	Result  *bodyLine `json:"result,omitempty"`
+	Name    string    `json:"name,omitempty"` // of a schedule
+	Ran     int64     `json:"ran,omitempty"`
+	Runs    uint32    `json:"runs,omitempty"`
+	Does    string    `json:"does,omitempty"`
+	Error   string    `json:"error,omitempty"`
 	*bodyLine
 }
 
@@ -142,6 +145,14 @@ func newLine(b *aof.Batch, r *store.Record, rec []byte, wrong error) *line {
 	case store.KindKey:
 		l.queue(r.Queue)
 		l.Key, l.Until = r.Key, r.Until
+	case store.KindFinished:
+		if e := r.End; e != nil {
+			l.queue(r.Queue)
+			l.Outcome, l.Ended, l.Until = e.Fate.String(), e.At, r.Until
+			if e.Result != nil {
+				l.Result = newBody(e.Result)
+			}
+		}
 	case store.KindSchedule:
 		sc := &r.Schedule
 		l.Name, l.Ran, l.Runs, l.Does = sc.Name, sc.Ran, sc.Runs, sc.Text

@@ -66,11 +66,11 @@ func (b *Broker) jobEnded(e *node.Ended) {
 	}
 }
 
-// publishEnd publishes on the channel of a job.
+// publishEnd publishes on the channel of a job. Only WAITJOB gets the result.
 func (b *Broker) publishEnd(e *node.Ended) {
-	channel, message := []byte(JobChannel(&e.ID)), []byte(OutcomeText(e.Outcome, e.Reason))
+	channel, message, result := []byte(JobChannel(&e.ID)), []byte(OutcomeText(e.Outcome, e.Reason)), e.Result
 	if e.Queue != "" {
-		b.PubSub.PublishTo(channel, message, withQueue(e.Queue))
+		b.PubSub.PublishWith(channel, message, result, withQueue(e.Queue))
 		return
 	}
 	// Another node has reported the end, or no node knows the job. A client that has named the id may learn that it is gone:
@@ -80,10 +80,10 @@ func (b *Broker) publishEnd(e *node.Ended) {
 		revealsNothing := gone && kind == pubsub.Channel
 		return revealsNothing || r.Every()
 	}
-	b.PubSub.PublishTo(channel, message, atOnce)
+	b.PubSub.PublishWith(channel, message, result, atOnce)
 	if b.Node.LooksUp(&e.ID) {
 		_ = b.Node.WhenFound(&e.ID, func(queues []string) error { // after an error, those clients wait until their timeout
-			b.PubSub.PublishTo(channel, message, func(kind pubsub.Kind, r pubsub.Rights) bool { return !atOnce(kind, r) && r.Queues(queues) })
+			b.PubSub.PublishWith(channel, message, result, func(kind pubsub.Kind, r pubsub.Rights) bool { return !atOnce(kind, r) && r.Queues(queues) })
 			return nil
 		})
 	}

@@ -31,6 +31,7 @@ const (
 	TakesFull                       // takes a word FULL more than Arity says
 	TakesCluster                    // takes a word CLUSTER more than Arity says
 	TakesBoth                       // takes FULL and CLUSTER together, too
+	TakesResult                     // takes a word WITHRESULT more than Arity says
 	NamesQueue                      // its first argument is a queue
 	NamesJobs                       // its first arguments are ids of jobs
 	NamesChannel                    // its first argument is a channel

@@ -76,7 +76,7 @@ var Commands = []Command{
 		"HELLO [2|3 [AUTH user password] [SETNAME name]]",
 	}},
 	{Name: "addjob", Arity: -4, Flags: Write | DenyOOM | Fast | Overtakes | NamesQueue, ACL: ACL{"produce", 1}, Usage: []string{
-		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [ASYNC]",
+		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]",
 	}},
 	{Name: "ackjob", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 3}},
 	{Name: "deljob", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 20}, Usage: []string{
@@ -144,8 +144,8 @@ var Commands = []Command{
 		"ACL LOG [count | RESET]",
 	}},
 
-	{Name: "waitjob", Arity: 3, Flags: ReadOnly | NamesJobs, ACL: ACL{Category: "inspect"}, Usage: []string{
-		"WAITJOB id ms-timeout",
+	{Name: "waitjob", Arity: 3, Flags: ReadOnly | TakesResult | NamesJobs, ACL: ACL{Category: "inspect"}, Usage: []string{
+		"WAITJOB id ms-timeout [WITHRESULT]",
 	}},
 	{Name: "schedule", Arity: -6, Flags: Write | DenyOOM, ACL: ACL{Category: "admin"}, Usage: []string{
 		"SCHEDULE name when queue body ms-timeout [option of ADDJOB]... [CATCHUP]",

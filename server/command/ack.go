@@ -6,15 +6,32 @@ import (
 )
 
 // ACKJOB id[:token] [id[:token] ...]
-func ackJob(s *session.Session, args [][]byte) { s.Ack(args) }
+// ACKJOB id[:token] RESULT text
+func ackJob(s *session.Session, args [][]byte) {
+	at := 1
+	for at < len(args) && !session.Is(args[at], "RESULT") {
+		at++
+	}
+	switch {
+	case at >= len(args):
+		s.Ack(args)
+	case at != 2 || len(args) != 4:
+		s.Reply.Error("ERR RESULT belongs to one job, and takes one text: ACKJOB id RESULT text")
+	case len(args[3]) > node.MaxResult:
+		s.Errorf("ERR a result of %d bytes exceeds the limit of %d, so the job was not acknowledged; store it elsewhere, and send its location",
+			len(args[3]), node.MaxResult)
+	default:
+		s.AckWithResult(args[:2], args[3])
+	}
+}
 
 // FASTACK id [id ...]
 func fastAck(s *session.Session, args [][]byte) { s.FastAck(args) }
 
-// WAITJOB id ms-timeout
+// WAITJOB id ms-timeout [WITHRESULT]
 func waitJob(s *session.Session, args [][]byte) {
 	id, ok, err := node.ParseID(args[1])
-	timeout := int64(0)
+	timeout, withResult := int64(0), len(args) > 3
 	if err == nil {
 		timeout, err = session.ParseTimeout(args[2])
 	}
@@ -22,8 +39,8 @@ func waitJob(s *session.Session, args [][]byte) {
 	case err != nil:
 		s.Fail(err)
 	case !ok: // no node can have made this id
-		s.Reply.BulkString("gone")
+		s.ReplyOutcome("gone", nil, withResult)
 	default:
-		s.WaitJob(&id, timeout)
+		s.WaitJob(&id, timeout, withResult)
 	}
 }

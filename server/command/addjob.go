@@ -11,7 +11,7 @@ import (
 )
 
 // ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n]
-// [BACKOFF base max] [UNIQUE key] [FOR s] [ASYNC]
+// [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]
 func addJob(s *session.Session, args [][]byte) {
 	req, err := parseAddJob(args, s.Config.Get(), s.Node.DefaultCopies())
 	if err != nil {
@@ -89,6 +89,9 @@ func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs,
 		case session.Is(word, "FOR"):
 			n, err = option(args[i], 1, maxSeconds, "ERR FOR must be a number of seconds > 0", "FOR")
 			spec.For = uint32(n)
+		case session.Is(word, "KEEP"):
+			n, err = option(args[i], 0, maxSeconds, "ERR KEEP must be a number of seconds; 0 does not keep the job", "KEEP")
+			attributes.Keep = uint32(n)
 		case session.Is(word, "BACKOFF"):
 			if i++; i == len(args) {
 				return req, addJobUsageError(args, i-2)

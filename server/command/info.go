@@ -148,6 +148,7 @@ func infoMemory(s *session.Session, p func(string, any)) {
 // infoUsedMemory shows the parts of used_memory.
 func infoUsedMemory(used node.MemoryParts, p func(string, any)) {
 	p("used_memory_jobs", used.Jobs)
+	p("used_memory_finished", used.Finished)
 	p("used_memory_queues", used.Queues)
 	p("used_memory_keys", used.Keys)
 	p("used_memory_schedules", used.Schedules)

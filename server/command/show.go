@@ -5,29 +5,42 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// The number of elements in the replies to SHOW and SHOW FULL.
-const (
-	showPlain = 30
-	showAll   = showPlain + 16 // and two for a key
-)
+// showPlain is the number of elements in the reply to SHOW.
+const showPlain = 30
+
+// field is a name with its value in a reply: an int64, a string, bytes, or nil.
+type field struct {
+	name  string
+	value any
+}
 
 // showFull writes all fields of a job, including its attributes.
 func showFull(s *session.Session, j *node.Job) {
 	defer showWorker(s, j, len(s.Reply.B))
-	elements := showAll
-	if j.Key != "" {
-		elements += 2
+	fields := fullFields(j)
+	showJob(s, j, true, showPlain+2*len(fields))
+	for _, f := range fields {
+		s.Reply.BulkString(f.name)
+		switch v := f.value.(type) {
+		case int64:
+			s.Reply.Int(v)
+		case string:
+			s.Reply.BulkString(v)
+		case []byte:
+			s.Reply.Bulk(v)
+		default:
+			s.Reply.Null()
+		}
 	}
-	showJob(s, j, true, elements)
+}
+
+// fullFields returns the fields that FULL adds. Those after the reason exist only if they apply.
+func fullFields(j *node.Job) []field {
 	a := node.Attributes{Priority: node.DefaultPriority}
 	if j.Attributes != nil {
 		a = *j.Attributes
 	}
-	r := &s.Reply
-	for _, f := range [...]struct {
-		name  string
-		value int64
-	}{
+	fields := []field{
 		{"priority", int64(a.Priority)},
 		{"max-tries", int64(a.MaxTries)},
 		{"tries", int64(a.Tries)},
@@ -35,20 +48,29 @@ func showFull(s *session.Session, j *node.Job) {
 		{"backoff-max", int64(a.BackoffMax)},
 		{"backing-off", int64(bit(a.BackingOff))},
 		{"generation", int64(a.Generation)},
-	} {
-		r.BulkString(f.name)
-		r.Int(f.value)
-	}
-	r.BulkString("reason")
-	if len(a.Reason) == 0 {
-		r.Null()
-	} else {
-		r.Bulk(a.Reason)
+		{"reason", bytesIf(len(a.Reason) > 0, a.Reason)},
 	}
 	if j.Key != "" {
-		r.BulkString("unique")
-		r.BulkString(j.Key)
+		fields = append(fields, field{"unique", j.Key})
 	}
+	if a.Keep != 0 {
+		fields = append(fields, field{"keep", int64(a.Keep)})
+	}
+	if a.DiedAt != 0 {
+		fields = append(fields, field{"died-at", a.DiedAt})
+	}
+	if e := j.End; e != nil {
+		fields = append(fields, field{"outcome", e.Fate.String()}, field{"ended-at", e.At}, field{"result", bytesIf(e.Result != nil, e.Result)})
+	}
+	return fields
+}
+
+// bytesIf returns the value of a field that may be null.
+func bytesIf(present bool, b []byte) any {
+	if !present {
+		return nil
+	}
+	return b
 }
 
 // showJob writes the fields of a job in the same order as Disque. elements is the length of the array; the caller may

@@ -24,8 +24,9 @@ type shard struct {
 	frame      []byte        // buffer for messages, reused; under mu
 	nextTimer  atomic.Int64  // when the next timer of the shard ends, or never
 	used       atomic.Int64  // bytes of its jobs and queues
-	nextExpiry atomic.Int64  // when the next list expires; 0: none does
-	hasLists   atomic.Bool   // see store.Shard.HasLists
+	finished   finishedUse
+	nextExpiry atomic.Int64 // when the next list expires; 0: none does
+	hasLists   atomic.Bool  // see store.Shard.HasLists
 	hasStrays  atomic.Bool
 	changedAt  int64    // when the last change began; under mu
 	usedAtMost int64    // its part of Node.usedAtMost; under mu
@@ -184,6 +185,9 @@ func (n *Node) carryOut(out *outcome) {
 	}
 	if out.rare != nil {
 		n.settleRare(out.rare)
+	}
+	if n.finishedBytes.Load() != 0 {
+		n.evictFinished()
 	}
 }
 

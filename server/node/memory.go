@@ -28,7 +28,7 @@ const usedStep = 64 << 10
 // noteUsed is called after a change of a shard, under its lock.
 func (n *Node) noteUsed(sh *shard) {
 	used := sh.store.Used()
-	if used == sh.used.Load() {
+	if used == sh.used.Load() && sh.store.FinishedBytes() == sh.finished.bytes.Load() {
 		return
 	}
 	if used > sh.usedAtMost || used < sh.usedAtMost-2*usedStep {
@@ -36,10 +36,13 @@ func (n *Node) noteUsed(sh *shard) {
 		sh.usedAtMost = used + usedStep
 	}
 	sh.used.Store(used)
+	n.noteFinished(sh)
 }
 
-// memory returns the used memory and its limit in bytes. The limit is 0 if there is none.
-func (n *Node) memory() (used, limit int64) { return n.Used(), n.maxMemory.Load() }
+// memory returns the used memory, without finished jobs, and its limit in bytes. The limit is 0 if there is none.
+func (n *Node) memory() (used, limit int64) {
+	return n.Used() - n.finishedBytes.Load(), n.maxMemory.Load()
+}
 
 // SetMaxMemory sets the limit for Used in bytes. 0 means no limit.
 func (n *Node) SetMaxMemory(bytes int64) {
@@ -69,7 +72,7 @@ func (n *Node) pressure() store.Pressure {
 	switch level := n.MemoryLevel(); {
 	case level == 0:
 		return store.MemoryEnough
-	case level == 2 && n.Used() > n.maxMemory.Load():
+	case level == 2 && n.Used()-n.finishedBytes.Load() > n.maxMemory.Load():
 		return store.MemoryExceeded
 	}
 	return store.MemoryShort

@@ -99,6 +99,6 @@ func (r *handoverReserve) release(finished func(*store.ID) bool) {
 // hasFinished reports whether the node does not have the body of a job any more.
 func (n *Node) hasFinished(id *store.ID) bool {
 	finished := true
-	n.Get(id, func(j *store.Job) { finished = j.State == store.Acked })
+	n.Get(id, func(j *store.Job) { finished = j.State == store.Acked || j.State == store.Finished })
 	return finished
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// Nodes pass on the keys that FOR keeps after their jobs, so that restarts without a log do not free them. Package store
-// decides who keeps a key (protocol_kept_keys.go); this file says when keys are sent, and how fast.
+// Nodes pass on the keys that FOR keeps after their jobs, so that restarts without a log do not free them, and the jobs
+// that KEEP keeps. Package store decides who keeps them (protocol_kept_keys.go, protocol_finished.go); this file says when they
+// are sent, and how fast.
 
 const (
 	keyBatch      = 256 // keys that are visited before the shard's lock is released for a moment
@@ -27,7 +28,8 @@ type keyRefill struct {
 
 	// The upkeep owns the rest.
 	askedAt int64
-	round   store.KeyRound // none is under way if Empty is empty
+	round   store.KeyRound // none is under way if Nodes is empty
+	members store.Set      // the peers that were not lost when the last round began, or have come since
 	shard   int
 }
 
@@ -43,7 +45,8 @@ func (r *keyRefill) noteReceived(from uint16) {
 	r.received = r.received.With(from)
 }
 
-// refillKeys asks the peers for keys if this node has started empty, and sends keys to peers that have.
+// refillKeys asks the peers for keys if this node has started empty, and sends keys to peers that have, or when a peer
+// is lost.
 func (n *Node) refillKeys() {
 	r, v, now := &n.peers.catchUp.keys, n.peers.view.Load(), n.clock.Now()
 	if v.Ending {
@@ -58,10 +61,13 @@ func (n *Node) refillKeys() {
 		to := n.knowing(missing, wire.KindKey)
 		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskForKeys(to, fx) })
 	}
-	if r.round.Empty.Empty() && !wanted.Empty() {
+	members := v.Known.Minus(v.Lost)
+	r.members = r.members.Or(members)
+	if someLost := !r.members.In(members); r.round.Nodes.Empty() && (someLost || !wanted.Empty()) {
+		r.members = members
 		r.round = store.KeyRound{Nodes: n.keyKeepers(v.Linked).With(store.Self), Empty: n.knowing(wanted, wire.KindKey)}
 	}
-	if !r.round.Empty.Empty() && n.sendRefill() {
+	if !r.round.Nodes.Empty() && n.sendRefill() {
 		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty, fx) })
 		r.round, r.shard = store.KeyRound{}, 0
 	}

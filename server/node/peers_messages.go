@@ -134,6 +134,8 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.applyMessage(sh, from, e)
 	case *wire.KeptKey:
 		n.receiveKey(sh, m)
+	case *wire.Finished:
+		n.receiveFinished(sh, m)
 	case *wire.NeedKeys:
 		n.peers.catchUp.keys.noteWanted(from)
 	case *wire.SentKeys:
@@ -204,6 +206,10 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 		need.bytes += reasonSize(m.Attributes)
 	case *wire.Leased:
 		need.bytes += reasonSize(m.Attributes)
+	case *wire.SetAck:
+		need.bytes += resultSize(m.End)
+	case *wire.OrphanAck:
+		need.bytes += resultSize(m.End)
 	case *wire.Update:
 		need.bytes += reasonSize(m.Attributes)
 	case *wire.GotUpdate:
@@ -215,6 +221,13 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 // forCopy returns the reservation for a job that a peer sends.
 func forCopy(c *wire.Copy) reservation {
 	return reservation{store.CopySize(c) + aof.RecordOverhead + changeSize + len(c.Job.Queue), aof.Ordinary}
+}
+
+func resultSize(end *store.End) int {
+	if end == nil {
+		return 0
+	}
+	return len(end.Result)
 }
 
 func reasonSize(a *store.Attributes) int {

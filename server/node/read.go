@@ -4,12 +4,12 @@ import "github.com/disqo/disqo/store"
 
 // The methods in this file change nothing.
 
-// Get calls look with a job, under its shard's lock. The job's memory is valid only during the call. ok is false if the
+// Get calls look with a job, which may be a finished one, under its shard's lock. The job's memory is valid only during the call. ok is false if the
 // job is unknown.
 func (n *Node) Get(id *store.ID, look func(*store.Job)) (ok bool) {
 	n.byHash(id.Hash()).read(func(s *store.Shard) {
 		var j *store.Job
-		if j, ok = s.Get(id); ok {
+		if j, ok = s.Show(id); ok {
 			look(j)
 		}
 	})

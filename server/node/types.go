@@ -61,6 +61,7 @@ const (
 	Dead      = store.Dead
 	Delayed   = store.Delayed
 	AllStates = store.AllStates
+	Finished  = store.Finished
 )
 
 // How jobs end.
@@ -98,6 +99,7 @@ const (
 const (
 	DefaultPriority = store.DefaultPriority
 	MaxReason       = store.MaxReason
+	MaxResult       = store.MaxResult
 	MaxKey          = store.MaxKey
 )
 

@@ -9,7 +9,7 @@ import (
 
 // hasUpkeep reports whether the node has queues or peers, searches for peers, or is short of memory.
 func (n *Node) hasUpkeep() bool {
-	return n.queues.taken.Load() > 0 || n.Size() > 1 || n.MemoryLevel() > 0 || !n.Unled() || n.HasLists()
+	return n.queues.taken.Load() > 0 || n.Size() > 1 || n.isCrowded() || !n.Unled() || n.HasLists()
 }
 
 const (

@@ -53,6 +53,8 @@ type Subscriber struct {
 	// Rights returns the present rights of the client, for PublishTo. It is called from any goroutine, and must not block.
 	// Set it before the first subscription.
 	Rights func() Rights
+	// Attach gets the attachment of a message for a channel before the message, if it is set. It must not block.
+	Attach func(attachment []byte)
 
 	push   func(frame []byte)
 	proto  int
@@ -219,13 +221,26 @@ func (h *Hub) Publish(channel, message []byte) (receivers int) {
 
 // PublishTo is Publish for some of the subscribers. With a nil Audience, all get the message.
 func (h *Hub) PublishTo(channel, message []byte, to Audience) (receivers int) {
+	return h.PublishWith(channel, message, nil, to)
+}
+
+// PublishWith is PublishTo with an attachment, which must not change any more. Only subscribers with Attach get it.
+func (h *Hub) PublishWith(channel, message, attachment []byte, to Audience) (receivers int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.clients == 0 {
 		return 0
 	}
 	name := string(channel)
-	receivers = send(to.among(Channel, h.subscribers[Channel][name]), "message", name, message)
+	clients := to.among(Channel, h.subscribers[Channel][name])
+	if attachment != nil {
+		for s := range clients {
+			if s.Attach != nil {
+				s.Attach(attachment)
+			}
+		}
+	}
+	receivers = send(clients, "message", name, message)
 	for pattern, m := range h.matchers {
 		if glob.Match(m.simplified, name) {
 			receivers += send(to.among(Pattern, m.clients), "pmessage", pattern, channel, message)

@@ -100,13 +100,14 @@ func (c *Command) validArgCount(args [][]byte) bool {
 	}
 	full := c.Flags&catalog.TakesFull != 0 && Is(args[n-1], "FULL")
 	cluster := c.Flags&catalog.TakesCluster != 0 && Is(args[n-1], "CLUSTER")
-	return full || cluster
+	result := c.Flags&catalog.TakesResult != 0 && Is(args[n-1], "WITHRESULT")
+	return full || cluster || result
 }
 
 // argCountError returns the error for a wrong number of arguments.
 func (c *Command) argCountError(args [][]byte) string {
 	text := Fault("ERR wrong number of arguments for '" + c.Name + "' command")
-	if c.Flags&(catalog.TakesFull|catalog.TakesCluster) != 0 && len(args) == c.Arity+1 {
+	if c.Flags&(catalog.TakesFull|catalog.TakesCluster|catalog.TakesResult) != 0 && len(args) == c.Arity+1 {
 		text = UsageError(text, strings.ToUpper(c.Name), args, c.Arity)
 	}
 	return string(text)

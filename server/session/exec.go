@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"time"
@@ -232,6 +233,22 @@ type ackFunc func(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done i
 
 // Ack is EachDelivery for ACKJOB.
 func (s *Session) Ack(args [][]byte) { s.ack(args, true, (*node.Node).AckAll) }
+
+// AckWithResult is Ack for one job, with a result.
+func (s *Session) AckWithResult(args [][]byte, result []byte) {
+	if !s.User().Every() { // the job may be acknowledged after the reply
+		result = bytes.Clone(result)
+	}
+	s.ack(args, true, func(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
+		if len(jobs) > 0 {
+			var ok bool
+			if ok, err = n.AckWithResult(&jobs[0], result, pos); ok {
+				done++
+			}
+		}
+		return done, err
+	})
+}
 
 // FastAck is Each for FASTACK.
 func (s *Session) FastAck(args [][]byte) { s.ack(args, false, fastAckAll) }

@@ -77,20 +77,9 @@ func (s *Session) subscribe(sub *pubsub.Subscriber, kind pubsub.Kind, name []byt
 		s.PubSub.Unsubscribe(sub, kind, string(name))
 		return errTooManyWatches
 	case outcome != node.Lives:
-		s.sendEnd(sub, &id, outcome)
+		s.PubSub.Tell(sub, broker.JobChannel(&id), s.outcomeText(&id, outcome))
 	}
 	return nil
-}
-
-// sendEnd sends a subscriber the outcome of a job.
-func (s *Session) sendEnd(sub *pubsub.Subscriber, id *node.ID, outcome node.Outcome) {
-	reason := ""
-	s.Node.Get(id, func(j *node.Job) {
-		if j.Attributes != nil {
-			reason = string(j.Attributes.Reason)
-		}
-	})
-	s.PubSub.Tell(sub, broker.JobChannel(id), broker.OutcomeText(outcome, reason))
 }
 
 // Unsubscribe ends the subscriptions to channels or patterns, or to all of them if there are no names. There is one

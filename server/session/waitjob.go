@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"strings"
 	"sync/atomic"
 
 	"github.com/disqo/disqo/server/acl"
@@ -15,16 +16,18 @@ const errTooManyWatches Fault = "ERR clients wait for too many jobs; try again l
 
 // jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {
-	sub     *pubsub.Subscriber
-	user    *acl.User              // as it was when the wait began
-	until   int64                  // when it times out, in milliseconds; 0: never
-	outcome atomic.Pointer[string] // nil until the job ends
+	sub        *pubsub.Subscriber
+	user       *acl.User // as it was when the wait began
+	until      int64     // when it times out, in milliseconds; 0: never
+	withResult bool
+	result     []byte                 // it is set before outcome
+	outcome    atomic.Pointer[string] // nil until the job ends
 }
 
 // WaitJob replies how a job ended. If it has not ended, it waits for that at most timeout milliseconds, 0: without a
-// limit. After that, the reply is null.
-func (s *Session) WaitJob(id *node.ID, timeout int64) {
-	w := &jobWait{user: s.User()}
+// limit. After that, the reply is null. withResult makes it an array, see ReplyOutcome.
+func (s *Session) WaitJob(id *node.ID, timeout int64, withResult bool) {
+	w := &jobWait{user: s.User(), withResult: withResult}
 	if timeout > 0 {
 		w.until = s.Node.Now() + timeout
 	}
@@ -37,6 +40,11 @@ func (s *Session) WaitJob(id *node.ID, timeout int64) {
 		w.outcome.CompareAndSwap(nil, &message)
 		s.wake()
 	})
+	w.sub.Attach = func(result []byte) {
+		if w.outcome.Load() == nil {
+			w.result = result
+		}
+	}
 	w.sub.Rights = func() pubsub.Rights { return w.user }
 	if err := s.PubSub.Subscribe(w.sub, pubsub.Channel, broker.JobChannel(id)); err != nil {
 		s.Fail(err)
@@ -48,9 +56,13 @@ func (s *Session) WaitJob(id *node.ID, timeout int64) {
 		s.Fail(errTooManyWatches)
 	case outcome != node.Lives:
 		s.Logged.Add(s.Node.Logged())
-		s.Reply.BulkString(outcomeWord(broker.OutcomeText(outcome, "")))
+		var result []byte
+		if outcome == node.Done && withResult {
+			result = s.Node.Result(id)
+		}
+		s.ReplyOutcome(s.outcomeText(id, outcome), result, withResult)
 	case s.InExec:
-		s.Reply.Null()
+		s.replyNoOutcome(withResult)
 	default:
 		s.jobWait = w
 		return
@@ -69,10 +81,42 @@ func messageOf(frame []byte) string {
 	return string(text)
 }
 
-// outcomeWord returns the first word of a message about the end of a job.
-func outcomeWord(message string) string {
-	word, _, _ := bytes.Cut([]byte(message), []byte(" "))
-	return string(word)
+// ReplyOutcome replies with the first word of a message about the end of a job. withResult adds the job's result, or the
+// reason of a dead job, or null.
+func (s *Session) ReplyOutcome(message string, result []byte, withResult bool) {
+	word, reason, hasReason := strings.Cut(message, " ")
+	if withResult {
+		s.Reply.Array(2)
+	}
+	s.Reply.BulkString(word)
+	switch {
+	case !withResult:
+	case hasReason:
+		s.Reply.BulkString(reason)
+	case result != nil:
+		s.Reply.Bulk(result)
+	default:
+		s.Reply.Null()
+	}
+}
+
+func (s *Session) replyNoOutcome(withResult bool) {
+	if withResult {
+		s.Reply.NullArray()
+	} else {
+		s.Reply.Null()
+	}
+}
+
+// outcomeText returns the message about the end of a job that this node knows.
+func (s *Session) outcomeText(id *node.ID, outcome node.Outcome) string {
+	reason := ""
+	s.Node.Get(id, func(j *node.Job) {
+		if j.Attributes != nil {
+			reason = string(j.Attributes.Reason)
+		}
+	})
+	return broker.OutcomeText(outcome, reason)
 }
 
 // settleJobWait replies to the waiting WAITJOB if its job has ended, or if its time is over.
@@ -83,9 +127,9 @@ func (s *Session) settleJobWait() bool {
 		s.Fail(ErrRightsLost)
 	case outcome != nil:
 		s.Logged.Add(s.Node.Logged())
-		s.Reply.BulkString(outcomeWord(*outcome))
+		s.ReplyOutcome(*outcome, w.result, w.withResult)
 	case w.until != 0 && s.Node.Now() >= w.until, s.stopped:
-		s.Reply.Null()
+		s.replyNoOutcome(w.withResult)
 	default:
 		return false
 	}

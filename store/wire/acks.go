@@ -18,10 +18,11 @@ type SetAck struct {
 	Holders nodeset.Set // not empty
 	Deleted bool        // the job was deleted or moved, not done
 	FreeKey bool        // its key is free at once, whatever FOR says
+	End     *End        // nil: the job has neither KEEP nor a result, or the sender does not know
 }
 
 func (m *SetAck) pack() packet {
-	return packet{kind: KindSetAck, id: m.ID, holders: m.Holders, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
+	return packet{kind: KindSetAck, id: m.ID, holders: m.Holders, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
 }
 
 // OrphanAck passes on the acknowledgement of a job that the sender does not know. The answer is GotAck.
@@ -30,10 +31,11 @@ type OrphanAck struct {
 	Token   int64 // of the delivery that is acknowledged; 0: whichever is the latest
 	Deleted bool
 	Keep    bool // the sender is stopping: a receiver that does not know the job keeps the acknowledgement
+	End     *End // as in SetAck
 }
 
 func (m *OrphanAck) pack() packet {
-	return packet{kind: KindSetAck, id: m.ID, stamp: m.Token, flags: bit(m.Deleted, endDeleted) | bit(m.Keep, endKeep)}
+	return packet{kind: KindSetAck, id: m.ID, stamp: m.Token, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.Keep, endKeep)}
 }
 
 // GotAck confirms that the sender has the acknowledgement in its log, or does not know the job.
@@ -82,12 +84,16 @@ type Ended struct {
 	Outcome Outcome
 	Queue   []byte // empty if the sender does not know the job
 	Reason  []byte // of a dead job
+	Result  []byte // of a job that is done; nil: there is none
 }
 
 func (m *Ended) pack() packet {
 	p := packet{kind: KindEnded, id: m.ID, amount: uint32(m.Outcome), name: m.Queue}
 	if len(m.Reason) > 0 {
 		p.attributes = &Attributes{Reason: m.Reason}
+	}
+	if m.Result != nil {
+		p.end = &End{Result: m.Result}
 	}
 	return p
 }
@@ -96,6 +102,9 @@ func (p *packet) ended() *Ended {
 	m := &Ended{ID: p.id, Outcome: Outcome(p.amount), Queue: p.name}
 	if p.attributes != nil && len(p.attributes.Reason) > 0 {
 		m.Reason = p.attributes.Reason
+	}
+	if p.end != nil {
+		m.Result = p.end.Result
 	}
 	return m
 }

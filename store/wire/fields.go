@@ -41,7 +41,7 @@ func CutSet(src []byte, index nodeset.Index) (s nodeset.Set, rest []byte, err er
 	return nodeset.Of(numbers...), src, nil
 }
 
-// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, and a history of death. Records,
+// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, KEEP, and a history of death. Records,
 // messages and views have them in this form.
 type Attributes struct {
 	Priority                 uint32 // lower is more urgent
@@ -53,6 +53,10 @@ type Attributes struct {
 	BackingOff               bool   // the job waits after a failed delivery
 	Reason                   []byte // what the consumer said about the last failure
 	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
+
+	// The extension.
+	Keep   uint32 // seconds for which the job is kept after it has ended
+	DiedAt int64  // of a dead job: milliseconds since the epoch; 0: not known
 }
 
 // MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
@@ -118,6 +122,29 @@ func CutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
 	return a, src[n:], a.validate()
 }
 
+// ExtensionSize is the size of the attributes that version 0.2 does not know: keep 4 | died at 8. Messages and records have
+// them in places that it ignores.
+const ExtensionSize = 4 + 8
+
+// Extended reports whether the attributes need their extension.
+func (a *Attributes) Extended() bool { return a.Keep != 0 || a.DiedAt != 0 }
+
+// AppendExtension appends the extension of attributes.
+func AppendExtension(dst []byte, a *Attributes) []byte {
+	return le.AppendUint64(le.AppendUint32(dst, a.Keep), uint64(a.DiedAt))
+}
+
+// ReadExtension reads the extension from the front of src, if that is long enough to have one.
+func (a *Attributes) ReadExtension(src []byte) error {
+	if len(src) < ExtensionSize {
+		return nil
+	}
+	if a.Keep, a.DiedAt = le.Uint32(src), int64(le.Uint64(src[4:])); !ValidTime(a.DiedAt) {
+		return Corrupt("a job that died at %d", a.DiedAt)
+	}
+	return nil
+}
+
 // validate refuses what no node writes.
 func (a *Attributes) validate() error {
 	if (a.BackoffFirst == 0) != (a.BackoffMax == 0) || a.BackoffMax < a.BackoffFirst {
@@ -132,5 +159,5 @@ const DefaultPriority = 1024
 // Plain reports whether these are the attributes of a job without any.
 func (a *Attributes) Plain() bool {
 	return a.Priority == DefaultPriority && a.BackoffFirst|a.BackoffMax|a.Generation == 0 &&
-		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason) == 0
+		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason) == 0 && !a.Extended()
 }

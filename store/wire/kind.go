@@ -49,6 +49,7 @@ const (
 	KindGiveBack
 	KindSubscribers // package server/node encodes it
 	KindAsk         // package server/node encodes it
+	KindFinished
 	endOfKinds
 )
 
@@ -104,6 +105,7 @@ var kinds = [endOfKinds]struct {
 	KindGiveBack:    {"GIVEBACK", partTime},
 	KindSubscribers: {"SUBSCRIBERS", 0},
 	KindAsk:         {"ASK", 0},
+	KindFinished:    {"FINISHED", partCounts | partHolders | partName | partJob | partAttributes},
 }
 
 // Known reports whether this version knows the kind.

@@ -44,7 +44,7 @@ func (p *packet) aboutJob() bool {
 
 // carriesToken reports whether the packet may have the latest token of its job. An acknowledged job has none.
 func (p *packet) carriesToken() bool {
-	return p.aboutJob() && p.kind != KindSetAck && p.id != jobid.ID{}
+	return p.aboutJob() && p.kind != KindSetAck && p.kind != KindFinished && p.id != jobid.ID{}
 }
 
 // Sender has what the encoding needs to know from the node that sends a message.
@@ -133,9 +133,9 @@ func (p *packet) unpack() Message {
 		return &Renewed{ID: p.id, Request: p.number, Retry: p.amount, NoJob: p.has(renewedNoJob), TooLate: p.has(renewedTooLate)}
 	case KindSetAck:
 		if p.holders.Empty() {
-			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep)}
+			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep), End: p.end}
 		}
-		return &SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)}
+		return &SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), End: p.end}
 	case KindGotAck:
 		return &GotAck{ID: p.id, Known: p.has(gotAckKnown)}
 	case KindDelJob:
@@ -167,6 +167,8 @@ func (p *packet) unpack() Message {
 		return p.key()
 	case KindList:
 		return &List{Queue: p.name, Tail: p.flags & jobTail, Expires: p.time, Sent: p.amount, Stamp: p.stamp, Element: p.otherID}
+	case KindFinished:
+		return p.finished()
 	case KindGiveBack:
 		return &GiveBack{ID: p.id, Lease: p.time, Turn: p.serial}
 	}

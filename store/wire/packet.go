@@ -19,11 +19,12 @@ import (
 //	name         amount 4 | length 2 | name
 //	job          created 8 | TTL left 8 | delay left 8 | delay 4 | retry 4 | repl 2 | queue length 2 | body length 4 | queue | body
 //	attributes   see AppendAttributes
-//	other id     id 24, and in CLAIMED a third one
+//	other id     id 24, and in CLAIMED a third one; after attributes, their extension (AppendExtension) and zeros
 //	             stamp 8, if it is not 0 or a text follows
 //	             text left 8 | a set of nodes that is ignored | length 2 | text, if there is one
+//	             an End, if there is one
 //
-// Bytes after the text are ignored, so later versions may add some. Each message type says what its fields mean.
+// Further bytes after the text are ignored, so later versions may add some. Each message type says what its fields mean.
 type packet struct {
 	kind             Kind
 	parts            byte // besides those that the kind must have
@@ -41,6 +42,7 @@ type packet struct {
 	otherID, thirdID jobid.ID
 	stamp, textLeft  int64
 	text             string
+	end              *End
 }
 
 const (
@@ -68,6 +70,13 @@ func (p *packet) has(flag uint8) bool { return p.flags&flag != 0 }
 
 func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	parts := p.parts | kinds[p.kind].parts | bit(p.attributes != nil, partAttributes)
+	if p.attributes != nil && p.attributes.Extended() {
+		parts |= partOtherID
+		AppendExtension(p.otherID[:0], p.attributes)
+	}
+	if p.end != nil {
+		p.text = endText
+	}
 	dst = append(append(dst, parts, p.flags, p.serial), p.id[:]...)
 	if parts&partTime != 0 {
 		node := nodes.ID(p.node)
@@ -103,6 +112,9 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	if p.text != "" {
 		dst = AppendSet(le.AppendUint64(dst, uint64(p.textLeft)), nodeset.Set{}, nodes)
 		dst = append(le.AppendUint16(dst, uint16(len(p.text))), p.text...)
+	}
+	if p.end != nil {
+		dst = p.end.append(dst)
 	}
 	return dst
 }
@@ -148,13 +160,18 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 		p.attributes = r.attributes()
 	}
 	if parts&partOtherID != 0 {
-		p.otherID = r.id()
+		if p.otherID = r.id(); p.attributes != nil {
+			r.fail(p.attributes.ReadExtension(p.otherID[:]))
+		}
 	}
 	if p.kind == KindClaimed {
 		p.thirdID = r.id()
 	}
 	if len(r.rest) >= 8 {
 		p.readTail(&r, nodes)
+	}
+	if p.kind == KindFinished && p.end == nil {
+		r.fail(errNoEnd)
 	}
 	if p.needsKey() && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name)) {
 		r.fail(errors.New("it has no key, or a job of another queue"))
@@ -169,6 +186,9 @@ func (p *packet) readTail(r *reader, nodes nodeset.Index) {
 	p.textLeft, _ = r.time(), r.set(nodes)
 	if p.text = string(r.bytes(uint32(r.uint16()))); p.text == "" {
 		r.fail(errors.New("its key is empty"))
+	}
+	if p.mayEnd() && len(r.rest) > 0 {
+		p.end = r.end()
 	}
 }
 

@@ -72,6 +72,10 @@ func examples() []Message {
 		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
 		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Expiring: true}, Holders: holders, ForLeader: true}},
 		&List{Queue: queue, Tail: 1, Expires: 41, Sent: 42, Stamp: 43, Element: other}, &GiveBack{ID: id, Lease: 44, Turn: 5},
+		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Keep: 45, DiedAt: 46, Reason: []byte("why")}, Key: "key"}},
+		&SetAck{ID: id, Holders: holders, End: &End{Fate: Deleted, At: 47, Left: 48}},
+		&OrphanAck{ID: id, Token: 28, End: &End{At: 47, Result: []byte{}}}, &Ended{ID: id, Outcome: Done, Result: []byte("result")},
+		&Finished{ID: id, Job: job, Counts: counts, Attributes: attributes, Key: "key", Holders: holders, End: End{At: 47, Left: 48, Result: []byte("result")}},
 	}
 }
 
@@ -84,7 +88,7 @@ func TestMessagesArriveAsSent(t *testing.T) {
 			got, err := Decode(kind, data, node{})
 			require.NoError(t, err)
 			want := Wrap(m)
-			if want.ID != (jobid.ID{}) && kind != KindSetAck {
+			if want.ID != (jobid.ID{}) && kind != KindSetAck && kind != KindFinished {
 				want.Token = token
 			}
 			require.Equal(t, want, got)
@@ -116,7 +120,7 @@ func TestShortMessages(t *testing.T) {
 	t.Parallel()
 	for _, m := range examples() {
 		p := m.pack()
-		p.stamp, p.text = 0, ""
+		p.stamp, p.text, p.end = 0, "", nil
 		data := p.append(nil, node{})
 		for n := range data {
 			e, err := Decode(p.kind, data[:n], node{})

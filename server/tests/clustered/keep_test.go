@@ -1,0 +1,90 @@
+package clustered
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// doneWith encodes the reply of WAITJOB WITHRESULT.
+func doneWith(result string) string { return string(servertest.Command("done", result)) }
+
+// A result reaches all holders and a client that waits, from whichever node has got the acknowledgement.
+func TestResultFromAnyNode(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 4)
+	for _, options := range [][]string{{"REPLICATE", "2", "KEEP", "600"}, {"REPLICATE", "1", "RETRY", "0", "KEEP", "600"}} {
+		for at := range s.c {
+			id, result := s.c[0].Job("q", "b", options...), fmt.Sprint("from ", at)
+			holders := s.copies(id)
+			waiting := s.nodes[(at+1)%len(s.c)].Dial(t)
+			waiting.Send("WAITJOB " + id + " 0 WITHRESULT\r\n")
+			s.c[at].Do("ACKJOB", id, "RESULT", result)
+			require.Equal(t, doneWith(result), waiting.Raw())
+			s.waitEmpty()
+			require.GreaterOrEqual(t, s.countStates(id, "finished"), holders)
+			for _, c := range s.c {
+				require.Equal(t, doneWith(result), c.Do("WAITJOB", id, "0", "WITHRESULT"))
+			}
+		}
+	}
+}
+
+// Results outlast kill -9 with a log, and a rolling restart without one.
+func TestResultsOutlastRestarts(t *testing.T) {
+	t.Parallel()
+	for _, keeps := range []string{"yes", "no"} {
+		t.Run("appendonly "+keeps, func(t *testing.T) {
+			t.Parallel()
+			directives := []string{"--appendonly", keeps}
+			list := startProcesses(t, 3, directives...)
+			s := dialAll(t, list)
+			everywhere, alone := s.c[0].Job("q", "b", "REPLICATE", "3", "KEEP", "600"), s.c[0].Job("q", "b", "REPLICATE", "1", "KEEP", "600")
+			waiting := s.c[0].Job("q", "b", "REPLICATE", "3", "KEEP", "600")
+			for _, id := range []string{everywhere, alone} {
+				require.Equal(t, ":1\r\n", s.c[0].Do("ACKJOB", id, "RESULT", id))
+			}
+			for i := range list {
+				s.eventually("all nodes keep the job", func() bool { return s.countStates(everywhere, "finished") == 3 })
+				if keeps == "yes" {
+					list[i].Kill(t)
+				} else {
+					require.Zero(t, list[i].Terminate(t))
+				}
+				require.Equal(t, doneWith(everywhere), s.c[(i+1)%3].Do("WAITJOB", everywhere, "0", "WITHRESULT"))
+				list[i] = restartProcess(t, list[i], directives...)
+				s = dialAll(t, list)
+				servertest.Whole(t, s.c...)
+			}
+			s.c[1].Do("ACKJOB", waiting, "RESULT", waiting)
+			for _, id := range []string{everywhere, alone, waiting} {
+				s.eventually("the job is kept", func() bool { return s.countStates(id, "finished") > 0 })
+				for _, c := range s.c {
+					require.Equal(t, doneWith(id), c.Do("WAITJOB", id, "0", "WITHRESULT"))
+				}
+			}
+		})
+	}
+}
+
+// If a holder of a finished job is lost, another node takes its place.
+func TestFinishedJobsOfALostNodeAreReplaced(t *testing.T) {
+	t.Parallel()
+	list := startProcesses(t, 3, "--replace-lost-after", "1", "--cluster-node-timeout", "1000")
+	s := dialAll(t, list)
+	result := strings.Repeat("r", 100_000)
+	id := s.c[0].Job("q", "b", "REPLICATE", "2", "KEEP", "600")
+	require.Equal(t, ":1\r\n", s.c[0].Do("ACKJOB", id, "RESULT", result))
+	s.waitEmpty()
+	list[0].Kill(t)
+	s.c = slices.Delete(s.c, 0, 1)
+	s.eventually("both nodes keep the job", func() bool { return s.countStates(id, "finished") == 2 })
+	for _, c := range s.c {
+		require.Equal(t, doneWith(result), c.Do("WAITJOB", id, "0", "WITHRESULT"))
+	}
+}

@@ -1,0 +1,96 @@
+package wire
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Fate says why a job has ended. The numbers are part of the protocol and of the log.
+type Fate uint8
+
+// The fates.
+const (
+	Acknowledged Fate = iota
+	Deleted
+	Expired
+	numFates
+)
+
+// String returns the name of a fate for clients.
+func (f Fate) String() string { return [numFates]string{"done", "deleted", "expired"}[f] }
+
+// MaxResult is the maximum length of the result of ACKJOB, in bytes.
+const MaxResult = 1 << 20
+
+// End says how and when a job has ended. Only jobs with KEEP or with a result have one.
+type End struct {
+	Fate   Fate
+	At     int64  // milliseconds since the epoch, by the clock of the node where it ended
+	Left   int64  // milliseconds for which the job is still kept; 0: not known
+	Result []byte // nil: there is none
+}
+
+// Precedes reports whether e counts instead of other, if a job has ended in two ways. All nodes decide alike.
+func (e *End) Precedes(other *End) bool {
+	if e.Fate == other.Fate && (e.Result == nil) != (other.Result == nil) {
+		return e.Result != nil
+	}
+	return cmp.Or(cmp.Compare(e.Fate, other.Fate), cmp.Compare(e.At, other.At), bytes.Compare(e.Result, other.Result)) < 0
+}
+
+// The encoding of an end. Version 0.2 ignores what follows the text of a packet, so a packet with an end has endText:
+//
+//	fate 1 | has a result 1 | at 8 | left 8 | result length 4 | result
+const endText = "-"
+
+func (e *End) append(dst []byte) []byte {
+	dst = le.AppendUint64(le.AppendUint64(append(dst, byte(e.Fate), bit(e.Result != nil, 1)), uint64(e.At)), uint64(e.Left))
+	return append(le.AppendUint32(dst, uint32(len(e.Result))), e.Result...)
+}
+
+func (r *reader) end() *End {
+	e := &End{Fate: Fate(r.uint8())}
+	hasResult := r.uint8() != 0
+	e.At, e.Left, e.Result = r.time(), r.time(), r.bytes(r.uint32())
+	if hasResult && e.Result == nil {
+		e.Result = []byte{}
+	}
+	if e.Fate >= numFates || len(e.Result) > MaxResult {
+		r.fail(fmt.Errorf("the fate %d with a result of %d bytes", e.Fate, len(e.Result)))
+	}
+	return e
+}
+
+// mayEnd reports whether the packet may have an End.
+func (p *packet) mayEnd() bool {
+	return p.kind == KindSetAck || p.kind == KindEnded || p.kind == KindFinished
+}
+
+var errNoEnd = errors.New("it does not say how the job ended")
+
+// Finished asks the receiver to keep a job that has ended. It has no answer. The log has the same encoding.
+type Finished struct {
+	ID         jobid.ID
+	Job        Job // without deadlines
+	Counts     Counts
+	Attributes *Attributes
+	Key        string
+	Holders    nodeset.Set // the nodes that should keep it
+	End        End
+}
+
+func (m *Finished) pack() packet {
+	return packet{
+		kind: KindFinished, id: m.ID, job: &m.Job, counts: m.Counts, attributes: m.Attributes, name: []byte(m.Key), holders: m.Holders,
+		end: &m.End,
+	}
+}
+
+func (p *packet) finished() *Finished {
+	return &Finished{ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: string(p.name), Holders: p.holders, End: *p.end}
+}
