@@ -240,17 +240,13 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 // Delete removes a job from this node, in whatever state, and reports whether it was known. If that ends a job with
 // KEEP, it is a finished one then.
 func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
-	f := s.finished.find(id)
-	if f != nil {
-		s.dropFinished(f, fx)
-		fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0
-	}
+	wasFinished := s.deleteFinished(id, fx)
 	h := s.index.Find(id)
 	if h != 0 && s.others(h).Empty() {
 		s.finishAs(now, h, wire.Deleted, fx)
 	}
 	if s.freeKey(id, fx); h == 0 {
-		return f != nil
+		return wasFinished
 	}
 	if s.others(h).Empty() {
 		s.end(h, Gone, false, fx)
@@ -259,8 +255,12 @@ func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 	return true
 }
 
-// Discard deletes a job at all its holders, as a purge does. It returns false for unknown and acknowledged jobs.
+// Discard deletes a job at all its holders, as a purge does. It returns false for unknown and acknowledged jobs. A
+// finished job is deleted at this node only.
 func (s *Shard) Discard(now int64, id *ID, fx *Effects) bool {
+	if s.deleteFinished(id, fx) {
+		return true
+	}
 	h := s.index.Find(id)
 	if h == 0 || s.slots.get(h).state == Acked {
 		return false

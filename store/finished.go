@@ -147,6 +147,16 @@ func (s *jobTable) dropFinished(f *finishedJob, fx *Effects) {
 	s.forgetFinished(f)
 }
 
+// deleteFinished is dropFinished for a client, whose answer waits for the log. It reports whether there was such a job.
+func (s *jobTable) deleteFinished(id *ID, fx *Effects) bool {
+	f := s.finished.find(id)
+	if f != nil {
+		s.dropFinished(f, fx)
+		fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0
+	}
+	return f != nil
+}
+
 // finish is called before a job ends. If it has KEEP, it is kept as a finished one.
 func (s *jobTable) finish(now int64, h uint32, end *End, fx *Effects) {
 	keep := s.keepOf(h)
@@ -278,8 +288,7 @@ func (s *jobTable) purgeFinished(p *Purging, n int, fx *Effects) (done bool) {
 			return false
 		}
 		if f := s.finished.all[p.finishedPos]; f != nil && f.Job.Queue == p.Queue && f.Job.Created <= p.CreatedUntil {
-			s.dropFinished(f, fx)
-			fx.Journal.Awaited = fx.Journal.Awaited || len(fx.Journal.Ends) > 0
+			s.deleteFinished(&f.ID, fx)
 		}
 	}
 	return true

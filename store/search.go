@@ -73,7 +73,26 @@ func (s *jobTable) SearchSize(f *Filter) (jobs int, bytes int64) {
 	if jobs = s.jobsToVisit(f); jobs > 0 {
 		bytes = s.used - s.usage.Total()
 	}
+	if s.searchesFinished(f) {
+		jobs, bytes = jobs+s.FinishedJobs(), bytes+s.usage.Finished
+	}
 	return jobs, bytes
+}
+
+// searchesFinished reports whether a filter may select a finished job of this shard.
+func (s *jobTable) searchesFinished(f *Filter) bool {
+	return s.finished != nil && f.States.Has(Finished)
+}
+
+// selectedFinished is selected for a finished job, which may be nil.
+func (s *jobTable) selectedFinished(f *Filter, r Sums, job *finishedJob) *Job {
+	if job == nil || !r.has(&job.ID) {
+		return nil
+	}
+	if j := s.finishedView(job); s.selectsInAnyState(f, j) {
+		return j
+	}
+	return nil
 }
 
 // jobsToVisit returns how many jobs of the index a search must look at. It is 0 if the counts show that none is selected, or if the
@@ -141,6 +160,14 @@ func (s *jobTable) FindBetween(now int64, f *Filter, r Sums, yield func(*Job)) {
 			yield(j)
 		}
 	}
+	if !s.searchesFinished(f) {
+		return
+	}
+	for _, h := range s.finished.byID.AppendBetween(handles[:0], r.Low, r.High) {
+		if j := s.selectedFinished(f, r, s.finished.all[h-1]); j != nil {
+			yield(j)
+		}
+	}
 }
 
 // SweepBetween finds the same jobs as FindBetween, but reads all slots in the order of memory, which is much faster for each. It visits up to
@@ -161,8 +188,23 @@ func (s *jobTable) SweepBetween(now int64, f *Filter, r Sums, pos int64, n int, 
 			return pos
 		}
 	}
-	if pos < end {
+	switch {
+	case pos < end:
 		return pos
+	case !s.searchesFinished(f):
+		return -1
+	case pos < finishedPositions:
+		return finishedPositions
+	}
+	return s.sweepFinished(f, r, pos, n, yield)
+}
+
+func (s *jobTable) sweepFinished(f *Filter, r Sums, pos int64, n int, yield func(*Job) bool) int64 {
+	for all := s.finished.all; pos-finishedPositions < int64(len(all)); n-- {
+		j := s.selectedFinished(f, r, all[pos-finishedPositions])
+		if pos++; j != nil && !yield(j) || n <= 1 {
+			return pos
+		}
 	}
 	return -1
 }
@@ -197,7 +239,7 @@ func (s *jobTable) selected(now int64, f *Filter, h uint32) *Job {
 	if state, _ := s.stateInCluster(now, h); !f.States.Has(state) || len(f.Reason) > 0 && s.slots.attributes(h) == nil {
 		return nil
 	}
-	if j := s.jobView(h); s.selectsInAnyState(f, j) {
+	if j := s.jobView(h); s.selectsInAnyState(f, j) && !s.isFinished(h) {
 		return j
 	}
 	return nil

@@ -33,8 +33,11 @@ func (a Sighting) Compare(b Sighting) int {
 
 // ended returns a number that grows with the certainty that a job has ended, whatever other holders say.
 func (a Sighting) ended() int {
-	if a.State == Acked {
+	switch a.State {
+	case Acked:
 		return 1
+	case Finished:
+		return 2
 	}
 	return 0
 }
@@ -46,8 +49,11 @@ func signOf(positive bool) int {
 	return -1
 }
 
-// Sight is Get, and also returns what this node can say about the job.
+// Sight is Show, and also returns what this node can say about the job.
 func (s *jobTable) Sight(now int64, id *ID) (*Job, Sighting, bool) {
+	if f := s.finished.find(id); f != nil {
+		return s.finishedView(f), Sighting{State: Finished, Own: true}, true
+	}
 	j, ok := s.Get(id)
 	if !ok {
 		return nil, Sighting{}, false

@@ -98,10 +98,19 @@ func (c change) run(s *session.Session) (changed int, err error) {
 // askSpeakers sends the change to the speakers of jobs. words has the text of each id. answered says that all speakers have.
 func (c change) askSpeakers(q *session.Inquiry, jobs []located, words [][]byte) (changed int, answered bool, err error) {
 	args := map[string][][]byte{}
+	var finished [][]byte
 	for i := range jobs {
-		if speaker := jobs[i].speaker; speaker != "" {
+		if speaker := jobs[i].speaker; jobs[i].State == node.Finished && c.part == discardPart {
+			finished = append(finished, words[i])
+		} else if speaker != "" {
 			args[speaker] = append(args[speaker], words[i])
 		}
+	}
+	if len(finished) > 0 { // their holders do not tell each other
+		if _, err = q.AskAll(c.part, finished...); err != nil {
+			return 0, false, err
+		}
+		changed = len(finished)
 	}
 	for speaker := range args {
 		args[speaker] = append(args[speaker], c.options...)
@@ -111,7 +120,7 @@ func (c change) askSpeakers(q *session.Inquiry, jobs []located, words [][]byte) 
 		_, n, _, _ := resp.CutHead(a.Reply)
 		changed += max(0, n)
 	}
-	return changed, len(answers) == len(args), err
+	return changed, len(answers) == len(args) && (len(finished) == 0 || q.Complete()), err
 }
 
 // withProgress adds to an error what a command has done before it.
@@ -132,6 +141,8 @@ func withCluster(plain func(*session.Session, [][]byte), part string) func(*sess
 		}
 	}
 }
+
+const discardPart = "discard-jobs"
 
 // discardJobs is the part "discard-jobs id [id ...]". It is DELJOB for all holders.
 func discardJobs(s *session.Session, args [][]byte) { s.Each(args, s.Node.Discard) }

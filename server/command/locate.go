@@ -54,6 +54,9 @@ func sightJobs(s *session.Session, args [][]byte) {
 				return
 			}
 			size := len(j.Queue) + len(j.Body) + len(j.Reason()) + shownExtra
+			if j.End != nil {
+				size += len(j.End.Result)
+			}
 			found, reasons = append(found, sighting{uint32(i), seen, false, fitness, uint32(size)}), append(reasons, slices.Clone(j.Reason()))
 		})
 	}

@@ -33,7 +33,7 @@ func New(renames []config.Rename) (*session.Commands, error) {
 		"debug":        {Run: debug},
 		"dbsize":       {Run: allLists(dbSize), Lists: session.ReadsAllLists},
 		"del":          {Run: del, Lists: session.UsesLists},
-		"deljob":       {Run: withCluster(delJob, "discard-jobs"), StaysHere: true},
+		"deljob":       {Run: withCluster(delJob, discardPart), StaysHere: true},
 		"dequeue":      {Run: dequeue},
 		"discard":      {Run: session.Discard},
 		"echo":         {Run: echo},
@@ -131,17 +131,17 @@ func New(renames []config.Rename) (*session.Commands, error) {
 // the protocol between nodes.
 func parts() map[string]session.Part {
 	return map[string]session.Part{
-		"workers":      {Run: workers, Arity: 1},
-		"find-queues":  {Run: findQueues, Arity: 2},
-		"find-jobs":    {Run: findJobs, Arity: 2},
-		"peek-jobs":    {Run: peekJobs, Arity: 3},
-		"dead-jobs":    {Run: deadJobs, Arity: 4},
-		"sight-jobs":   {Run: sightJobs, Arity: 2},
-		"show-jobs":    {Run: showJobs, Arity: 3},
-		"discard-jobs": {Run: discardJobs, Arity: 2},
-		"bury":         {Run: bury, Arity: 2},
-		"promote":      {Run: promote, Arity: 2},
-		"enqueue":      {Run: enqueue, Arity: 2, NeedsMemory: true},
-		"kickjob":      {Run: kickJob, Arity: 2, NeedsMemory: true},
+		"workers":     {Run: workers, Arity: 1},
+		"find-queues": {Run: findQueues, Arity: 2},
+		"find-jobs":   {Run: findJobs, Arity: 2},
+		"peek-jobs":   {Run: peekJobs, Arity: 3},
+		"dead-jobs":   {Run: deadJobs, Arity: 4},
+		"sight-jobs":  {Run: sightJobs, Arity: 2},
+		"show-jobs":   {Run: showJobs, Arity: 3},
+		discardPart:   {Run: discardJobs, Arity: 2},
+		"bury":        {Run: bury, Arity: 2},
+		"promote":     {Run: promote, Arity: 2},
+		"enqueue":     {Run: enqueue, Arity: 2, NeedsMemory: true},
+		"kickjob":     {Run: kickJob, Arity: 2, NeedsMemory: true},
 	}
 }

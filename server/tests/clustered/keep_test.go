@@ -88,3 +88,31 @@ func TestFinishedJobsOfALostNodeAreReplaced(t *testing.T) {
 		require.Equal(t, doneWith(result), c.Do("WAITJOB", id, "0", "WITHRESULT"))
 	}
 }
+
+// A node without a copy finds each finished job once, by its text or key, and deletes it at all holders.
+func TestFinishedJobsInTheCluster(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	var ids []string
+	for i := range 30 {
+		id := s.c[0].Job("mail", fmt.Sprintf("to user %d.", i), "REPLICATE", "2", "KEEP", "600", "UNIQUE", fmt.Sprint("key", i))
+		require.Equal(t, ":1\r\n", s.c[0].Do("ACKJOB", id, "RESULT", "sent"))
+		ids = append(ids, id)
+	}
+	s.waitEmpty()
+	for _, c := range s.c {
+		scan := func(options ...string) any {
+			return servertest.Decode(t, c.Do(slices.Concat([]string{"JSCAN", "BUSYLOOP"}, options, []string{"CLUSTER"})...)).([]any)[1]
+		}
+		require.ElementsMatch(t, ids, scan())
+		require.ElementsMatch(t, ids, scan("QUEUE", "mail", "STATE", "finished"))
+		require.ElementsMatch(t, ids[7:8], scan("MATCH", "*user 7.*"))
+		require.ElementsMatch(t, ids[8:9], scan("UNIQUE", "key8"))
+		require.Empty(t, scan("STATE", "queued"))
+		require.Contains(t, c.Do("SHOW", ids[0], "FULL", "CLUSTER"), "result\r\n$4\r\nsent\r\n")
+	}
+	require.Equal(t, ":30\r\n", s.c[2].Do(slices.Concat([]string{"DELJOB"}, ids, []string{"CLUSTER"})...))
+	for _, id := range ids {
+		require.Zero(t, s.countStates(id, "finished"))
+	}
+}
