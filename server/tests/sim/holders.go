@@ -65,8 +65,9 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	if j == nil {
 		return
 	}
-	if kind == wire.KindYourJob {
-		delete(c.lostRequests, wait{j.queue, to, from})
+	if w := (wait{j.queue, to, from}); kind == wire.KindYourJob && c.lostRequests[w] {
+		delete(c.lostRequests, w)
+		delete(c.waitsSince, w) // the wait so far was for the lost job
 	}
 	j.holder(from)
 	if _, orphan := m.Message.(*wire.OrphanAck); orphan {
