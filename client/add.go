@@ -66,6 +66,9 @@ func Backoff(first, longest time.Duration) Option {
 	}
 }
 
+// Keep is how long the broker keeps the job after its end, with its outcome and result, for WaitResult.
+func Keep(d time.Duration) Option { return number("KEEP", whole(d)) }
+
 // MaxLen refuses the job with ErrMaxLen if the queue has so many jobs.
 func MaxLen(n int) Option { return number("MAXLEN", int64(n)) }
 

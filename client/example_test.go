@@ -128,3 +128,25 @@ func ExampleHandler_errors() {
 	// no recipient
 	// postponed for 1h0m0s
 }
+
+// A handler sets a result, and the producer waits for it.
+func ExampleClient_WaitResult() {
+	ctx, stop := context.WithCancel(context.Background())
+	c := client.New(&redis.UniversalOptions{Addrs: []string{addr}})
+	defer c.Close()
+	id, err := c.Add(ctx, "greetings", []byte("ann"), client.Keep(time.Hour))
+	if err != nil {
+		log.Fatal(err)
+	}
+	w := client.Worker{Client: c, Queues: []string{"greetings"}, Handle: func(_ context.Context, j *client.Job) error {
+		j.SetResult(append([]byte("hello "), j.Body...))
+		stop() // only in this example
+		return nil
+	}}
+	if err := w.Run(ctx); err != nil {
+		log.Fatal(err)
+	}
+	outcome, err := c.WaitResult(context.Background(), id)
+	fmt.Println(outcome.Status, string(outcome.Result), err)
+	// Output: done hello ann <nil>
+}

@@ -20,6 +20,8 @@ type Job struct {
 	got  time.Time
 	node *node       // that delivered it
 	conn *redis.Conn // a held job ends with it; nil: it does not
+
+	result []byte // nil: none
 }
 
 // release lets other commands use the connection of a held job.

@@ -22,7 +22,7 @@ const (
 // outcome returns the command that tells the broker how a job ended, with its options. The lease is still being renewed.
 func (h *handler) outcome(ctx context.Context, j *Job, err error) (command string, options []any) {
 	if err == nil {
-		return "ACKJOB", nil
+		return "ACKJOB", h.resultOption(j)
 	}
 	if errors.Is(context.Cause(ctx), ErrStopped) {
 		h.log.Warn("disqo: a job is given back, because the worker stops", "id", j.ID, "queue", j.Queue)
@@ -88,6 +88,9 @@ func sameOptions(fields map[string]int64) (options []Option) {
 			options = append(options, number(word, n))
 		}
 	}
+	if keep := fields["keep"]; keep > 0 {
+		options = append(options, number("KEEP", keep))
+	}
 	if most := fields["max-tries"]; most > 0 {
 		options = append(options, MaxTries(int(max(1, most-fields["tries"]))))
 	}
@@ -110,22 +113,27 @@ func (h *handler) show(ctx context.Context, j *Job) (fields map[string]int64, kn
 }
 
 // tell sends the end of a job to one node after another. If none takes it, tell repeats that until the lease is over or
-// ctx ends.
+// ctx ends. A result that no node takes is left out, so that the job does not run again because of it.
 func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time, command string, options ...any) {
 	c := h.w.Client
+	withResult := command == "ACKJOB" && len(options) > 0
+	final := func(err error) bool { return err == nil || isRefusal(err) || withResult && hasCode(err, "OOM") }
 	changed, err := c.tell(context.Background(), first, c.answerTime, j, command, options...)
-	if err != nil && !isRefusal(err) {
+	if !final(err) {
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		began := time.Now()
-		for wait := idlePause; err != nil && !isRefusal(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
+		for wait := idlePause; !final(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
 			changed, err = c.tell(ctx, first, c.answerTime, j, command, options...)
 			if errors.Is(err, errElsewhere) && time.Since(began) > elsewhereTime {
 				break
 			}
 		}
 	}
-	if err != nil {
+	if err != nil && withResult {
+		h.dropResult(j, err)
+		h.tell(ctx, j, first, until, command)
+	} else if err != nil {
 		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
 	} else if changed.value == 0 && j.retries() {
 		h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", command)

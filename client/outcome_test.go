@@ -102,17 +102,18 @@ func TestBuryWithoutError(t *testing.T) {
 func TestPostponeBeyondTTL(t *testing.T) {
 	t.Parallel()
 	c := disqotest.Start(t).Client(t)
-	add(t, c, "q", client.Priority(7), client.Retry(time.Minute), client.MaxTries(3), client.Backoff(time.Second, time.Minute), client.Unique("k", 0))
+	add(t, c, "q", client.Priority(7), client.Retry(time.Minute), client.MaxTries(3), client.Backoff(time.Second, time.Minute), client.Unique("k", 0),
+		client.Keep(time.Hour))
 	jobs := ended(t, c, returning(client.Postpone(30*day)))
 	next(t, jobs)
-	list, err := c.Do(t.Context(), "JSCAN", "BUSYLOOP")
+	list, err := c.Do(t.Context(), "JSCAN", "BUSYLOOP", "STATE", "active")
 	require.NoError(t, err)
 	ids := list.([]any)[1].([]any)
 	require.Len(t, ids, 1)
 	fields := show(t, c, ids[0].(string))
 	require.Subset(t, fields, map[string]any{
 		"priority": int64(7), "retry": int64(60), "max-tries": int64(3), "backoff-base": int64(1), "backoff-max": int64(60), "delay": int64(30 * 86400),
-		"body": "body",
+		"body": "body", "keep": int64(3600),
 	})
 	require.Greater(t, fields["ttl"], int64(30*86400+3600))
 }

@@ -18,7 +18,7 @@ const (
 )
 
 // Wait waits until a job has ended, and returns Done, Dead or Gone. A job that is done is forgotten soon, and then Gone:
-// begin to wait before that.
+// begin to wait before that, or add the job with Keep.
 func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error) {
 	if _, err := c.Do(ctx, "WAITJOB", id, 1); isRefusal(err) {
 		return "", err // this is no id, or the user has no right to know

@@ -24,6 +24,12 @@ final class Client
     /** After so many failures of a node in a row, there is another line about it. */
     private const NEWS_AGAIN = 8;
 
+    /** The longest wait of one WAITJOB, in seconds. A node that hangs is noticed only after it. */
+    private const WAIT_TIME = 5.0;
+
+    /** Seconds until wait() asks again if no node has answered. Later pauses are longer. */
+    private const FIRST_PAUSE = 0.1;
+
     private readonly Nodes $nodes;
     private readonly Log $log;
 
@@ -91,6 +97,7 @@ final class Client
         bool $repeat = false,
         ?string $unique = null,
         int|float|null $uniqueFor = null,
+        int|float|null $keep = null,
     ): string {
         $options = array_slice(func_get_args(), 2);
         return $this->addMany($queue, [$body], ...$options)[0];
@@ -120,6 +127,7 @@ final class Client
      * @param ?string $unique a key: if the queue has a job with it, add nothing and return the id of that job. If the
      *     reply is lost, another node is asked
      * @param int|float|null $uniqueFor how long the key stays taken, even if the job is done by then
+     * @param int|float|null $keep how long the broker keeps a job after its end, with its outcome, for wait()
      * @return list<string>
      */
     public function addMany(
@@ -139,6 +147,7 @@ final class Client
         bool $repeat = false,
         ?string $unique = null,
         int|float|null $uniqueFor = null,
+        int|float|null $keep = null,
     ): array {
         if ($ttl === null && $delay > 0) {
             $ttl = min($delay + self::USUAL_TTL, self::LONGEST_TTL);
@@ -146,7 +155,7 @@ final class Client
         $options = $async ? ['ASYNC'] : [];
         $values = [
             'DELAY' => $delay, 'RETRY' => $retry, 'TTL' => $ttl, 'PRIORITY' => $priority, 'MAXTRIES' => $maxTries,
-            'BACKOFF' => $backoff, 'MAXLEN' => $maxLen, 'REPLICATE' => $replicate, 'SYNC' => $sync,
+            'BACKOFF' => $backoff, 'MAXLEN' => $maxLen, 'REPLICATE' => $replicate, 'SYNC' => $sync, 'KEEP' => $keep,
         ];
         foreach (array_filter($values, fn (int|float|array|null $v): bool => $v !== null) as $name => $value) {
             array_push($options, $name, ...array_map(fn (int|float $v): int => (int) ceil($v), (array) $value));
@@ -163,6 +172,33 @@ final class Client
         $limit = $timeout + self::ANSWER_TIME;
         $add = fn (Node $node): array => $node->batch(array_map($job, $bodies), $limit);
         return $bodies === [] ? [] : $this->run($add, $repeat || $unique !== null);
+    }
+
+    /**
+     * Waits until a job has ended. It changes to another node if one is lost, and outlasts outages. Add the job with
+     * $keep: otherwise it is gone if it ends while no node knows of the wait.
+     *
+     * @param int|float|null $timeout in seconds. After it, wait() returns null, or throws if no node answers
+     */
+    public function wait(string $id, int|float|null $timeout = null): ?Outcome
+    {
+        $end = Clock::now() + ($timeout ?? INF);
+        $pause = self::FIRST_PAUSE;
+        while (true) {
+            try {
+                $reply = $this->run(fn (Node $node): mixed => self::waitAt($node, $id, $end), true);
+                if ($reply || Clock::now() >= $end) {
+                    return $reply ? Outcome::of($reply) : null;
+                }
+                $pause = self::FIRST_PAUSE;
+            } catch (Unanswered | Unreachable $e) {
+                if (Clock::now() >= $end) {
+                    throw $e;
+                }
+                Clock::sleep(min($pause, $end - Clock::now()));
+                $pause = Consumer::longer($pause);
+            }
+        }
     }
 
     /**
@@ -323,6 +359,21 @@ final class Client
             }
         }
         throw $unanswered ?? new Unreachable('no node can be used: ' . implode(', ', $this->nodes->addresses()), 0, $e);
+    }
+
+    /** Runs one WAITJOB, at most until $end. A node that is short of something is passed over. */
+    private static function waitAt(Node $node, string $id, float $end): mixed
+    {
+        $seconds = max(0.001, min($end - Clock::now(), self::WAIT_TIME)); // 0 would be no limit
+        $words = ['WAITJOB', $id, (int) ceil($seconds * 1000), 'WITHRESULT'];
+        try {
+            return $node->call($words, $seconds + self::ANSWER_TIME);
+        } catch (Refused $e) {
+            if (str_contains($e->getMessage(), 'wrong number of arguments')) {
+                throw new Refused("ERR $node->address is of version 0.2, which has no results: upgrade it", 0, $e);
+            }
+            throw $e->isTransient() ? new Unreachable($e->getMessage(), 0, $e) : $e;
+        }
     }
 
     private function lost(Node $node, DisqoException $e): void

@@ -4,12 +4,18 @@ declare(strict_types=1);
 
 namespace Disqo;
 
+use LengthException;
+use Throwable;
+
 /** Gets one job at a time, keeps its lease, and tells the broker how the job ended. */
 final class Consumer
 {
     /** Seconds until a command is sent again after an error, and the longest time. Both are doubled and random. */
     private const FIRST_PAUSE = 0.1;
     private const LONGEST_PAUSE = 5.0;
+
+    /** The largest result that the broker takes, in bytes. */
+    private const RESULT_MAX = 1 << 20;
 
     private readonly Lease $lease;
 
@@ -51,8 +57,21 @@ final class Consumer
         return $job;
     }
 
+    /** Acknowledges a job with its result, if it has one that the broker can take. */
+    public function complete(Job $job): void
+    {
+        try {
+            $option = $job->result() === null ? [] : ['RESULT', self::encode($job->result())];
+        } catch (Throwable $e) { // the user's jsonSerialize() can throw anything
+            $this->dropResult($job, $e);
+            $option = [];
+        }
+        $this->finish($job, 'ACKJOB', ...$option);
+    }
+
     /**
-     * Sends the command that ends a job to one node after another until one answers, or the lease is over.
+     * Sends the command that ends a job to one node after another until one answers, or the lease is over. A result
+     * that no node takes is left out, so that the job does not run again because of it.
      *
      * @param string|int ...$options what follows the id
      */
@@ -65,7 +84,14 @@ final class Consumer
                 return;
             } catch (DisqoException $e) {
                 $final = $e instanceof Refused && !$e->isTransient();
-                if ($final || Clock::now() + $pause > $end) {
+                $last = $final || Clock::now() + $pause > $end;
+                $full = $e instanceof Refused && $e->class() === 'OOM';
+                if ($command === 'ACKJOB' && $options !== [] && ($last || $full)) {
+                    $this->dropResult($job, $e);
+                    $options = [];
+                    continue;
+                }
+                if ($last) {
                     $this->unacknowledged = $command === 'ACKJOB' && !$final ? $job->delivery() : null;
                     $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
                     $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
@@ -86,6 +112,23 @@ final class Consumer
     {
         $this->client->add($job->queue, $body, ...$options, repeat: true);
         $this->finish($job, 'ACKJOB');
+    }
+
+    private static function encode(mixed $result): string
+    {
+        $flags = JSON_THROW_ON_ERROR | JSON_UNESCAPED_SLASHES | JSON_UNESCAPED_UNICODE | JSON_PRESERVE_ZERO_FRACTION;
+        $text = is_string($result) ? $result : json_encode($result, $flags);
+        if (strlen($text) > self::RESULT_MAX) {
+            throw new LengthException('it has ' . strlen($text) . ' bytes, and the limit is ' . self::RESULT_MAX);
+        }
+        return $text;
+    }
+
+    private function dropResult(Job $job, Throwable $error): void
+    {
+        $old = $error instanceof Refused && $error->class() === 'BADID'; // it takes the word RESULT for an id
+        $why = $old ? 'a node of version 0.2 takes no results' : $error->getMessage();
+        $this->log->error('a job is acknowledged without its result', ['error' => $why] + $job->context());
     }
 
     private function repeatAcknowledgement(): void

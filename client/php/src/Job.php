@@ -7,6 +7,8 @@ namespace Disqo;
 /** A job that a worker has got. */
 final class Job
 {
+    private mixed $result = null;
+
     /**
      * @param int $tries earlier deliveries that failed or whose lease ran out; the loss of a node does not count
      * @param int $token grows with each delivery of the job, so a database can refuse what a late worker writes
@@ -31,6 +33,24 @@ final class Job
     public function isLost(): bool
     {
         return $this->lease->isLost($this->delivery());
+    }
+
+    /**
+     * Sets what Client::wait() returns if the handler throws nothing. What the handler returns is not sent.
+     *
+     * A string is sent as it is, null is no result, and other values are sent as JSON. The work is done even if the
+     * result cannot be encoded, has more than 1 MiB, or the broker refuses it. So the worker then logs an error, and
+     * acknowledges the job without a result.
+     */
+    public function setResult(mixed $result): void
+    {
+        $this->result = $result;
+    }
+
+    /** Returns what setResult() has got. */
+    public function result(): mixed
+    {
+        return $this->result;
     }
 
     /** Returns the fields of a log line about the job. */

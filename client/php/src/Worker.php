@@ -137,7 +137,7 @@ final class Worker
         $error = $this->call($job);
         $took = Clock::now() - $start;
         match (true) {
-            $error === null => $this->consumer->finish($job, 'ACKJOB'),
+            $error === null => $this->consumer->complete($job),
             $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
             $error instanceof Postpone => $this->postpone($job, $error->seconds),
             default => $this->fail($job, $error),
@@ -188,6 +188,7 @@ final class Worker
                 'priority' => $shown['priority'] === self::USUAL_PRIORITY ? null : $shown['priority'],
                 'maxTries' => $shown['max-tries'] > 0 ? max(1, $shown['max-tries'] - $job->tries) : null,
                 'backoff' => $shown['backoff-base'] > 0 ? [$shown['backoff-base'], $shown['backoff-max']] : null,
+                'keep' => ($shown['keep'] ?? 0) ?: null,
             ]);
         } catch (DisqoException $e) {
             $this->fail($job, $e);

@@ -41,6 +41,15 @@ $polls = fn (Scripted $node): array =>
 $aloneAndEmpty = ['/^HELLO/' => "*3\r\n:1\r\n+id\r\n*4\r\n+id\r\n$0\r\n\r\n+1\r\n+1", '/^GETJOB/' => '*-1'];
 
 return [
+    'keep' => function () use ($connect, $round, $payload): void {
+        [$broker] = Broker::cluster(1);
+        $queue = $connect($broker, ['keep' => '600']);
+        $id = $queue->pushRaw($payload('a'), 'q');
+        $round($queue, 'q');
+        Check::same(['finished', 600], [$broker->show($id, 'state'), $broker->show($id, 'keep')]);
+        Check::throws(InvalidArgumentException::class, fn () => $connect($broker, ['keep' => '1 hour']));
+    },
+
     'empty queues do not wait' => function () use ($connect, $round, $polls, $aloneAndEmpty): void {
         $node = new Scripted($aloneAndEmpty);
         $round($connect($node), 'a', 'b');

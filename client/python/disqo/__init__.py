@@ -8,10 +8,11 @@ disqo.celery makes Disqo the broker of a Celery application.
 
 from .client import Client
 from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused,
-                     Unanswered, Unreachable)
+                     Unanswered, Unreachable, WaitTimeout)
+from .results import Outcome
 from .worker import Bury, Job, Postpone, Worker
 
 __all__ = [
-    "AddError", "Bury", "Client", "DisqoError", "Job", "NotEnoughCopies", "OutOfMemory", "Postpone",
-    "QueueFull", "QueuePaused", "Unanswered", "Unreachable", "Worker",
+    "AddError", "Bury", "Client", "DisqoError", "Job", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone",
+    "QueueFull", "QueuePaused", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
 ]

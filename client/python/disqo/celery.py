@@ -50,7 +50,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     QoS = Held
     supports_fanout = True
     from_transport_options = virtual.Channel.from_transport_options + (
-        "retry", "highest_first", "held", "fanout_patterns", "fanout_prefix", "health_check_interval",
+        "retry", "highest_first", "held", "keep", "fanout_patterns", "fanout_prefix", "health_check_interval",
         "priority_steps", "queue_order_strategy", "retry_on_timeout", "socket_timeout", "visibility_timeout")
 
     retry = 60
@@ -61,6 +61,9 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     held = False
     """Whether a task returns to its queue as soon as its worker is gone, and not only after retry."""
+
+    keep: Optional[float] = None
+    """For how many seconds the broker keeps the job of a task after it was acknowledged, as history."""
 
     # These mean what they do in kombu's Redis transport.
     fanout_patterns = True
@@ -113,7 +116,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             raise
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        words = options(message, self.retry, self._priority(message), key)
+        words = options(message, self.retry, self._priority(message), key, self.keep)
         reply = self._client.pipeline(
             [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)],
             limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=bool(self.retry_on_timeout))[0]

@@ -2,13 +2,16 @@
 
 import logging
 import math
+import time
 from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, Union
 
 import redis
 
-from .errors import DisqoError, Unanswered, Unreachable, code, refusal, temporary
+from .errors import DisqoError, Unanswered, Unreachable, WaitTimeout, code, refusal, temporary
 from .node import ANSWER_TIME, Command, Node, Release
 from .nodes import Nodes
+from .pauses import pauses
+from .results import Outcome, outcome_of
 
 log = logging.getLogger("disqo")
 
@@ -17,6 +20,7 @@ Text = Union[str, bytes]
 USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
 SECONDS_MAX = 4294967295  # the longest TTL, 136 years
 _SCAN_STEP = 1000
+_WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
 
 
 def fields(reply: List[Any]) -> Dict[str, Any]:
@@ -62,12 +66,13 @@ class Client:
         asynchronous: bool = False,
         timeout: float = 5,
         repeat: bool = False,
+        keep: Optional[float] = None,
     ) -> str:
         """Add a job, and return its id. The options are those of add_many."""
         ids = self.add_many(
             queue, [body], delay=delay, retry=retry, ttl=ttl, priority=priority,
             maxtries=maxtries, backoff=backoff, maxlen=maxlen, unique=unique, unique_for=unique_for,
-            replicate=replicate, sync=sync, asynchronous=asynchronous, timeout=timeout, repeat=repeat)
+            replicate=replicate, sync=sync, asynchronous=asynchronous, timeout=timeout, repeat=repeat, keep=keep)
         return ids[0]
 
     def add_many(
@@ -86,6 +91,7 @@ class Client:
         asynchronous: bool = False,
         timeout: float = 5,
         repeat: bool = False,
+        keep: Optional[float] = None,
     ) -> List[str]:
         """Add several jobs in one round trip, and return their ids.
 
@@ -105,6 +111,7 @@ class Client:
         asynchronous: return before other nodes hold the jobs.
         timeout: how long the broker tries to get the copies.
         repeat: try another node if the first one does not answer. So jobs may be added twice.
+        keep: how long the broker keeps a job after its end, with its outcome and result, for wait.
 
         If jobs are refused, the error is an AddError. If the reply is lost, it is Unanswered, and
         the jobs may have been added.
@@ -112,7 +119,7 @@ class Client:
         if delay and ttl is None:
             ttl = min(delay + USUAL_TTL, SECONDS_MAX)
         words: List[Union[str, bytes, int]] = []
-        for name, seconds in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl)):
+        for name, seconds in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl), ("KEEP", keep)):
             if seconds is not None:
                 words += [name, math.ceil(seconds)]
         for name, number in (
@@ -145,6 +152,50 @@ class Client:
             ids = [None if isinstance(r, Exception) else r.decode() for r in replies]
             raise refusal(refused[0], ids) from refused[0]
         return [r.decode() for r in replies]
+
+    def wait(self, job: str, timeout: Optional[float] = None) -> Outcome:
+        """Wait until the job with this id has ended, and return its outcome.
+
+        It changes to another node if one is lost, and outlasts outages. Add the job with keep:
+        otherwise it is gone if it ends while no node knows of the wait.
+
+        After timeout seconds, the error is WaitTimeout, or that of the nodes if none answers.
+        """
+        end = math.inf if timeout is None else time.monotonic() + timeout
+        waits = pauses()
+        while True:
+            try:
+                reply = self._wait_once(job, end)
+            except (Unreachable, Unanswered):
+                if time.monotonic() >= end:
+                    raise
+                time.sleep(max(0, min(next(waits), end - time.monotonic())))
+                continue
+            if reply:
+                return outcome_of(reply)
+            if time.monotonic() >= end:
+                raise WaitTimeout(f"job {job} has not ended within {timeout} s")
+            waits = pauses()
+
+    def _wait_once(self, job: str, end: float) -> Any:
+        """Return the reply to WAITJOB of the first node that can give one."""
+        lost: DisqoError
+        for node in self._nodes.in_order():
+            seconds = max(0.001, min(end - time.monotonic(), _WAIT_TIME))  # 0 would be no limit
+            command = ("WAITJOB", job, math.ceil(seconds * 1000), "WITHRESULT")
+            try:
+                reply = self._run(node, [command], seconds + ANSWER_TIME)[0]
+            except DisqoError as e:
+                lost = e
+                continue
+            if not isinstance(reply, Exception):
+                return reply
+            if "wrong number of arguments" in str(reply):
+                raise DisqoError(f"{node.address} is of version 0.2, which has no results: upgrade it") from reply
+            if not temporary(reply):
+                raise DisqoError(f"cannot wait for job {job}: {reply}") from reply
+            lost = Unreachable(f"{node.address}: {reply}")
+        raise lost
 
     def execute(self, *command: Union[Text, int], limit: float = ANSWER_TIME) -> Any:
         """Run any command at one of the nodes, and return its reply. Texts are bytes.

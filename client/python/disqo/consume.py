@@ -11,8 +11,8 @@ import redis
 from .client import Client
 from .errors import DisqoError, temporary
 from .inbox import Inbox
-from .leases import pauses
 from .node import ANSWER_TIME
+from .pauses import pauses
 
 _POLL_TIME = 1.0  # seconds after which a subscription sees that it was closed
 _BIND_AGAIN = 30.0

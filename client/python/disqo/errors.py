@@ -15,6 +15,10 @@ class Unanswered(DisqoError):
     """The command was sent, but no reply came. So it may have been executed."""
 
 
+class WaitTimeout(DisqoError, TimeoutError):
+    """The job has not ended in time. It goes on."""
+
+
 class AddError(DisqoError):
     """The broker refused a job.
 

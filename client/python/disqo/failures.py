@@ -66,7 +66,8 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
     client.add(
         job["queue"], job["body"], delay=seconds, retry=job["retry"], priority=job["priority"], replicate=job["repl"],
         maxtries=max(1, job["max-tries"] - tries) if job["max-tries"] else None,
-        backoff=(job["backoff-base"], job["backoff-max"]) if job["backoff-base"] else None)
+        backoff=(job["backoff-base"], job["backoff-max"]) if job["backoff-base"] else None,
+        keep=job.get("keep") or None)
 
 
 def _show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:

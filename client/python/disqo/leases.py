@@ -2,14 +2,15 @@
 
 import logging
 import math
-import random
 import threading
 import time
-from typing import Callable, Dict, Iterator, List, Optional, Sequence, Set, Union
+from typing import Callable, Dict, List, Optional, Sequence, Set, Union
 
 from .client import Client
 from .errors import code, temporary
 from .node import ANSWER_TIME
+from .pauses import pauses
+from .results import drop_result
 
 log = logging.getLogger("disqo")
 
@@ -18,17 +19,6 @@ _SHORTEST = 1.0
 _USUAL = 300.0  # what the broker gives if the producer says nothing
 _BEAT_PARTS = 3
 _AGAIN = 0.2  # after an error
-
-_FIRST_PAUSE = 0.1  # before another attempt to say how a job ended
-_LONGEST_PAUSE = 5.0
-
-
-def pauses() -> Iterator[float]:
-    """Yield growing, random pauses in seconds."""
-    wait = _FIRST_PAUSE
-    while True:
-        yield wait * random.uniform(0.5, 1.5)
-        wait = min(2 * wait, _LONGEST_PAUSE)
 
 
 class Lease:
@@ -107,7 +97,10 @@ class Leases:
             return lease.until if lease else time.monotonic()
 
     def finish(self, job: str, command: str, *words: Union[str, bytes, int]) -> None:
-        """Send how a job ended to one node after another until one answers, or the lease ends."""
+        """Send how a job ended to one node after another until one answers, or the lease ends.
+
+        A result that no node takes is left out, so that the job does not run again because of it.
+        """
         until = self.end(job)
         try:
             self._tell(job, until, command, *words)
@@ -119,7 +112,12 @@ class Leases:
             reply = self._client.tell(command, [job], *words)[0]
             if not isinstance(reply, Exception):
                 return
-            if not temporary(reply) or time.monotonic() + wait > until:
+            final = not temporary(reply) or time.monotonic() + wait > until
+            if command == "ACKJOB" and words and (final or code(reply) == "OOM"):
+                drop_result(job, reply)
+                words = ()
+                continue
+            if final:
                 log.error("the broker did not hear %s for job %s, so it comes again: %s",
                           command, job, reply)
                 return

@@ -1,5 +1,6 @@
 """How a message of kombu becomes a job, and back."""
 
+import math
 from bisect import bisect
 from datetime import datetime, timezone
 from typing import Any, Dict, List, Optional, Sequence, Union
@@ -14,7 +15,8 @@ _TRANSIENT = 1  # AMQP's delivery_mode
 _REPEAT_TIME = 60  # seconds in which a message may be published again without being added twice
 
 
-def options(message: Dict[str, Any], retry: int, priority: int, key: str = "") -> List[Union[str, int]]:
+def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
+            keep: Optional[float] = None) -> List[Union[str, int]]:
     """Return the options of ADDJOB for a message.
 
     The job is queued in the last second before its eta. The worker of Celery waits for the rest.
@@ -24,7 +26,7 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "") -
     program that waited for them may be gone.
 
     Messages with the same key are added once. Replies do not need that: it does no harm if they
-    come twice.
+    come twice. Nor are they kept after their end.
     """
     reply = _is_reply(message)
     words: List[Union[str, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else SECONDS_MAX]
@@ -35,6 +37,8 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "") -
         words += ["PRIORITY", priority]
     if key and not reply:
         words += ["UNIQUE", key, "FOR", _REPEAT_TIME]
+    if keep and not reply:
+        words += ["KEEP", math.ceil(float(keep))]
     return words
 
 

@@ -13,7 +13,9 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Union
 from .client import Client
 from .errors import DisqoError
 from .failures import bury, fail, postpone
-from .leases import Leases, pauses
+from .leases import Leases
+from .pauses import pauses
+from .results import result_option
 
 log = logging.getLogger("disqo")
 
@@ -35,6 +37,16 @@ class Job:
     """Grows with each delivery, so that a database can refuse what a late worker writes."""
     cancelled: threading.Event = field(default_factory=threading.Event)
     """Is set when another worker may have the job, or the time to stop is over."""
+    _result: object = field(default=None, init=False, repr=False)
+
+    def set_result(self, result: object) -> None:
+        """Set what Client.wait returns if the handler raises no error. What the handler returns is not sent.
+
+        bytes and str are sent as they are, None is no result, and other values are sent as JSON. The work is
+        done even if the result cannot be encoded, has more than 1 MiB, or the broker refuses it. So the worker
+        then logs an error, and acknowledges the job without a result.
+        """
+        self._result = result
 
     @property
     def delivery(self) -> str:
@@ -208,7 +220,7 @@ class Worker:
     def _tell(self, job: Job, error: Optional[BaseException]) -> None:
         """Tell the broker how a job ended."""
         if error is None:
-            self._leases.finish(job.delivery, "ACKJOB")
+            self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result))
         elif job in self._late:
             self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):

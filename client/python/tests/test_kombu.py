@@ -280,3 +280,15 @@ def test_options_are_honoured_or_named(broker: Broker, connect: Connect, caplog:
         Queue("q", expires=10)(connect(broker, **ignored)).declare()
     assert [caplog.text.count(f"option {name} has no effect") for name in ignored] == [1] * len(ignored)
     assert "the queue q does not expire" in caplog.text
+
+
+def test_keep_is_for_tasks_but_not_for_replies(
+        broker: Broker, connect: Connect, caplog: pytest.LogCaptureFixture) -> None:
+    connection = connect(broker, keep=600)
+    send(connection, "q", 1)
+    send(connection, "replies", 1, correlation_id="a task", delivery_mode=1)
+    assert b"keep" not in only_job(broker, "replies")
+    job = only_job(broker, "q")[b"id"]
+    drain(connection, consume(connection, "q"), 1)
+    assert (broker.show(job)[b"state"], broker.show(job)[b"keep"]) == (b"finished", 600)
+    assert "no effect" not in caplog.text

@@ -56,6 +56,14 @@ class AdapterTest < DisqoTest
     assert_includes @log.string, "with unique:"
   end
 
+  def test_keep
+    use(@client, keep: 1.hour)
+    id = BlockJob.perform_later.provider_job_id
+    perform(1) { "by chance" }
+    assert_equal ["finished", 3600], @broker.show(id).values_at("state", "keep")
+    assert_nil @client.wait(id).result
+  end
+
   def test_enqueue_all
     jobs = Array.new(2500) { |n| BlockJob.new(n) }
     jobs.last.scheduled_at = Time.now.to_f + 600

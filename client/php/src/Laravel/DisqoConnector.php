@@ -7,6 +7,7 @@ namespace Disqo\Laravel;
 use Disqo\Client;
 use Disqo\Log;
 use Illuminate\Queue\Connectors\ConnectorInterface;
+use InvalidArgumentException;
 use Psr\Log\LoggerInterface;
 
 /** Creates the queue from its settings: see config.php. */
@@ -55,7 +56,17 @@ final class DisqoConnector implements ConnectorInterface
             (int) $config['ttl'] ?: Client::LONGEST_TTL,
             (bool) $config['after_commit'],
             ($database === 0 ? '' : "db$database:") . $config['prefix'],
+            self::keep($config['keep']),
         );
+    }
+
+    /** Returns the setting keep in seconds, 0 if it is not set. */
+    private static function keep(mixed $setting): int
+    {
+        if ($setting && (!is_numeric($setting) || $setting < 0)) {
+            throw new InvalidArgumentException('disqo: the setting keep (DISQO_KEEP) must be a number of seconds');
+        }
+        return (int) ceil((float) $setting);
     }
 
     /**

@@ -31,6 +31,7 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
      * @param float $blockFor seconds that pop() waits for a job of the first queue; 0: not at all
      * @param int $ttl seconds that a job is kept after it was due
      * @param string $prefix comes before the name of each queue in the broker
+     * @param int $keep seconds that the broker keeps a job after its end; 0: not at all
      */
     public function __construct(
         private readonly Client $client,
@@ -41,9 +42,10 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         int $ttl,
         bool $afterCommit,
         private readonly string $prefix = '',
+        int $keep = 0,
     ) {
         $this->dispatchAfterCommit = $afterCommit;
-        $this->terms = new Terms($retryAfter, $ttl);
+        $this->terms = new Terms($retryAfter, $ttl, $keep);
         $this->consumer = new Consumer($client, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor);
         $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log);

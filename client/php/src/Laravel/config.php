@@ -16,5 +16,6 @@ return [
     'retry_after' => 60, // seconds until another worker gets a job if its worker was lost; long jobs do not need more
     'block_for' => null, // seconds that a worker waits for a job of its first queue, before it looks at the others
     'ttl' => null, // seconds that a job is kept after it was due, or after its retryUntil; null: no limit
+    'keep' => env('DISQO_KEEP'), // seconds that the broker keeps a job after its end, as history; null: not at all
     'after_commit' => false,
 ];

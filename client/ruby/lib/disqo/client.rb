@@ -3,12 +3,15 @@
 require "logger"
 require_relative "job"
 require_relative "nodes"
+require_relative "outcome"
 
 module Disqo
   # Client adds jobs, and runs other commands. It connects when it is first used, changes to another node of the cluster
   # when one is gone, and is safe for concurrent use.
   class Client
     ANSWER_LIMIT = 5 # seconds for a reply, after what the broker itself may wait
+    WAIT_LIMIT = 5   # seconds that one WAITJOB waits; a node that hangs is noticed only after them
+    private_constant :WAIT_LIMIT
 
     attr_reader :logger
 
@@ -26,7 +29,8 @@ module Disqo
     #
     # The others are maxlen, replicate, sync, and async: true. The timeout is how long the broker tries to get copies.
     #
-    # Without a ttl, the job exists for a day after its delay.
+    # Without a ttl, the job exists for a day after its delay. With keep, the broker keeps it for so long after its end,
+    # with its outcome and result, for wait.
     #
     # With unique: key, nothing is added while the queue has a job with this key, and the id is that of this job. The
     # key stays taken for the time unique_for, even if the job is done by then.
@@ -54,6 +58,23 @@ module Disqo
 
       commands = jobs.map { |queue, body, options| addjob(queue, body, timeout, **options.to_h) }
       run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat)
+    end
+
+    # Waits until the job with this id has ended, and returns its Outcome. It changes to another node if one is lost,
+    # and outlasts outages. Add the job with keep: otherwise it is gone if it ends while no node knows of the wait.
+    #
+    # After the timeout in seconds, it returns nil, or raises the Error of the nodes if none answers.
+    def wait(id, timeout: nil)
+      over = Timing.now + (timeout || Float::INFINITY).to_f
+      failures = 0
+      loop do
+        reply = waitjob(id, over)
+        return Outcome.new(*reply) if reply.is_a?(Array)
+        return value(reply) if Timing.now >= over
+
+        failures = reply ? failures + 1 : 0
+        sleep((over - Timing.now).clamp(0, Timing.pause(failures, WAIT_LIMIT))) if reply
+      end
     end
 
     # Runs any command that does not wait. If a node does not reply, the next one is asked, so it may run twice.
@@ -118,6 +139,20 @@ module Disqo
       options[:ttl] ||= [options[:delay] + Timing::USUAL_TTL, Timing::TTL_MAX].min if options[:delay]
       words = options.flat_map { |name, value| option(name, value) }
       ["ADDJOB", queue.to_s, body, (timeout * 1000).ceil, *words, *key(unique, unique_for)]
+    end
+
+    # Returns the reply to WAITJOB of the first node that can give one, or an Error that may pass.
+    def waitjob(id, over)
+      reply = nil
+      @nodes.ranked.each do |node|
+        ms = ((over - Timing.now).clamp(0.001, WAIT_LIMIT) * 1000).ceil # 0 would be no limit
+        reply = attempt(node, [["WAITJOB", id, ms, "WITHRESULT"]], WAIT_LIMIT + ANSWER_LIMIT, certain: false).first
+        break unless try_next?(reply, true)
+      end
+      return reply unless reply.is_a?(Refused) && reply.permanent?
+      raise reply unless reply.message.include?("wrong number of arguments")
+
+      raise Refused, "ERR a node of version 0.2 has no results: upgrade it"
     end
 
     def option(name, value)

@@ -8,6 +8,12 @@ module Disqo
   class Job
     attr_reader :id, :queue, :body, :tries, :token, :connection
 
+    # What Client#wait returns if the block raises no error. The value of the block is not sent. A String is sent as it
+    # is, nil is no result, and other values are sent as JSON. The work is done even if the result cannot be encoded,
+    # has more than 1 MiB, or the broker refuses it. So the worker then logs an error, and acknowledges the job without
+    # a result.
+    attr_accessor :result
+
     # The worker that runs the job.
     attr_writer :worker
 
@@ -28,6 +34,7 @@ module Disqo
       @reported_lost = false
       @lease_ends = Float::INFINITY
       @worker = nil
+      @result = nil
     end
 
     def node = connection.node

@@ -169,7 +169,7 @@ module Disqo
 
     def settle(job, settlement, error)
       if error.nil?
-        job.reported_lost? ? settlement.postpone(0) : settlement.acknowledge
+        job.reported_lost? ? settlement.postpone(0) : settlement.complete
       elsif error.is_a?(Postpone)
         settlement.postpone(error.seconds)
       elsif cut_off? && stopped?(error)

@@ -1,0 +1,15 @@
+"""Pauses between attempts."""
+
+import random
+from typing import Iterator
+
+_FIRST_PAUSE = 0.1  # seconds
+_LONGEST_PAUSE = 5.0
+
+
+def pauses() -> Iterator[float]:
+    """Yield growing, random pauses in seconds."""
+    wait = _FIRST_PAUSE
+    while True:
+        yield wait * random.uniform(0.5, 1.5)
+        wait = min(2 * wait, _LONGEST_PAUSE)
