@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import List, Optional
 
 import pytest
-from broker import Broker
+from broker import Broker, until
 
 import disqo
 
@@ -31,6 +31,7 @@ def test_name_survives_a_reconnect(
             client.getjob(["q"], 1, 0, False)
             assert [n[-len(name):] for n in names(broker)] == [name]
             broker.run("CLIENT", "KILL", "TYPE", "normal")
+            until(lambda: not names(broker), "the connection has ended")
 
 
 def test_worker_needs_no_name(tmp_path: Path) -> None:
