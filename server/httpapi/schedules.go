@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"net/http"
 	"strconv"
 	"time"
@@ -27,8 +28,8 @@ func (g gateway) schedules(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"schedules": out})
 }
 
-// scheduleObject converts a schedule of SCHEDULES to a JSON object. It has the queue and the options of the job, and
-// what put adds of its body.
+// scheduleObject converts a schedule of SCHEDULES to a JSON object. It has the queue, the timeout in milliseconds, the
+// options and the unique key of the job, and what put adds of its body.
 func scheduleObject(item any, put func(map[string]any, []byte)) map[string]any {
 	out, _ := pairsToObject(item)
 	delete(out, "job")
@@ -41,7 +42,14 @@ func scheduleObject(item any, put func(map[string]any, []byte)) map[string]any {
 	putName(out, "name", "nameKey", pairs[1].([]byte))
 	putName(out, "queue", "queueKey", job[0].([]byte))
 	put(out, job[1].([]byte))
+	out["timeout"], _ = strconv.ParseInt(string(job[2].([]byte)), 10, 64) // 0 if the schedule cannot be read
 	out["options"] = jsonValue(job[3:])
+	for i := 3; i+1 < len(job); i++ { // all other values are numbers
+		if bytes.EqualFold(job[i].([]byte), []byte("UNIQUE")) {
+			i++
+			putName(out, "unique", "uniqueKey", job[i].([]byte))
+		}
+	}
 	return out
 }
 
@@ -114,7 +122,12 @@ func (gateway) previewSchedule(w http.ResponseWriter, r *http.Request) {
 
 // schedule handles PUT /v1/schedules/{name}. The request has the parameters of an ADDJOB, and the body of the job.
 func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
-	p := parameters(r)
+	p, exact := parameters(r), exactParameters(r)
+	for _, name := range [...]string{"queue", "unique"} {
+		if value, given := exact[name]; given {
+			p[name] = value
+		}
+	}
 	raw, err := readBody(w, r, g.broker.MaxJob())
 	var options [][]byte
 	if err == nil {

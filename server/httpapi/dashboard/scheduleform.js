@@ -10,17 +10,19 @@ const previewDelay = 200 // milliseconds after the last key
 
 const options = {
   ...jobOptions, for: ['Key taken for, s', '0'], maxlen: ['Skip at length', 'no limit'], replicate: ['Copies', 'default'], sync: ['Copies to wait for', 'default'],
+  timeout: ['Wait for copies', '5s'],
 }
 const flags = { catchup: 'Make up for runs missed while the cluster was down', async: 'Do not wait for copies' }
 
 // parametersOf converts the options of a stored schedule, which are words of ADDJOB, to query parameters.
 function parametersOf(schedule) {
   const words = [...schedule.options]
-  const parameters = { catchup: Boolean(schedule.catchUp) }
+  const parameters = { catchup: Boolean(schedule.catchUp), timeout: `${schedule.timeout}ms` }
   while (words.length > 0) {
     const name = words.shift().toLowerCase()
     parameters[name] = name === 'async' || words.splice(0, name === 'backoff' ? 2 : 1).join(',')
   }
+  if (schedule.uniqueKey) parameters.unique = schedule.unique // among the options, it is in base64
   return parameters
 }
 
@@ -74,7 +76,7 @@ function newForm(title, cancel) {
 function fillIn(form, schedule) {
   const stored = new Map()
   const values = { ...parametersOf(schedule), name: schedule.name, queue: schedule.queue, when: schedule.when, body: schedule.body, base64: schedule.encoding === 'base64' }
-  const escaped = { name: schedule.nameKey, queue: queueKey(schedule) }
+  const escaped = { name: schedule.nameKey, queue: queueKey(schedule), unique: schedule.uniqueKey }
   for (const [name, value] of Object.entries(values)) {
     const field = form.elements.namedItem(name)
     if (field) field[field.type === 'checkbox' ? 'checked' : 'value'] = value

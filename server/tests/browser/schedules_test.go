@@ -184,11 +184,14 @@ func TestEditSchedule(t *testing.T) {
 	require.Equal(t, ":1\r\n", c.Do("QLEN", "reports"))
 
 	b.visit("#/schedules")
-	options := []string{"5000", "REPLICATE", "1", "DELAY", "2", "RETRY", "30", "TTL", "900", "MAXLEN", "9", "PRIORITY", "0", "MAXTRIES", "4", "BACKOFF", "5", "50", "FOR", "7", "KEEP", "60", "ASYNC"}
+	options := []string{"1234", "REPLICATE", "1", "DELAY", "2", "RETRY", "30", "TTL", "900", "MAXLEN", "9", "PRIORITY", "0", "MAXTRIES", "4", "BACKOFF", "5", "50", "FOR", "7", "KEEP", "60", "ASYNC"}
 	for i, test := range []struct{ queue, body, key string }{
 		{"reports", "\xff\x00\r\n" + strings.Repeat("\x80", 5000), "two\nlines"},
 		{"a+b &c", "\ufeffone\r\ntwo\rthree\x00 ", "CATCHUP"},
 		{"\xfe", "", "zoë"},
+		{" a+b&c\n", "x", " spaces\n"},
+		{"reports", "x", "\xff\xfe"},
+		{"reports", "x", "unique"},
 	} {
 		setSchedule(t, c, slices.Concat([]string{"nightly", "@daily", test.queue, test.body}, options, []string{"UNIQUE", test.key, "CATCHUP"})...)
 		before, _ := storedJob(t, c)
