@@ -30,6 +30,8 @@ func (s *sim) checkQueued() {
 	s.advance(s.now + lateMessageTime)
 	s.resume() // a PAUSE may have been on its way
 	s.advance(s.now + noConsumersTime)
+	// The schedule still runs, and its latest job may be on its way to the leader.
+	s.waitUntil(scheduleEvery, func() bool { return len(c.jobs) == 0 || s.now > c.jobs[len(c.jobs)-1].added+newsTime })
 	c.eachOpenJob(func(j *job) {
 		if !j.answered || j.atMostOnce || j.ackSent || s.now+minute > j.expires {
 			return
