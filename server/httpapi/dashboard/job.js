@@ -14,7 +14,7 @@ const seconds = (v) => `${count(v)} s`
 // The fields of SHOW, in the order in which they are shown: [label, format].
 const fields = {
   queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], reason: ['Reason'], unique: ['Key'],
-  ctime: ['Added', (v) => time(v / 1e6)], diedAt: ['Died', time], endedAt: ['Ended', time], priority: ['Priority'], tries: ['Tries used'],
+  ctime: ['Added', (v) => time(v / 1e6)], diedAt: ['Died', time], endedAt: ['Ended', time], priority: ['Priority'], tries: ['Failed tries'],
   maxTries: ['Tries allowed', (v) => (v === 0 ? 'no limit' : count(v))], nacks: ['Nacks'], additionalDeliveries: ['Redeliveries'],
   retry: ['Retry', (v) => (v === 0 ? '0 s: at most once' : seconds(v))], ttl: ['TTL left', seconds], delay: ['Delay', seconds], keep: ['Keep', seconds],
   backoffBase: ['Back-off from', seconds], backoffMax: ['Back-off to', seconds], backingOff: ['Backing off', (v) => (v ? 'yes' : 'no')], repl: ['Copies wanted'],
@@ -22,7 +22,8 @@ const fields = {
 }
 
 function drawFacts(el, job) {
-  keyed(el, Object.keys(fields).filter((name) => (job[name] ?? '') !== ''), (name) => name, (name) => {
+  const applies = (name) => (job[name] ?? '') !== '' && !(job.state === 'finished' && name === 'ttl')
+  keyed(el, Object.keys(fields).filter(applies), (name) => name, (name) => {
     const value = name === 'queue' ? h('a', { href: `#/queue/${queueKey(job)}` }) : h('span')
     return { el: h('div', null, h('dt', null, fields[name][0]), h('dd', null, value)), value }
   }, (r, name) => {

@@ -10,7 +10,7 @@ const jobsShown = 5 // of each worker
 const summaryAfter = 2000 // milliseconds; the body of a shorter job is not worth a request
 
 const columns = [
-  { name: 'name', label: 'Worker', class: 'first' }, { name: 'node', label: 'Node', class: 'time' }, { name: 'queues', label: 'Queues', class: 'name' },
+  { name: 'name', label: 'Worker', class: 'first' }, { name: 'node', label: 'Node', class: 'time node' }, { name: 'queues', label: 'Queues', class: 'name' },
   { name: 'state', label: 'State' }, { name: 'connected', label: 'Connected', num: true }, { name: 'jobs', label: 'Working on', class: 'body' },
 ]
 

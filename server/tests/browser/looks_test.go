@@ -68,7 +68,7 @@ func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- e
 			case <-ticker.C:
 			}
 			for due += q.rate(time.Since(begun).Seconds()) * 0.05; due >= 1; due-- {
-				if err := c.Do(ctx, append([]any{"ADDJOB", q.name, q.body, 1000}, q.options...)...).Err(); err != nil && ctx.Err() == nil {
+				if err := c.Do(ctx, append([]any{"ADDJOB", q.name, q.body, 0}, q.options...)...).Err(); err != nil && ctx.Err() == nil {
 					failed <- err
 					return
 				}
