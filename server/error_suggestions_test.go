@@ -24,9 +24,9 @@ func TestErrorsSuggestWords(t *testing.T) {
 		"PAUSE mail otu":                 "ERR syntax error: 'otu', did you mean 'OUT'?",
 		"NACK " + id + " DELYA 5":        "BADID Invalid Job ID format. 'DELYA', did you mean 'DELAY'?",
 		"NACK " + id + " DELAY 5 RESAON": "ERR syntax error: 'RESAON', did you mean 'REASON'?",
-		"BURY " + id + " DELAY 5":        "BADID Invalid Job ID format. 'DELAY', try BURY id [id ...] [REASON text]",
+		"BURY " + id + " DELAY 5":        "BADID Invalid Job ID format. 'DELAY', try BURY id [id ...] [REASON text] [CLUSTER]",
 		"KICK mail CUONT 5":              "ERR syntax error: 'CUONT', did you mean 'COUNT'?",
-		"PROMOTE " + id + " PRIO 5":      "ERR syntax error: 'PRIO', try PROMOTE id [PRIORITY n]",
+		"PROMOTE " + id + " PRIO 5":      "ERR syntax error: 'PRIO', try PROMOTE id [PRIORITY n] [CLUSTER]",
 		"QPURGE mail bcats":              "ERR syntax error: 'bcats', did you mean 'BCAST'?",
 		"QPURGE mail dead":               "ERR syntax error: 'dead', try QPURGE queue [STATE QUEUED|ACTIVE|DELAYED|WAIT-REPL|DEAD]... [BCAST]",
 		"QSTAT mail FUL":                 "ERR wrong number of arguments for 'qstat' command: 'FUL', did you mean 'FULL'?",
@@ -61,7 +61,7 @@ func TestErrorsSuggestWords(t *testing.T) {
 func TestErrorsShowUsage(t *testing.T) {
 	t.Parallel()
 	const (
-		addJob = ", try ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [ASYNC]"
+		addJob = ", try ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]"
 		getJob = ", try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]"
 		client = "ERR Syntax error, try CLIENT (LIST | KILL ip:port | GETNAME | SETNAME connection-name): "
 	)
@@ -77,8 +77,8 @@ func TestErrorsShowUsage(t *testing.T) {
 		"GETJOB COUNT":                "ERR syntax error: a value of COUNT is missing" + getJob,
 		"GETJOB RETRY 5 FROM mail":    "ERR syntax error: 'RETRY'" + getJob,
 		"QSCAN COUNT":                 "ERR invalid cursor or option name: a value of COUNT is missing, try QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n]",
-		"KICK mail COUNT":             "ERR syntax error: a value of COUNT is missing, try KICK queue [COUNT n]",
-		"KICK mail COUNT 1 COUNT 1":   "ERR syntax error: 'COUNT', try KICK queue [COUNT n]",
+		"KICK mail COUNT":             "ERR syntax error: a value of COUNT is missing, try KICK queue [COUNT n] [REASON text] [CLUSTER]",
+		"KICK mail COUNT 1 COUNT 1":   "ERR syntax error: 'COUNT', try KICK queue [COUNT n] [REASON text] [CLUSTER]",
 		"CLUSTER MEET":                "ERR Wrong CLUSTER subcommand or number of arguments: 'MEET', try CLUSTER MEET host port [bus-port]",
 		"CLUSTER BOGUS":               "ERR Wrong CLUSTER subcommand or number of arguments: 'BOGUS', try CLUSTER HELP",
 		"CLIENT PAUSE":                client + "'PAUSE', try CLIENT PAUSE ms",

@@ -136,6 +136,8 @@ func TestFinishedJobsAreDroppedFirst(t *testing.T) {
 		}
 	}
 	require.InDelta(t, 135, kept, 25)
+	require.Equal(t, strconv.Itoa(kept), c.Info("memory", "finished_jobs"))
+	require.Equal(t, strconv.Itoa(len(ids)-kept), c.Info("memory", "evicted_finished_jobs"))
 	for strings.HasPrefix(c.Do("ADDJOB", "live", body, "0"), "+") {
 	}
 	require.Equal(t, "0", c.Info("memory", "used_memory_finished"), "no job is refused while finished ones are kept")

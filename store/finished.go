@@ -256,12 +256,13 @@ func (s *jobTable) OldestEnd() int64 {
 }
 
 // EvictFinished drops finished jobs that have ended up to a time, the oldest first, until it has freed so many bytes or
-// dropped n jobs.
-func (s *jobTable) EvictFinished(endedBy, bytes int64, n int, fx *Effects) {
-	for goal := s.used - bytes; n > 0 && s.used > goal && s.finished != nil && s.OldestEnd() <= endedBy; n-- {
+// dropped n jobs. It returns how many it has dropped.
+func (s *jobTable) EvictFinished(endedBy, bytes int64, n int, fx *Effects) (dropped int) {
+	for goal := s.used - bytes; dropped < n && s.used > goal && s.finished != nil && s.OldestEnd() <= endedBy; dropped++ {
 		f, _ := s.finished.byEnd.Min()
 		s.dropFinished(f, fx)
 	}
+	return dropped
 }
 
 // nextFinished returns the finished job whose time is over next. The shard must have one.

@@ -21,11 +21,15 @@ func setSchedule(s *session.Session, args [][]byte) {
 	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
 	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	if err := checkSchedule(&sc, cfg, s.Node.DefaultCopies()); err != nil {
+	spec, err := checkSchedule(&sc, cfg, s.Node.DefaultCopies())
+	if err == nil && spec.Attributes != nil && spec.Attributes.Keep > 0 && s.Node.HasOldPeer() {
+		err = errKeepWithOldPeer
+	}
+	if err != nil {
 		s.Fail(err)
 		return
 	}
-	err := s.Node.SetSchedule(&sc, func(queue string) error {
+	err = s.Node.SetSchedule(&sc, func(queue string) error {
 		if err := mayChange(s, sc.Name, queue); err != nil {
 			return err
 		}
@@ -91,18 +95,21 @@ const errOtherDatabase session.Fault = "ERR a schedule of another database has t
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
 
-func checkSchedule(sc *schedule.Schedule, cfg *config.Config, copies int) error {
+const errKeepWithOldPeer session.Fault = "ERR a node of version 0.2 could not run a schedule with KEEP: upgrade all nodes first"
+
+// checkSchedule returns the job that a schedule adds, or what is wrong with it.
+func checkSchedule(sc *schedule.Schedule, cfg *config.Config, copies int) (*node.Spec, error) {
 	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
-		return session.Fault("ERR the name of a schedule has 1 to 400 bytes")
+		return nil, session.Fault("ERR the name of a schedule has 1 to 400 bytes")
 	}
-	_, err := parseScheduled(sc.Add, cfg, copies)
+	spec, err := parseScheduled(sc.Add, cfg, copies)
 	if err != nil {
 		if text, _, found := strings.Cut(session.ErrorText(err), "try ADDJOB"); found {
 			usage, _ := catalog.UsageOf("SCHEDULE")
 			err = session.Fault(text + "try " + usage)
 		}
 	}
-	return err
+	return spec, err
 }
 
 // ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.

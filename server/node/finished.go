@@ -41,7 +41,9 @@ func (n *Node) evictFinished() {
 		if excess <= 0 || sh == nil {
 			return
 		}
-		evict := func(s *store.Shard, _ int64, fx *store.Effects) { s.EvictFinished(nextEnd, excess, evictBatch, fx) }
+		evict := func(s *store.Shard, _ int64, fx *store.Effects) {
+			n.finishedEvicted.Add(int64(s.EvictFinished(nextEnd, excess, evictBatch, fx)))
+		}
 		if n.apply(sh, forJobs(evictBatch), &LogPos{}, evict) != nil {
 			return // the log has no space, so no job is added either
 		}
@@ -67,8 +69,10 @@ func (n *Node) oldestFinished() (oldest *shard, nextEnd int64) {
 	return oldest, nextEnd
 }
 
-// FinishedJobs returns how many finished jobs the node keeps.
-func (n *Node) FinishedJobs() int { return n.sum((*store.Shard).FinishedJobs) }
+// FinishedJobs returns how many finished jobs the node keeps, and how many it has dropped early for lack of memory.
+func (n *Node) FinishedJobs() (kept int, evicted int64) {
+	return n.sum((*store.Shard).FinishedJobs), n.finishedEvicted.Load()
+}
 
 // AckWithResult is Ack with a result, which has up to MaxResult bytes.
 func (n *Node) AckWithResult(job *Delivered, result []byte, logged *LogPos) (ok bool, err error) {
@@ -90,4 +94,10 @@ func (n *Node) Result(id *store.ID) (result []byte) {
 func (n *Node) receiveFinished(sh *shard, m *wire.Finished) {
 	need := reservation{store.FinishedSize(m) + aof.RecordOverhead, aof.Ordinary}
 	_ = n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveFinished(now, m, fx) })
+}
+
+// HasOldPeer reports whether a linked peer has a version that does not know KEEP.
+func (n *Node) HasOldPeer() bool {
+	linked := n.peers.view.Load().Linked
+	return !linked.In(n.knowing(linked, wire.KindFinished))
 }

@@ -28,18 +28,19 @@ type state struct {
 	shards    []shard
 	hashShift uint // hash16 >> hashShift is the number of the shard
 
-	queues        quota        // names of queues
-	orphanAcks    quota        // acknowledgements of unknown jobs
-	usedAtMost    atomic.Int64 // bytes; a little more than Used
-	emptyAt       atomic.Int64 // when the node started without jobs, ms; 0: it had some
-	complete      atomic.Bool  // the log had all jobs that the node ever had
-	maxMemory     atomic.Int64 // limit for Used, 0 if there is none
-	ampleUpTo     atomic.Int64 // what Used may be at memory level 0
-	finishedBytes atomic.Int64 // the part of Used that finished jobs take
-	evicting      atomic.Bool  // see evictFinished
-	noEviction    atomic.Bool
-	defaultRepl   atomic.Int64 // see SetDefaults
-	defaultSync   atomic.Int64
+	queues          quota        // names of queues
+	orphanAcks      quota        // acknowledgements of unknown jobs
+	usedAtMost      atomic.Int64 // bytes; a little more than Used
+	emptyAt         atomic.Int64 // when the node started without jobs, ms; 0: it had some
+	complete        atomic.Bool  // the log had all jobs that the node ever had
+	maxMemory       atomic.Int64 // limit for Used, 0 if there is none
+	ampleUpTo       atomic.Int64 // what Used may be at memory level 0
+	finishedBytes   atomic.Int64 // the part of Used that finished jobs take
+	evicting        atomic.Bool  // see evictFinished
+	finishedEvicted atomic.Int64
+	noEviction      atomic.Bool
+	defaultRepl     atomic.Int64 // see SetDefaults
+	defaultSync     atomic.Int64
 
 	timers    timers
 	scheduler *schedule.Scheduler

@@ -26,6 +26,7 @@ func TestKeepWithTheLastRelease(t *testing.T) {
 	awaitReply(t, c[1], string(servertest.Command("done", "42")), "WAITJOB", done, "1", "WITHRESULT")
 	awaitReply(t, c[1], "*2\r\n$4\r\ndone\r\n$-1\r\n", "WAITJOB", doneAtOld, "1", "WITHRESULT")
 	require.Contains(t, c[0].Do("JSCAN", "BUSYLOOP", "CLUSTER"), "incomplete: no answer from "+c[2].Self().ID)
+	require.Contains(t, c[0].Do("SCHEDULE", "s", "@daily", "q", "b", "0", "KEEP", "60"), "upgrade all nodes first")
 
 	for _, n := range nodes[:2] {
 		n.restart(t, old)
