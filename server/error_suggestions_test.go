@@ -76,7 +76,7 @@ func TestErrorsShowUsage(t *testing.T) {
 		"GETJOB NOHANG":               "ERR syntax error: a word is missing" + getJob,
 		"GETJOB COUNT":                "ERR syntax error: a value of COUNT is missing" + getJob,
 		"GETJOB RETRY 5 FROM mail":    "ERR syntax error: 'RETRY'" + getJob,
-		"QSCAN COUNT":                 "ERR invalid cursor or option name: a value of COUNT is missing, try QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n]",
+		"QSCAN COUNT":                 "ERR invalid cursor or option name: a value of COUNT is missing, try QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [CLUSTER]",
 		"KICK mail COUNT":             "ERR syntax error: a value of COUNT is missing, try KICK queue [COUNT n] [REASON text] [CLUSTER]",
 		"KICK mail COUNT 1 COUNT 1":   "ERR syntax error: 'COUNT', try KICK queue [COUNT n] [REASON text] [CLUSTER]",
 		"CLUSTER MEET":                "ERR Wrong CLUSTER subcommand or number of arguments: 'MEET', try CLUSTER MEET host port [bus-port]",

@@ -122,7 +122,9 @@ func New(o Options) (*Broker, error) {
 // Around returns a broker for a node that a simulation runs. It has no files, no cluster and no goroutine, so it serves only
 // commands about jobs and lists.
 func Around(n *node.Node, cfg *config.Set, log *slog.Logger) *Broker {
-	return &Broker{Config: cfg, Log: log, Node: n, Started: time.Now()}
+	b := &Broker{Config: cfg, Log: log, Node: n, Started: time.Now()}
+	b.Workers.node = n
+	return b
 }
 
 // OpenNode creates the node.

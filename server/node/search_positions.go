@@ -89,7 +89,7 @@ func (f *finder) searchSection(from uint64) uint64 {
 		// after returns the position that is about so many jobs after from.
 		after := func(n int) uint64 { return min(end, from+uint64(n)<<sumBits/uint64(max(n, jobs))) }
 		visits := f.worthSweeping(jobs, bytes, int((end-from)*uint64(jobs)>>sumBits), sampled, len(f.ids)-before)
-		next := end
+		var next uint64
 		if visits == 0 {
 			visits, next = min(jobs, indexBatch), after(indexBatch)
 			f.followIndex(from, next)

@@ -30,7 +30,6 @@ func (p *proc) serveSessions() {
 		p.s.commands, _ = command.New(nil) // only a rename can fail
 	}
 	p.broker, p.conns, p.guests = broker.Around(p.node, sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
-	p.broker.TrackWorkers()
 }
 
 // wakeSessions is called when the leader has changed, or the process stops.
