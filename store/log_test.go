@@ -39,6 +39,7 @@ func (l *loggedShard) rotate() {
 
 // saveRecords moves the records of the last changes into the newest segment.
 func (l *loggedShard) saveRecords() (records int) {
+	l.fx.Outbox.Reset() // Tick does nothing while it is full
 	start := 0
 	last := len(l.segments) - 1
 	for _, end := range l.fx.Journal.Ends {
