@@ -39,7 +39,6 @@ func (l *loggedShard) rotate() {
 
 // saveRecords moves the records of the last changes into the newest segment.
 func (l *loggedShard) saveRecords() (records int) {
-	l.fx.Outbox.Reset() // Tick does nothing while it is full
 	start := 0
 	last := len(l.segments) - 1
 	for _, end := range l.fx.Journal.Ends {
@@ -166,6 +165,7 @@ const jobSteps, allSteps = 19, 20
 
 // step makes a random change. known has the ids of all jobs so far.
 func (l *loggedShard) step(kinds int, known *[]ID) {
+	l.fx.Outbox.Reset() // Tick does nothing while it is full
 	name := []byte(fmt.Sprint("q", l.rnd.IntN(4)))
 	var id ID
 	if len(*known) > 0 {
