@@ -43,7 +43,9 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 		"finished jobs": func(r *testShard, i int) {
 			sp := r.spec("q", strings.Repeat("b", 100))
 			sp.Attributes = &Attributes{Keep: 60}
-			_, _ = r.s.AckWithResult(r.now, new(r.add(sp)), 0, name(i, 50), &r.fx)
+			sp.ID = r.id("q", false)
+			_, _ = r.s.Add(r.now, sp, &r.fx)
+			_, _ = r.s.AckWithResult(r.now, &sp.ID, 0, name(i, 50), &r.fx)
 		},
 		"paused queues": func(r *testShard, i int) { _ = r.s.SetPause(r.now, name(i, 12), PauseIn, false, &r.fx) },
 		"polled queues": func(r *testShard, i int) { _, _ = r.s.Fetch(r.now, name(i, 12), Taking{}, 1, &r.fx, nil) },
