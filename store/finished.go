@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/disqo/disqo/store/index"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/memory"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -53,7 +54,7 @@ func newFinishedJobs() *finishedJobs {
 			if c := cmp.Compare(time(a), time(b)); c != 0 {
 				return c < 0
 			}
-			return bytes.Compare(a.ID[:], b.ID[:]) < 0
+			return jobid.Compare(a.ID, b.ID) < 0
 		}, btree.Options{NoLocks: true})
 	}
 	t := &finishedJobs{

@@ -208,11 +208,7 @@ func (g gateway) peek(w http.ResponseWriter, r *http.Request) {
 		writeError(w, badRequest("count is 1 to %d, or -1 to -%d", pageMax, pageMax))
 		return
 	}
-	cmd, err := withCluster(newCommand("QPEEK", r.PathValue("queue"), count), p)
-	var v any
-	if err == nil {
-		v, err = g.callOne(r, cmd)
-	}
+	v, err := g.callInScope(r, newCommand("QPEEK", r.PathValue("queue"), count))
 	if err != nil {
 		writeError(w, err)
 		return
@@ -230,4 +226,13 @@ func (g gateway) peek(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	writeJSON(w, http.StatusOK, silent.mark(map[string]any{"jobs": jobs}))
+}
+
+// callInScope is callOne for a command that takes CLUSTER if the parameter cluster says so.
+func (g gateway) callInScope(r *http.Request, cmd [][]byte) (any, error) {
+	cmd, err := withCluster(cmd, parameters(r))
+	if err != nil {
+		return nil, err
+	}
+	return g.callOne(r, cmd)
 }

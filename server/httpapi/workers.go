@@ -11,11 +11,7 @@ func (g gateway) workers(w http.ResponseWriter, r *http.Request) {
 	if queue := exactParameters(r)["queue"]; queue != "" {
 		cmd = append(cmd, newCommand("QUEUE", queue)...)
 	}
-	cmd, err := withCluster(cmd, parameters(r))
-	var v any
-	if err == nil {
-		v, err = g.callOne(r, cmd)
-	}
+	v, err := g.callInScope(r, cmd)
 	if err != nil {
 		writeError(w, err)
 		return
