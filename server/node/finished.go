@@ -43,6 +43,7 @@ func (n *Node) evictFinished() {
 		}
 		evict := func(s *store.Shard, _ int64, fx *store.Effects) {
 			n.finishedEvicted.Add(int64(s.EvictFinished(nextEnd, excess, evictBatch, fx)))
+			sh.finished.oldestEnd.Store(s.OldestEnd()) // noteFinished misses a change that adds as many bytes as it drops
 		}
 		if n.apply(sh, forJobs(evictBatch), &LogPos{}, evict) != nil {
 			return // the log has no space, so no job is added either
