@@ -103,6 +103,32 @@ func TestHoldersAskRightAfterEachOther(t *testing.T) {
 	}
 }
 
+// The winner of a tie has asked only the node that had the job, when it hears the loser's question. Its own messages are late,
+// and the loser's QUEUED is slow.
+func TestWinnerOfATieAnswersAtOnce(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 3, 3, 60))
+	m.pass(10)
+	m.nodes[0].silent = true
+	m.fail(0)
+	winner, loser := 1, 2
+	if !greaterFor(m.nodes[winner].id, m.nodes[loser].id, &id) {
+		winner, loser = loser, winner
+	}
+	for n, left := range map[int]int64{loser: 300, winner: 365} {
+		s := m.nodes[n].s
+		h := s.index.Find(&id)
+		s.reschedule(h, func() { s.slots.get(h).qtime, s.slots.copies(h).asked = m.now+left, askedOne })
+	}
+	m.extraDelay = map[[2]int]int64{{winner, loser}: 200}
+	m.pass(100)
+	m.extraDelay[[2]int{loser, winner}] = 100
+	m.pass(270)
+	require.Equal(t, "queued", m.states(id)[winner])
+	require.Equal(t, "active", m.states(id)[loser])
+}
+
 // The job is in the queue of a node that the other side of the partition gets to know only afterwards.
 func TestJobLeavesQueueOfNewHolder(t *testing.T) {
 	t.Parallel()

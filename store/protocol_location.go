@@ -91,6 +91,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		}
 		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
 			s.deferTo(now, h, from)
+			s.goFirst(now, h, from, fx)
 		}
 	}
 }
@@ -150,6 +151,14 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 		}
 		j.qtime = max(j.qtime, now+wait)
 	})
+}
+
+// goFirst is the other side of deferTo. If this node has asked only one holder so far, the loser of the tie may not know
+// that it must wait. So it asks all now. In its turn, one late message would let both queue the job.
+func (s *protocol) goFirst(now int64, h uint32, loser uint16, fx *Effects) {
+	if j, c := s.slots.get(h), s.slots.copies(h); j.state == Active && c.asked == askedOne && s.winsTie(Self, loser, &j.id) {
+		s.askHolders(now, h, c, fx)
+	}
 }
 
 // sendQueued tells nodes that a job is in the queue here. byClient says that a command has put it there.
