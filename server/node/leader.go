@@ -138,7 +138,9 @@ func (n *Node) receiveLead(from store.NodeID, payload []byte) error {
 
 // byNumber returns the members in the same order in each simulation.
 func (p *peers) byNumber() []*member {
-	return slices.SortedFunc(maps.Values(p.members), func(a, b *member) int { return int(a.number) - int(b.number) })
+	members := slices.AppendSeq(make([]*member, 0, len(p.members)), maps.Values(p.members))
+	slices.SortFunc(members, func(a, b *member) int { return int(a.number) - int(b.number) })
+	return members
 }
 
 // elect runs the election, and completes the view v with its result. It reports whether clients must look at the leader
@@ -178,6 +180,7 @@ func (n *Node) elect(now int64, old, v *store.View) (changed bool) {
 func (n *Node) electionFacts(now int64, members []*member, v *store.View) election.Facts {
 	p := &n.peers
 	f := election.Facts{Now: now, ID: nodeID(n.ID()), Zone: p.bus.Zone, Fitness: n.fitness(), Members: len(members)}
+	f.Peers = make([]election.Node, 0, len(members))
 	if p.links != nil {
 		f.Timeout = p.bus.Timeout().Milliseconds()
 	}

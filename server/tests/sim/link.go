@@ -143,7 +143,7 @@ func frameKind(data []byte) wire.Kind { return wire.Kind(data[replication.FrameO
 // messagesIn returns the messages in a frame that package wire can read: several if it is a bundle.
 func messagesIn(data []byte) []wire.Envelope {
 	if frameKind(data) == wire.KindBundle {
-		messages, _ := wire.DecodeBundle(data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
+		messages, _ := wire.DecodeBundle(data[replication.FrameOverhead:], anyNodes{})
 		return messages
 	}
 	if m, err := decodeFrame(data); err == nil {
@@ -154,8 +154,14 @@ func messagesIn(data []byte) []wire.Envelope {
 
 // decodeFrame returns the message in a frame. The numbers of nodes in it have no meaning.
 func decodeFrame(data []byte) (wire.Envelope, error) {
-	return wire.Decode(frameKind(data), data[replication.FrameOverhead:], replication.NewNodeIndex(store.NodeID{}))
+	return wire.Decode(frameKind(data), data[replication.FrameOverhead:], anyNodes{})
 }
+
+// anyNodes is a store.NodeIndex that need not remember the nodes, because their numbers are not used.
+type anyNodes struct{}
+
+func (anyNodes) Number(id store.NodeID) (uint16, bool) { return 1 + uint16(id[0]%63), true }
+func (anyNodes) ID(uint16) store.NodeID                { return store.NodeID{} }
 
 const longestMisdelivery = 2 * second
 
