@@ -2,6 +2,7 @@ package store
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,6 +40,37 @@ func TestRequestOfAListEndsWithItsWaiter(t *testing.T) {
 	m.lead(1)
 	next.push("q")
 	require.Equal(t, 1, next.s.Len(listName))
+}
+
+// queueAtFollower queues jobs of 1 KiB at node 1, before that follows node 0.
+func (m *mesh) queueAtFollower(jobs int) {
+	for range jobs {
+		sp := m.spec(string(listName), strings.Repeat("x", 1<<10), 1, 1, 300)
+		sp.TTL = Forever
+		m.nodes[1].add(sp)
+	}
+	m.lead(0)
+}
+
+// Jobs that overflow the link to the leader would be in no queue.
+func TestJobsGoToTheLeaderAsFastAsTheLinkAllows(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.queueAtFollower(50)
+	follower, backlogged := m.nodes[1], true
+	follower.s.limits.Backlogged = func(uint16) bool { return backlogged }
+	follower.apply(func(s *Shard) { require.False(t, s.Yield(m.now, listName, true, &follower.fx)) })
+	require.Equal(t, 50, follower.s.Len(listName))
+
+	backlogged = false
+	for more := true; more; {
+		follower.apply(func(s *Shard) {
+			more = s.PassStrays(m.now, &follower.fx)
+			require.Less(t, len(follower.fx.Outbox.Buf), 2*passBytes)
+		})
+	}
+	m.pass(5)
+	require.Equal(t, 50, m.nodes[0].s.Len(listName))
 }
 
 // RENAME puts elements into a list that are older than the expiry time of its earlier life.

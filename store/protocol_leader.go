@@ -195,11 +195,16 @@ func (s *protocol) isTakingOver(q *queue) bool {
 // hasStrays reports whether a list has jobs in its queue here. The node must not be the leader.
 func (s *jobTable) hasStrays(q *queue) bool { return q.live && q.jobs.Len() > 0 && s.isList(q) }
 
-// passToLeader hands some jobs of a list over to the leader. PassStrays goes on with the rest.
+// passBytes is how many bytes of messages a change may have before it hands no further job over to the leader.
+const passBytes = 16 << 10
+
+// passToLeader hands some jobs of a list over to the leader. PassStrays goes on with the rest. It gives none while much waits
+// for the link: if that overflows, the jobs on their way are lost or in no queue.
 func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
-	begun := len(fx.Outbox.Buf)
-	for n := 0; n < MostGiven && q.jobs.Len() > 0 && len(fx.Outbox.Buf)-begun < importBytes && s.mayPass(now); n++ {
-		s.handOverFirst(now, q, s.view.Leader, fx)
+	if busy := s.limits.Backlogged; s.mayPass(now) && (busy == nil || !busy(s.view.Leader)) {
+		for n := 0; n < MostGiven && q.jobs.Len() > 0 && len(fx.Outbox.Buf) < passBytes; n++ {
+			s.handOverFirst(now, q, s.view.Leader, fx)
+		}
 	}
 	s.noteStrays(q)
 }
@@ -207,7 +212,7 @@ func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
 // mayPass reports whether the leader takes jobs now. For a node that is about to stop, see canServe.
 func (s *protocol) mayPass(now int64) bool {
 	v := s.view
-	return s.follows(v.Leader) && now >= s.passAt && v.Linked.Or(v.Leavers).Has(v.Leader) && !v.Ending && !planted.Is(planted.NoStrays)
+	return s.follows(v.Leader) && now >= s.passAt && v.Linked.Or(v.Leavers).Or(v.Congested).Has(v.Leader) && !v.Ending && !planted.Is(planted.NoStrays)
 }
 
 func (s *protocol) noteStrays(q *queue) {
@@ -216,7 +221,8 @@ func (s *protocol) noteStrays(q *queue) {
 	}
 }
 
-// PassStrays hands some jobs over that are queued here and belong at the leader. more says that it can go on.
+// PassStrays hands some jobs over that are queued here and belong at the leader. more says that it can go on
+// when the link has room.
 func (s *Shard) PassStrays(now int64, fx *Effects) (more bool) {
 	if len(s.strays) == 0 || !s.mayPass(now) {
 		return false

@@ -43,6 +43,8 @@ type Limits struct {
 	OrphanAcks Quota     // acknowledgements of unknown jobs; nil: no limit
 	Nodes      NodeIndex // numbers the nodes; nil: there is only this one
 	Seed       uint64    // of random choices
+
+	Backlogged func(node uint16) bool // so much waits for the link to a node that no job should follow now; nil: never
 }
 
 // Effects is what the caller of a change must do. Before it releases the shard, it appends the journal to the log and

@@ -77,11 +77,19 @@ func (n *Node) sendAnswered(t *task, j *journal) {
 	}
 }
 
+// backlogged reports whether so much waits for the link to a peer that further bulk must wait. It takes no lock of a shard.
+func (n *Node) backlogged(peer uint16) bool {
+	p := &n.peers
+	id := p.index.ID(peer)
+	link := p.links.State(id)
+	return link.Outbox > catchUpBacklog || link.Up && !p.links.HasCapacity(id)
+}
+
 // answerStep takes one step with each kind of work. It reports whether it has done something, and whether work is left
 // that must wait.
 func (n *Node) answerStep() (worked, waits bool) {
 	a, v := &n.lead.answers, n.peers.view.Load()
-	if v.Leader != 0 && n.peers.links.State(n.peers.index.ID(v.Leader)).Outbox > catchUpBacklog {
+	if v.Leader != 0 && n.backlogged(v.Leader) {
 		return false, true
 	}
 	passes, sends := n.passStrays(), n.sendWanted()
