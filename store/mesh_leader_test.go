@@ -73,6 +73,20 @@ func TestJobsGoToTheLeaderAsFastAsTheLinkAllows(t *testing.T) {
 	require.Equal(t, 50, m.nodes[0].s.Len(listName))
 }
 
+// If all nodes stop, the leader has no successor. It may close its links before it has refused a job.
+func TestNoJobGoesToALeaderThatStops(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.queueAtFollower(1)
+	follower := m.nodes[1]
+	follower.s.view.LeaderEnds = true
+	follower.apply(func(s *Shard) {
+		s.Yield(m.now, listName, true, &follower.fx)
+		s.PassStrays(m.now, &follower.fx)
+	})
+	require.Equal(t, 1, follower.s.Len(listName))
+}
+
 // RENAME puts elements into a list that are older than the expiry time of its earlier life.
 func TestOldElementEndsAnExpiryAtAFollower(t *testing.T) {
 	t.Parallel()

@@ -209,10 +209,12 @@ func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
 	s.noteStrays(q)
 }
 
-// mayPass reports whether the leader takes jobs now. For a node that is about to stop, see canServe.
+// mayPass reports whether the leader takes jobs now. A leader that is about to stop may not be able to refuse them any
+// more. If this node is about to stop, see canServe.
 func (s *protocol) mayPass(now int64) bool {
 	v := s.view
-	return s.follows(v.Leader) && now >= s.passAt && v.Linked.Or(v.Leavers).Or(v.Congested).Has(v.Leader) && !v.Ending && !planted.Is(planted.NoStrays)
+	linked, stopping := v.Linked.Or(v.Leavers).Or(v.Congested).Has(v.Leader), v.Ending || v.LeaderEnds
+	return s.follows(v.Leader) && now >= s.passAt && linked && !stopping && !planted.Is(planted.NoStrays)
 }
 
 func (s *protocol) noteStrays(q *queue) {

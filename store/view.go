@@ -19,6 +19,7 @@ type View struct {
 
 	Role       Role
 	Leader     uint16   // of a follower
+	LeaderEnds bool     // that leader is about to stop, and has no successor
 	Successors []uint16 // of the leader: the nodes that would succeed it, the first one first
 	Gathering  bool     // the leader is collecting elements
 	Starting   bool     // this node has just started, and the leader may not know it yet

@@ -234,6 +234,7 @@ func (n *Node) takeRole(f *election.Facts, members []*member, v *store.View) {
 		if v.Role, v.Leader = store.Joining, leader.number; leader.lead.status.Serves {
 			v.Role = store.Follower
 		}
+		v.LeaderEnds = leader.lead.status.Fitness == wire.Ending
 	}
 }
 
