@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // This file checks that all nodes answer list commands as one Redis would, also while the leader stops and starts again. It
@@ -164,11 +165,16 @@ func (l *listProbe) mixWithJobs() {
 	case len(l.s.procs) == 2: // the only other node may be stopping, and refuse a copy
 		options += " REPLICATE 1"
 	}
-	if l.mixed = append(l.mixed, body); l.rng.IntN(2) == 0 {
-		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed))})
-	} else if reply := l.ask(p, "ADDJOB "+mixedList+" "+body+options); l.s.violates(l.check, nil, isError(reply)) {
+	// The leader may not have heard by gossip yet that its only peer is back. Then it has no node for the second copy.
+	mayLackCopy := !p.hasJoined() && len(l.s.procs) == 2
+	if l.rng.IntN(2) == 0 {
+		l.expect(exchange{"LPUSH " + mixedList + " " + body, strconv.Itoa(len(l.mixed) + 1)})
+	} else if reply := l.ask(p, "ADDJOB "+mixedList+" "+body+options); mayLackCopy && strings.HasPrefix(reply, "-NOREPL Not enough reachable") {
+		return
+	} else if l.s.violates(l.check, nil, isError(reply)) {
 		l.s.fail(l.check, nil, "ADDJOB to a list gets %s", reply)
 	}
+	l.mixed = append(l.mixed, body)
 	if l.rng.IntN(3) > 0 {
 		l.takeMixed()
 	}
