@@ -1,0 +1,150 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A node that is asked to hold a copy (REPLJOB) takes it and confirms (GOTJOB), or refuses it (DROPPED). protocol_copies.go has
+// the side of the node that asks.
+
+// delayedUntil returns the end of the DELAY of a copy that this node holds, if it has heard nothing about the job since
+// it got the copy: addCopy set qtime to that end plus RETRY and a jitter. It returns 0 if the delay is over.
+func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	until := j.delayEnd()
+	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
+		return 0
+	}
+	if c.flags&flagUnlocated != 0 { // its delay was over before the restart, which has moved qtime
+		return 0
+	}
+	return until
+}
+
+// delayEnd returns the time for delayedUntil. It is never too early.
+func (j *slot) delayEnd() int64 { return j.qtime - int64(j.retry)*1000 + maxJitter }
+
+// onReplJob takes a copy of a job for another node.
+//
+// Invariant: GOTJOB leaves only when the log has the copy. A job that this node knows to be acknowledged stays so.
+func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effects) error {
+	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
+	err := ErrPaused
+	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) || m.ForLeader {
+		err = s.takeCopy(now, from, &m.Copy, fx)
+	}
+	if err != nil {
+		s.refuseCopy(now, from, &m.Copy, fx)
+	}
+	return err
+}
+
+// knows reports whether this node has a job in any state, or its acknowledgement.
+func (s *protocol) knows(id *ID) bool { return s.index.Find(id) != 0 || s.orphanAcks[*id] != nil }
+
+// refuseCopy answers a REPLJOB that this node has no space for.
+func (s *protocol) refuseCopy(now int64, from uint16, m *wire.Copy, fx *Effects) {
+	if s.index.Find(&m.ID) != 0 {
+		_ = s.takeCopy(now, from, m, fx) // the copy is here already
+		return
+	}
+	if planted.Is(planted.FalseCopy) {
+		s.send(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
+		return
+	}
+	s.send(SetOf(from), &wire.Dropped{ID: m.ID}, fx)
+}
+
+// takeCopy is onReplJob for a queue that may be paused.
+func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) error {
+	holders := m.Holders.With(from).With(Self)
+	h := s.index.Find(&m.ID)
+	if h == 0 {
+		if acked, err := s.ackedBefore(now, from, m, fx); acked {
+			return err
+		}
+		var err error
+		if h, err = s.addCopy(now, m, holders, from, fx); err != nil {
+			return err
+		}
+		if j := s.slots.get(h); m.Job.Retry == 0 && j.state == Active { // the sender may let this node queue it (ENQUEUE)
+			s.reschedule(h, func() { s.markMoved(now, h, j, s.slots.copies(h)) })
+		}
+		s.logJob(h, fx)
+		s.strandIfGone(now, h)
+	} else {
+		if s.slots.get(h).state == Acked {
+			s.answerAcked(now, h, holders, from, fx)
+			return nil
+		}
+		s.learnHolders(h, from, holders, fx)
+		if s.isExternal(h) { // it will forget the job, but must hear about it until then
+			s.send(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
+			return nil
+		}
+		if j := s.slots.get(h); j.state == Queued && j.retry > 0 { // the sender may not know, and have it in its queue too
+			s.sendQueued(h, SetOf(from), false, fx)
+		}
+	}
+	s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
+	return nil
+}
+
+// addCopy adds the job of a message. It is active and not queued. If this node wants to queue it later, it asks the
+// sender first.
+func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx *Effects) (uint32, error) {
+	job := &m.Job
+	if s.full() {
+		return 0, ErrFull
+	}
+	q, err := s.intern([]byte(job.Queue))
+	if err != nil {
+		return 0, err
+	}
+	expires := min(now+job.TTLLeft, maxTime-1)
+	if job.Pushed != 0 {
+		expires = foreverFrom(job.Pushed)
+	}
+	h, j := s.slots.alloc()
+	*j = slot{
+		id: m.ID, ctime: job.Created, etime: expires, queue: q.num, bodyLen: uint32(len(job.Body)),
+		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl, state: Active, flags: flagQueuedOnce,
+	}
+	if job.Delay > 0 {
+		j.flags |= flagDelay
+	}
+	if j.retry > 0 {
+		j.qtime = min(now+job.DelayLeft+int64(j.retry)*1000+s.jitter(), maxTime-1)
+	}
+	if j.retry > 0 && job.Delay > 0 && job.DelayLeft == 0 { // it must not look delayed; see delayEnd
+		j.qtime = min(now+int64(j.retry)*1000-maxJitter, maxTime-1)
+	}
+	s.newest = max(s.newest, j.added())
+	s.keepBody(j, job.Delay, job.Body)
+	s.setHolders(h, holders)
+	if c := s.slots.copies(h); c != nil {
+		c.node, c.number, c.asked = from, m.Number, askedNobody
+		switch {
+		case m.Leased:
+			c.flags |= flagMayBeLeased
+		case j.retry > 0:
+			c.flags |= flagUnclaimed
+		}
+	}
+	if m.Attributes != nil {
+		s.setAttributes(h, m.Attributes)
+		a := s.slots.attributes(h)
+		a.flags &^= attrBackingOff
+		if a.generation > 0 && j.retry > 0 {
+			s.informLater(now, h, a, from)
+		}
+	}
+	s.insert(h, j, q)
+	s.learnList(q, from, job, fx)
+	s.noteArrival(&m.ID, fx)
+	if isDead(generationOf(m.Attributes)) && j.retry > 0 {
+		s.markDead(now, h)
+	}
+	return h, nil
+}

@@ -1,0 +1,162 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Only one holder of a job should have it in its queue or at a consumer. So before a holder queues its copy, it asks the
+// others (WILLQUEUE). The node that has the job answers with an announcement; see protocol_location.go. If two holders ask at
+// the same time, one waits for the other. PROTOCOL.md has an example and the rules.
+
+// askAllEvery is how often all holders are asked at once instead of one: each eighth time. After a partition, different
+// holders may know different nodes that have the job.
+const askAllEvery = 8
+
+// askHolders asks the other holders whether one of them has the job, before it is queued here.
+func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
+	to := s.others(h)
+	next := askedAll
+	if c.asked == askedNobody && c.node != Self && to.Has(c.node) {
+		next = askedOne
+		if s.random()%askAllEvery != 0 {
+			to = SetOf(c.node)
+		}
+	}
+	s.reschedule(h, func() { c.deferrals, c.asked = c.deferralsSoFar(), next })
+	s.ask(now, h, to, fx)
+}
+
+// ask sends WILLQUEUE, and gives the nodes time to answer.
+func (s *protocol) ask(now int64, h uint32, to Set, fx *Effects) {
+	j := s.slots.get(h)
+	s.reschedule(h, func() { j.qtime = max(j.qtime, now+askAllBefore) })
+	s.send(to, s.question(h), fx)
+}
+
+// question returns the WILLQUEUE for a job.
+func (s *protocol) question(h uint32) *wire.WillQueue {
+	return &wire.WillQueue{ID: s.slots.get(h).id, Number: s.slots.copies(h).number, Attributes: s.attributesWithoutReason(h)}
+}
+
+// onWillQueue answers a node that is about to queue a job.
+//
+// Invariant: if this node has the job queued or leased, it says so with a higher number than the question's, so it is
+// believed.
+func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Effects) {
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
+		return
+	}
+	h := s.index.Find(&m.ID)
+	if h == 0 {
+		if m.LogComplete && s.view.Complete {
+			s.sendAfterLog(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
+		}
+		return
+	}
+	j := s.slots.get(h)
+	if j.state == Acked {
+		s.answerAcked(now, h, SetOf(from), from, fx)
+		return
+	}
+	if !s.holders(h).Has(from) { // other holders may not know it either, and queue the job at the same time
+		s.learnHolders(h, from, SetOf(from), fx)
+	}
+	c := s.slots.copies(h)
+	atThirdNode := s.atThirdNode(now, c, from)
+	switch {
+	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
+		c.observe(m.Number)
+		c.setOwn(locationQueued)
+		s.sendQueued(h, s.others(h), false, fx)
+	case c.leased(j, now):
+		s.reannounceLease(now, h, m.Number, s.others(h), fx)
+	case m.Search && !atThirdNode:
+		s.answerSearch(now, h, from, fx)
+	case m.Search && c.location == locationQueued && s.pending(h).Has(c.node):
+		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
+	case s.delayEndsSoon(now, h): // then this node may queue the job without telling anybody
+		c.observe(m.Number)
+		c.number++
+		s.sendQueued(h, SetOf(from), false, fx)
+	case m.Patrol && atThirdNode:
+		s.forwardLocation(now, h, c, SetOf(from), fx)
+	case m.Patrol:
+		s.answerPatrol(h, from, fx)
+	default:
+		if atThirdNode {
+			s.forwardLocation(now, h, c, SetOf(from), fx)
+		}
+		if m.Takeover {
+			s.vouch(h, from, fx)
+		}
+		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
+			s.deferTo(now, h, from)
+			s.goFirst(now, h, from, fx)
+		}
+	}
+}
+
+// atThirdNode reports whether a job is known to be at a node other than this one and from.
+func (s *protocol) atThirdNode(now int64, c *copies, from uint16) bool {
+	abandoned := c.location == locationQueued && s.isGone(c.node)
+	return c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
+}
+
+// delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so.
+func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
+	j := s.slots.get(h)
+	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && j.qtime <= now+2*deferMax && s.queues[j.queue].pause&PauseIn == 0
+}
+
+// deferMax is how long a node waits for other holders at most, in milliseconds.
+const deferMax = 8 * askAllBefore
+
+// maxDeferrals is how often a node waits for other holders before it queues a job.
+const maxDeferrals = 6
+
+// deferralsSoFar returns how often this node has waited for others since it began to ask.
+func (c *copies) deferralsSoFar() uint8 {
+	if c.asked < askedOne {
+		return 0
+	}
+	return c.deferrals
+}
+
+// deferTo lets another holder queue the job first, if both ask at the same time and the other one wins the tie. It
+// waits for a limited time only, because the other one may stop or have paused the queue. Then the nodes that waited for it
+// must not all queue the job at once, so they take turns.
+func (s *protocol) deferTo(now int64, h uint32, to uint16) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	// The other one's QUEUED may come too late for a node that is about to ask.
+	aboutToAsk := (c.asked == askedNobody || c.asked == resting) && c.askTime(j.qtime) <= now+askAllBefore
+	stillYields := c.waitsForAnswer() && c.deferrals < maxDeferrals
+	asking := aboutToAsk || stillYields || c.asked == inLine
+	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
+		return
+	}
+	wait := int64(3 * askAllBefore) // the other node queues the job 2*askAllBefore after its question
+	s.others(h).Without(to).Each(func(n uint16) bool {
+		if s.winsTie(n, Self, &j.id) {
+			wait += askAllBefore
+		}
+		return wait < deferMax
+	})
+	s.reschedule(h, func() {
+		if c.asked == inLine {
+			j.qtime = now
+		}
+		c.deferrals, c.asked = c.deferralsSoFar()+1, deferred
+		if s.queues[j.queue].pause&PauseIn != 0 { // it could not queue the job anyway, and must still give way after the pause
+			c.deferrals = 0
+		}
+		j.qtime = max(j.qtime, now+wait)
+	})
+}
+
+// goFirst is the other side of deferTo. If this node has asked only one holder so far, the loser of the tie may not know
+// that it must wait. So it asks all now. In its turn, one late message would let both queue the job.
+func (s *protocol) goFirst(now int64, h uint32, loser uint16, fx *Effects) {
+	if j, c := s.slots.get(h), s.slots.copies(h); j.state == Active && c.asked == askedOne && s.winsTie(Self, loser, &j.id) {
+		s.askHolders(now, h, c, fx)
+	}
+}
