@@ -11,24 +11,28 @@ type attributes struct {
 	informAt                 int64 // when to tell the holders again that the job died or came back, milliseconds; 0: never
 	priority                 uint32
 	backoffFirst, backoffMax uint32
-	reason                   uint32 // where the arena has the extension, if there is one, and the reason
+	reason                   uint32 // where the arena has the extension and the group, if there are any, and the reason
 	generation               uint32
 	maxTries                 uint16
 	tries                    uint16
 	priorityChanges          uint16
-	reasonLen                uint16
+	reasonLen, groupLen      uint16
 	informed                 uint8 // how often informAt was moved
 	flags                    uint8
 }
 
 // Flags of attributes.
 const (
-	attrPresent    = 1 << iota // the job has attributes: this is not an empty place
-	attrDelivered              // a consumer got the job from this node, and that delivery has not failed yet
-	attrBackingOff             // the job waits after a failed delivery
-	attrReasonNew              // the reason is not in the log yet
-	attrCounted                // the job is in queue.deadHere
-	attrExtended               // the job has KEEP, or a time of death
+	attrPresent        = 1 << iota // the job has attributes: this is not an empty place
+	attrDelivered                  // a consumer got the job from this node, and that delivery has not failed yet
+	attrBackingOff                 // the job waits after a failed delivery
+	attrReasonNew                  // the reason is not in the log yet
+	attrCounted                    // the job is in queue.deadHere
+	attrExtended                   // the job has KEEP, a time of death, or a group
+	attrWaitsElsewhere             // the job backs off at another node
+	attrRestsGroup                 // and its group waits with it, wherever it backs off
+
+	attrsOfBackOff = attrBackingOff | attrWaitsElsewhere | attrRestsGroup
 )
 
 const (
@@ -116,11 +120,11 @@ func (s *jobTable) priority(h uint32) uint32 {
 func (s *jobTable) setPriority(h uint32, priority uint32, changes uint16) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	jobs := s.queues[j.queue].jobs
-	if j.state == Queued {
+	if s.ungate(h); j.state == Queued {
 		jobs.Delete(h)
 	}
 	a.priority, a.priorityChanges = priority, changes
-	if j.state == Queued {
+	if s.regate(h); j.state == Queued {
 		jobs.Load(h)
 	}
 }
@@ -128,7 +132,7 @@ func (s *jobTable) setPriority(h uint32, priority uint32, changes uint16) {
 // chunk returns the bytes that attributes need in the arena.
 func (a *attributes) chunk() int {
 	if a.flags&attrExtended != 0 {
-		return wire.ExtensionSize + int(a.reasonLen)
+		return wire.ExtensionSize + int(a.groupLen) + int(a.reasonLen)
 	}
 	return int(a.reasonLen)
 }
@@ -137,7 +141,7 @@ func (a *attributes) chunk() int {
 func (a *attributes) recordSize(holders int) int64 {
 	size := attributesRecord + int(a.reasonLen)
 	if a.flags&attrExtended != 0 {
-		size += extensionRecord + holders
+		size += extensionRecord + holders + int(a.groupLen)
 	}
 	return int64(size)
 }
@@ -160,16 +164,17 @@ func (s *jobTable) setExtension(h uint32, a *attributes, keep uint32, diedAt int
 	}
 }
 
-// setChunk gives attributes the extension and the reason of v, which may be a view of them.
+// setChunk gives attributes the extension, the group and the reason of v, which may be a view of them.
 func (s *jobTable) setChunk(h uint32, a *attributes, v *Attributes) {
 	old := *a
-	if a.reasonLen, a.flags = uint16(len(v.Reason)), a.flags&^attrExtended; v.Extended() {
+	extended := v.Extended() || len(v.Group) > 0
+	if a.reasonLen, a.groupLen, a.flags = uint16(len(v.Reason)), uint16(len(v.Group)), a.flags&^attrExtended; extended {
 		a.flags |= attrExtended
 	}
 	var mem []byte
 	a.reason, mem = s.arena.Alloc(a.chunk())
-	if mem = mem[:0]; v.Extended() {
-		mem = wire.AppendExtension(mem, v)
+	if mem = mem[:0]; extended {
+		mem = append(wire.AppendExtension(mem, v), v.Group...)
 	}
 	_ = append(mem, v.Reason...)
 	s.arena.Release(old.reason)
@@ -200,13 +205,38 @@ func (a *attributes) view(memory *arena.Arena) Attributes {
 	v := Attributes{
 		Priority: a.priority, BackoffFirst: a.backoffFirst, BackoffMax: a.backoffMax, Generation: a.generation,
 		MaxTries: a.maxTries, Tries: a.tries, PriorityChanges: a.priorityChanges,
-		BackingOff: a.flags&attrBackingOff != 0, Reason: memory.Get(a.reason, a.chunk()),
+		BackingOff: a.flags&attrBackingOff != 0, WaitsElsewhere: a.flags&attrWaitsElsewhere != 0, RestsGroup: a.flags&attrRestsGroup != 0,
+		Reason: memory.Get(a.reason, a.chunk()),
 	}
 	if a.flags&attrExtended != 0 {
 		_ = v.ReadExtension(v.Reason) // setChunk has written it
-		v.Reason = v.Reason[wire.ExtensionSize:]
+		v.Group, v.Reason = a.group(memory), v.Reason[wire.ExtensionSize+int(a.groupLen):]
 	}
 	return v
+}
+
+// group returns the key of the group, or nil. Its memory belongs to the store.
+func (a *attributes) group(memory *arena.Arena) []byte {
+	if a.groupLen == 0 {
+		return nil
+	}
+	return memory.Get(a.reason, a.chunk())[wire.ExtensionSize:][:a.groupLen]
+}
+
+// setBackOff notes whether a job backs off here or at another node, and whether its group waits with it.
+func (a *attributes) setBackOff(here, elsewhere, restsGroup bool) {
+	a.flags &^= attrsOfBackOff
+	switch {
+	case here:
+		a.flags |= attrBackingOff
+	case elsewhere:
+		a.flags |= attrWaitsElsewhere
+	default:
+		return
+	}
+	if restsGroup {
+		a.flags |= attrRestsGroup
+	}
 }
 
 // attributesOf returns the attributes of a job as others see them, nil if it has none.
@@ -228,18 +258,21 @@ func (s *jobTable) attributesWithoutReason(h uint32) *Attributes {
 	return v
 }
 
-// setAttributes gives a job the attributes of its producer, of a record or of a message.
+// setAttributes gives a job the attributes of its producer, of a record or of a message. The job must not be scheduled.
 func (s *jobTable) setAttributes(h uint32, from *Attributes) {
+	s.ungate(h)
 	a := s.addAttributes(h)
+	if len(from.Group) > 0 && a.groupLen == 0 {
+		v := a.view(&s.arena)
+		v.Group = from.Group
+		s.setChunk(h, a, &v)
+	}
 	if a.flags&attrExtended != 0 || from.Extended() {
 		s.setExtension(h, a, max(s.keepOf(h), from.Keep), from.DiedAt) // version 0.2 leaves KEEP out
 	}
 	a.priority, a.backoffFirst, a.backoffMax, a.generation = from.Priority, from.BackoffFirst, from.BackoffMax, from.Generation
 	a.maxTries, a.tries, a.priorityChanges = from.MaxTries, from.Tries, from.PriorityChanges
-	a.flags &^= attrBackingOff
-	if from.BackingOff {
-		a.flags |= attrBackingOff
-	}
+	a.setBackOff(from.BackingOff, from.WaitsElsewhere, from.RestsGroup)
 	if !from.WithoutReason {
 		s.setReason(h, a, from.Reason)
 	}
@@ -250,8 +283,8 @@ func recordSizeOf(a *Attributes) int {
 	if a == nil {
 		return 0
 	}
-	if a.Extended() {
-		return attributesRecord + extensionRecord + len(a.Reason)
+	if a.Extended() || len(a.Group) > 0 {
+		return attributesRecord + extensionRecord + len(a.Group) + len(a.Reason)
 	}
 	return attributesRecord + len(a.Reason)
 }

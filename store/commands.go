@@ -11,7 +11,7 @@ import (
 
 // Add adds a job. If other nodes should hold the job too, it asks them. waits says that the producer must wait for
 // them: the Adder will be told, and the job is queued then. Otherwise Add queues the job, or starts its DELAY. Add
-// refuses with ErrMaxLen, ErrPaused, ErrTooManyQueues or ErrFull.
+// refuses with ErrMaxLen, ErrPaused, ErrTooManyQueues, ErrFull or a *RuleError.
 //
 // If the key of the job belongs to another one, the error is *Taken, here or for the Adder.
 func (s *Shard) Add(now int64, spec *Spec, fx *Effects) (waits bool, err error) {
@@ -52,6 +52,12 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	if q.list.expiry != nil && (spec.Side != 0 || s.view.Role.decides()) {
 		s.beginAnew(now, q, fx)
 	}
+	if q.ruled != nil {
+		if err := s.admit(q, spec); err != nil {
+			s.releaseQueue(q)
+			return nil, false, err
+		}
+	}
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, spec)
 	switch {
@@ -59,6 +65,8 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 		spec.place(j)
 	case spec.Side != 0:
 		s.placePush(now, q, j, spec.Side, fx)
+	case q.rules().Ordered():
+		s.placeInOrder(q.gate, groupOf(spec.Attributes), j)
 	}
 	if spec.Attributes != nil {
 		s.setAttributes(h, spec.Attributes)
@@ -118,7 +126,7 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 		return 0, nil
 	}
 	got := 0
-	for got < n && q.jobs.Len() > 0 {
+	for got < n && s.deliverable(now, q) {
 		got++
 		if !yield(s.pop(now, q, how, fx)) {
 			break
@@ -143,7 +151,7 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 	}
 	s.makeLive(q, now)
 	q.atime = now
-	if q.deliverable() && how.Move == nil {
+	if how.Move == nil && s.deliverable(now, q) {
 		if w.Claim() {
 			s.deliver(now, q, how, w, fx)
 		}
@@ -151,7 +159,7 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 	}
 	how.Since = cmp.Or(how.Since, now)
 	t := s.wait(q, w, how)
-	if q.deliverable() {
+	if q.hasJobToDeliver() {
 		s.serveWaiters(now, q, fx)
 	} else {
 		s.requestJobs(now, q, false, fx)
@@ -225,6 +233,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 		s.sendAfterLog(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
 	}
+	s.noteOutcome(now, h, true)
 	s.finishAs(now, h, wire.Acknowledged, fx)
 	s.end(h, Done, false, fx)
 	s.notifyAdder(h, nil, fx)
@@ -321,9 +330,7 @@ func (s *Shard) Dequeue(now int64, id *ID, fx *Effects) bool {
 	s.takeFromQueue(now, h, j)
 	s.reschedule(h, func() {
 		j.qtime = next
-		if c := s.slots.copies(h); c != nil {
-			c.forgetLocation()
-		}
+		s.forgetLease(h, j)
 	})
 	s.logState(h, true, fx)
 	return true

@@ -115,7 +115,8 @@ func (s *protocol) endWait(q *queue, t *Ticket, fx *Effects) {
 }
 
 // serveWaiters delivers jobs of a queue to its waiting consumers, and then to other nodes that asked for some. After
-// each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served.
+// each change a queue has no job to deliver or no waiting consumer, unless the Effects say that it is still to be served, or it
+// has a gate.
 func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 	if fx.Postpone && !planted.Is(planted.EarlyServe) {
 		if q.waiters.first != nil || len(s.demand) > 0 || s.view.Role == Follower {
@@ -124,7 +125,10 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 		return
 	}
 	q.unserved = false
-	for q.waiters.first != nil && q.deliverable() {
+	if q.gate != nil {
+		defer s.armGate(now, q.gate)
+	}
+	for q.waiters.first != nil && s.deliverable(now, q) {
 		t := q.waiters.first
 		if t.how.Move != nil { // that needs a second shard
 			q.unserved, fx.Movers = true, append(fx.Movers, t)
@@ -143,15 +147,34 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 	}
 }
 
-// deliverable reports whether a live queue has a job for a consumer.
-func (q *queue) deliverable() bool { return q.pause&PauseOut == 0 && q.jobs.Len() > 0 }
+// serveUnserved serves the waiting consumers of up to n queues that are marked as unserved, and reports whether more may be left.
+func (s *protocol) serveUnserved(now int64, n int, fx *Effects) (more bool) {
+	var unserved []*queue
+	for q := s.waited; q != nil; q = q.waitedNext {
+		if q.unserved && q.hasJobToDeliver() && len(unserved) < n {
+			unserved = append(unserved, q)
+		}
+	}
+	for _, q := range unserved {
+		s.serveWaiters(now, q, fx)
+	}
+	return len(unserved) == n
+}
+
+// hasJobToDeliver reports whether a live queue has a job for a consumer, apart from its limits.
+func (q *queue) hasJobToDeliver() bool { return q.pause&PauseOut == 0 && q.jobs.Len() > 0 }
+
+// deliverable reports whether a live queue has a job for a consumer now.
+func (s *jobTable) deliverable(now int64, q *queue) bool {
+	return q.hasJobToDeliver() && (q.gate == nil || s.isOpen(now, q.gate))
+}
 
 // deliver ends the wait of a consumer whose claim was taken. The queue must have a job.
 func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effects) {
 	for more, bytes := how.More, how.MoreBytes; ; more-- {
 		j := s.pop(now, q, how, fx)
 		w.Deliver(j)
-		if bytes -= len(j.Body); more == 0 || bytes <= 0 || q.jobs.Len() == 0 {
+		if bytes -= len(j.Body); more == 0 || bytes <= 0 || !s.deliverable(now, q) {
 			break
 		}
 	}
@@ -160,7 +183,7 @@ func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effect
 
 // pop delivers the next job to a consumer. The queue must have one. The lease begins.
 func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
-	h := s.takeNext(q, how.Side, fx)
+	h := s.takeNext(now, q, how.Side, fx)
 	j := s.slots.get(h)
 	s.noteChange(q, j)
 	if how.Tries && s.slots.attributes(h) == nil {

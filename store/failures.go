@@ -20,6 +20,7 @@ import (
 type Refusal struct {
 	Delay  int64  // seconds until the job is queued again; negative: as its back-off says, or at once if it is free
 	Free   bool   // the delivery does not count as a failure
+	Group  bool   // the whole group of the job waits for the delay
 	Reason []byte // up to MaxReason bytes; empty: none
 }
 
@@ -39,11 +40,15 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	if how != nil && len(how.Reason) > 0 {
 		s.setReason(h, a, how.Reason)
 	}
+	if how == nil || !how.Free {
+		s.noteOutcome(now, h, false)
+	}
+	restsGroup := how != nil && how.Group
 	switch {
 	case how != nil && how.Free && how.Delay > 0:
 		a.flags &^= attrDelivered
 		s.slots.copies(h).preferClient()
-		s.backOff(now, h, how.Delay*1000, fx)
+		s.backOff(now, h, how.Delay*1000, restsGroup, fx)
 		return true
 	case how != nil && how.Free:
 		return s.enqueue(now, h, j, byFreeNack, fx)
@@ -64,12 +69,13 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	j.nacks = saturate(j.nacks)
 	s.countJobEvent(j, EventNacked)
 	s.slots.copies(h).preferClient()
-	s.dieOrBackOff(now, h, wait, fx)
+	s.dieOrBackOff(now, h, wait, restsGroup, fx)
 	return true
 }
 
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
+	s.noteOutcome(now, h, false)
 	if c := s.slots.copies(h); s.leased(h, j, c) {
 		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
 		if c != nil {
@@ -99,15 +105,15 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	}
 	j.redeliveries = saturate(j.redeliveries)
 	s.countJobEvent(j, EventRetried)
-	s.dieOrBackOff(now, h, wait, fx)
+	s.dieOrBackOff(now, h, wait, false, fx)
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.
-func (s *protocol) dieOrBackOff(now int64, h uint32, wait int64, fx *Effects) {
+func (s *protocol) dieOrBackOff(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
 	if s.slots.attributes(h).exhausted() {
 		s.die(now, h, fx)
 	} else {
-		s.backOff(now, h, wait, fx)
+		s.backOff(now, h, wait, restsGroup, fx)
 	}
 }
 
@@ -140,10 +146,10 @@ func (s *protocol) backoffTime(a *attributes, tries uint16) int64 {
 }
 
 // backOff lets an active job wait after a failure. For other nodes it looks as if a consumer of this node had the job.
-func (s *protocol) backOff(now int64, h uint32, wait int64, fx *Effects) {
+func (s *protocol) backOff(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
 	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
 	s.reschedule(h, func() {
-		a.flags |= attrBackingOff
+		a.setBackOff(true, false, restsGroup)
 		j.qtime = min(now+wait, maxTime-1)
 		if c != nil {
 			c.setOwn(locationLeased)

@@ -35,8 +35,8 @@ func (f *finishedJob) cost() (sum int64) {
 	return finishedCost + sum
 }
 
-func (f *finishedJob) lengths() [5]int {
-	return [...]int{len(f.Job.Queue), len(f.Job.Body), len(f.Key), len(f.attributes.Reason), len(f.End.Result)}
+func (f *finishedJob) lengths() [6]int {
+	return [...]int{len(f.Job.Queue), len(f.Job.Body), len(f.Key), len(f.attributes.Reason), len(f.attributes.Group), len(f.End.Result)}
 }
 
 // finishedJobs has the finished jobs of a shard. A handle is the position in all, plus one.
@@ -91,7 +91,7 @@ func (s *jobTable) addFinished(m *wire.Finished, until int64) *finishedJob {
 	}
 	f, t := &finishedJob{Finished: *m, attributes: *m.Attributes, until: until}, s.finished
 	f.Attributes, f.attributes.Reason, f.End.Left = &f.attributes, bytes.Clone(f.attributes.Reason), 0
-	f.Job.Body, f.End.Result = bytes.Clone(f.Job.Body), bytes.Clone(f.End.Result)
+	f.Job.Body, f.End.Result, f.attributes.Group = bytes.Clone(f.Job.Body), bytes.Clone(f.End.Result), bytes.Clone(f.attributes.Group)
 	h := uint32(len(t.all) + 1)
 	if last := len(t.free) - 1; last >= 0 {
 		h, t.free = t.free[last], t.free[:last]
@@ -176,7 +176,7 @@ func (s *jobTable) finish(now int64, h uint32, end *End, fx *Effects) {
 		ID: j.ID, Job: wire.Job{Queue: j.Queue, Body: j.Body, Created: j.Created, Delay: j.Delay, Retry: j.Retry, Repl: j.Repl},
 		Counts: s.slots.get(h).counts(), Attributes: j.Attributes, Holders: j.Holders, End: *end,
 	}
-	m.Attributes.BackingOff = false
+	m.Attributes.BackingOff, m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup = false, false, false
 	if o := s.keys.byID[j.ID]; o != nil {
 		m.Key = o.key
 	}

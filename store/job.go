@@ -51,6 +51,8 @@ type Spec struct {
 	Unique     []byte      // its key; empty: none. See keys.go
 	For        uint32      // seconds for which the key stays taken at least
 
+	Unheld Load // for quotas: the jobs of the queue that only other nodes hold
+
 	External bool  // this node keeps no copy: it only looks for nodes that do
 	Adder    Adder // is told when Sync nodes hold the job, if Add reports that it waits; may be nil
 

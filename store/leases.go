@@ -13,6 +13,15 @@ func (s *jobTable) leased(h uint32, j *slot, c *copies) bool {
 	return c == nil || c.leasedAt(Self)
 }
 
+// forgetLease notes that an active job only waits for its retry time: no consumer has it. Call it within reschedule.
+func (s *jobTable) forgetLease(h uint32, j *slot) {
+	if c := s.slots.copies(h); c != nil {
+		c.forgetLocation()
+	} else if j.retry > 0 && s.queues[j.queue].gate != nil {
+		j.flags &^= flagDelivered
+	}
+}
+
 // stall is a time in which the process stood still, in milliseconds.
 type stall struct{ from, to int64 }
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 
@@ -104,6 +105,7 @@ func (s *Shard) Set(now int64, spec *Spec, at int, fx *Effects) (waits bool, err
 	q := s.lookup(spec.Queue)
 	h, _ := q.jobs.GetAt(q.inOrder(Left, at))
 	spec.place = func(j *slot) { j.setPosition(s.slots.get(h).position()) }
+	spec.Unheld = spec.Unheld.Plus(Load{-1, -int64(s.slots.get(h).bodyLen)}) // for quotas, the old one is gone
 	if waits, err = s.addBeside(now, q, h, spec, fx); err == nil {
 		s.countEvent(q, EventPurged)
 		s.discard(now, h, fx)
@@ -111,10 +113,12 @@ func (s *Shard) Set(now int64, spec *Spec, at int, fx *Effects) (waits bool, err
 	return waits, err
 }
 
-// addBeside adds an element that has a place, with the priority of a job. No consumer waits, unless the queue is paused.
+// addBeside adds an element that has a place, with the priority of a job. No consumer waits, unless the queue is paused or
+// has a gate.
 func (s *protocol) addBeside(now int64, q *queue, h uint32, spec *Spec, fx *Effects) (waits bool, err error) {
 	if p := s.priority(h); p != DefaultPriority {
-		spec.Attributes = &Attributes{Priority: p}
+		own := *cmp.Or(spec.Attributes, &Attributes{})
+		own.Priority, spec.Attributes = p, &own
 	}
 	s.fixTail(q, fx)
 	_, waits, err = s.add(now, spec, fx)

@@ -157,10 +157,15 @@ func (s *jobTable) learnList(q *queue, from uint16, job *wire.Job, fx *Effects) 
 
 // takeNext takes the job out of a queue's order that a consumer gets next. side is the end of the list from which it
 // takes. It is 0 for GETJOB, which takes from the same end as the consumers of the list.
-func (s *protocol) takeNext(q *queue, side Side, fx *Effects) (h uint32) {
-	if s.takesLast(q, side, fx) {
+func (s *protocol) takeNext(now int64, q *queue, side Side, fx *Effects) (h uint32) {
+	switch last := s.takesLast(q, side, fx); {
+	case q.gate != nil:
+		h = q.nextJob(last)
+		s.passGate(now, q.gate, h)
+		q.jobs.Delete(h)
+	case last:
 		h, _ = q.jobs.PopMax()
-	} else {
+	default:
 		h, _ = q.jobs.PopMin()
 		s.noteTaken(q, h)
 	}
@@ -213,14 +218,18 @@ func (s *Shard) Push(now int64, specs []Spec, existing bool, fx *Effects) (lengt
 	return length, waiting, nil
 }
 
-// PreparePush returns why a push to a list would be refused. If it would not, the queue exists from now on.
-func (s *Shard) PreparePush(now int64, name []byte) error {
+// PreparePush returns why a push to a list would be refused. If it would not, the queue exists from now on. more is what the list
+// gets, and unheld is as in Spec.
+func (s *Shard) PreparePush(now int64, name []byte, more, unheld Load) error {
 	q, err := s.intern(name)
 	if err != nil {
 		return err
 	}
 	if s.makeLive(q, now); q.pause&PauseIn != 0 {
 		return ErrPaused
+	}
+	if q.ruled != nil && (more.Jobs > 0 || more.Bytes > 0) {
+		return s.checkQuotas(q, nil, more, unheld)
 	}
 	return nil
 }

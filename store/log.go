@@ -53,7 +53,7 @@ const (
 
 	// The same for a job with attributes; n may be 0.
 	recPutAttributes   = 8 // flags 1 | sync 2 | holders | attributes (wire.AppendAttributes) | job
-	recStateAttributes = 9 // as state | sync 2 | holders | attributes | their extension, if they need it
+	recStateAttributes = 9 // as state | sync 2 | holders | attributes | their extension, if they need it | after a put, the group
 )
 
 // The flags in records of jobs. Those from keptElsewhere on are for jobs with other holders.
@@ -188,6 +188,8 @@ func (s *jobTable) logJob(h uint32, fx *Effects) {
 	jn.Awaited = true
 	if a != nil && a.flags&attrExtended != 0 { // version 0.2 ignores further bytes only in a state
 		s.logStateAndAttributes(h, true, fx)
+		jn.Buf = append(jn.Buf, a.group(&s.arena)...)
+		jn.Ends[len(jn.Ends)-1] = len(jn.Buf)
 	}
 }
 

@@ -22,6 +22,7 @@ const (
 	noteSchedule = 6 // see settings.Schedule
 	noteExpiry   = 7 // see logExpiry
 	noteFinished = 8 // see finished_log.go
+	noteRules    = 9 // see settings.Rules
 
 	noteHead = stateSize + 4 + 1
 )

@@ -46,7 +46,8 @@ func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 // noteDeleted notes that a job ends because it was deleted.
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 	s.finishAs(now, h, wire.Deleted, fx)
-	s.dropKeep(h) // markAcked must not finish it as done
+	s.dropKeep(h) // markAcked must not finish it as done,
+	s.ungate(h)   // or take it for a success
 	s.end(h, Gone, false, fx)
 	if s.keys.byID[s.slots.get(h).id] != nil {
 		s.noteEndWithUnknownKey(now)
@@ -69,6 +70,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	if successor != (ID{}) {
 		outcome, added, deleted = Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
 	} else {
+		s.noteOutcome(now, h, true)
 		s.finishAs(now, h, wire.Acknowledged, fx)
 	}
 	s.end(h, outcome, false, fx)
@@ -250,6 +252,7 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 		s.passOnDelJob(h, from, m, fx)
 		switch {
 		case !m.Deleted && !m.FreeKey:
+			s.noteOutcome(now, h, true)
 			s.finishAs(now, h, wire.Acknowledged, fx)
 			s.end(h, Done, false, fx)
 		case !s.handedOver(h): // otherwise only this copy is deleted

@@ -136,6 +136,10 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 	}
 	c := &claim{spec: *spec, name: name}
 	c.spec.Queue, c.spec.Body = slices.Clone(spec.Queue), slices.Clone(spec.Body)
+	if spec.Attributes != nil {
+		c.spec.Attributes = new(*spec.Attributes)
+		c.spec.Attributes.Group = slices.Clone(spec.Attributes.Group)
+	}
 	s.claims.byID[spec.ID] = c
 	s.account(&s.usage.Other, c.cost())
 	s.claimKey(now, c, fx)

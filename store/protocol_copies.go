@@ -53,7 +53,7 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 		c.flags |= flagExternal
 	}
 	var others Set
-	if spec.Side != 0 {
+	if spec.Side != 0 || s.queues[j.queue].gate != nil {
 		others = s.pickSuccessors(wanted)
 	}
 	others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
@@ -112,7 +112,7 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	if planted.Is(planted.LongerTTL) {
 		m.Job.TTLLeft += 60_000
 	}
-	m.ForLeader = j.isElement() && to.Len() == 1 && s.follows(to.At(0))
+	m.ForLeader = (j.isElement() || s.queues[j.queue].gate != nil) && to.Len() == 1 && s.follows(to.At(0))
 	s.send(to, m, fx)
 	s.sendExpiryAfter(now, h, to, fx)
 }

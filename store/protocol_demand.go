@@ -208,7 +208,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *protocol) canServe(q *queue) bool {
-	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering)
+	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.gate != nil)
 	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList
 }
 

@@ -15,6 +15,8 @@ import (
 //
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
 // a partition and an upgrade. Jobs with attributes, a token or a delay take the usual ways: a takeover, and then a handover.
+//
+// So do the jobs of a queue with a gate. But the leader gets a copy of each at once, and hears of all leases: its limits count them.
 
 // isGathered reports whether a job changes its node by gathering.
 func (s *jobTable) isGathered(h uint32) bool {
@@ -37,12 +39,15 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 		switch {
 		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0): // the leader may know of an old lease
 			s.noteStrays(q)
-		case !j.isElement():
+		case !j.isElement() && q.gate == nil:
 		case j.state == Acked:
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}
 		case s.reportBusy(now, h, leader, fx):
+			if q.gate != nil && s.shareWithLeader(h, question.Step, fx) {
+				ids = append(ids, j.id)
+			}
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
 			s.leaveToLeader(now, h, fx)
 			if ids = append(ids, j.id); q.list.offeredIn != uint32(question.Round) && (q.refs > 1 || q.list.expiry != nil) {
@@ -57,7 +62,7 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 // reportBusy tells the leader why it must not queue its copy of an element, and reports whether there is a reason.
 func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if s.slots.attributes(h) != nil && leader.In(s.holders(h)) {
+	if a := s.slots.attributes(h); a != nil && (j.isElement() || a.generation > 0) && leader.In(s.holders(h)) {
 		s.sendUpdate(h, leader, fx)
 	}
 	switch {
@@ -70,6 +75,19 @@ func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool
 		s.forwardLocation(now, h, c, leader, fx)
 	default:
 		return !s.isGathered(h) || !s.isStandby(h) || c.mayBeLeased(j)
+	}
+	return true
+}
+
+// shareWithLeader makes the leader a holder of a job that it must not queue, and reports whether to offer the job.
+func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
+	c, leader := s.slots.copies(h), s.view.Leader
+	if s.slots.get(h).retry == 0 || s.isExternal(h) || step == wire.AskStrays && c != nil && c.node == leader {
+		return false
+	}
+	var newHolder bool
+	if s.reschedule(h, func() { newHolder = s.setHolders(h, s.holders(h).With(leader)) }); newHolder {
+		s.logStateAndHolders(h, false, fx)
 	}
 	return true
 }
@@ -111,7 +129,7 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 		case s.slots.get(h).state == Acked:
 			s.answerAcked(now, h, SetOf(from), from, fx)
 		default:
-			if s.addHolders(h, SetOf(from), fx); !s.isGathered(h) {
+			if s.addHolders(h, SetOf(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
 				s.strand(now, h) // Claim passes it over, because it has attributes that the follower does not know
 			}
 		}
@@ -156,14 +174,5 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
 func (s *Shard) ServeLists(now int64, n int, fx *Effects) (more bool) {
 	s.changes.counting = true
-	var unserved []*queue
-	for q := s.waited; q != nil; q = q.waitedNext {
-		if q.unserved && q.deliverable() && len(unserved) < n {
-			unserved = append(unserved, q)
-		}
-	}
-	for _, q := range unserved {
-		s.serveWaiters(now, q, fx)
-	}
-	return len(unserved) == n
+	return s.serveUnserved(now, n, fx)
 }

@@ -135,7 +135,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	if m.Attributes != nil {
 		s.setAttributes(h, m.Attributes)
 		a := s.slots.attributes(h)
-		a.flags &^= attrBackingOff
+		a.setBackOff(false, m.Attributes.BackingOff || m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup)
 		if a.generation > 0 && j.retry > 0 {
 			s.informLater(now, h, a, from)
 		}

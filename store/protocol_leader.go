@@ -9,6 +9,7 @@ import (
 )
 
 // The jobs of a list are queued at the leader. A queue is a list while a node has elements of it, or has a mark for it.
+// A queue with a gate counts as one, too. It needs no mark, because all nodes know its rules.
 //
 // Before the leader runs a list command, it must have the jobs that ADDJOB has queued at other nodes. So it asks all
 // followers to hand them over, and to mark the queue. They send commands for a marked queue to the leader, and pass on any
@@ -82,7 +83,7 @@ func (s *jobTable) setMark(name []byte, m *mark) {
 }
 
 // HasLists reports whether IsList may be true for some name.
-func (s *jobTable) HasLists() bool { return s.elements+s.marks.len() > 0 }
+func (s *jobTable) HasLists() bool { return s.elements+s.marks.len()+s.gates.count > 0 }
 
 // IsList reports whether the leader serves a queue.
 func (s *jobTable) IsList(now int64, name []byte) bool {
@@ -98,7 +99,7 @@ func (s *jobTable) InList(id *ID) (known, listed bool) {
 
 // isList reports whether the jobs of a queue belong at the leader.
 func (s *jobTable) isList(q *queue) bool {
-	return s.view.Role != Unled && (q.list.elements > 0 || q.list.mark != nil)
+	return s.view.Role != Unled && (q.list.elements > 0 || q.list.mark != nil || q.gate != nil)
 }
 
 // follows reports whether a node is the leader of this one.
@@ -254,7 +255,7 @@ func (s *protocol) sweepList(now int64, q *queue) {
 // gives them only to consumers that wait.
 func (s *protocol) needsNoRequest(now int64, q *queue) bool {
 	if s.view.Role.leads() {
-		return s.trusts(now, q.list.mark)
+		return q.gate != nil || s.trusts(now, q.list.mark)
 	}
 	return q.waiters.len == 0 && s.isList(q)
 }

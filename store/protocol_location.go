@@ -60,7 +60,8 @@ func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to Set, f
 func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to Set, fx *Effects) {
 	l := s.locationOf(h, c.node, c.until-now, s.attributesWithoutReason(h))
 	if c.location == locationLeased {
-		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: l.Left > int64(s.slots.get(h).retry)*1000}, fx)
+		backingOff := l.Left > int64(s.slots.get(h).retry)*1000 || l.Attributes != nil && l.Attributes.WaitsElsewhere
+		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: backingOff}, fx)
 	} else {
 		s.send(to, &wire.Queued{Location: l}, fx)
 	}
@@ -274,10 +275,11 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 			j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter())
 			if c.forgetStranding(); a.kind == locationLeased {
 				c.flags = c.flags&^flagUnclaimed | flagMayBeLeased
+				s.noteBackOff(h, a)
 			}
 		})
 		if a.kind == locationLeased {
-			s.logState(h, false, fx)
+			s.logLocation(h, fx)
 		}
 		s.strandIfGone(now, h)
 	}
@@ -298,19 +300,33 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 		if c.forgetStandby(); a.kind == locationQueued && a.firstHand() {
 			c.flags |= flagUnclaimed
 		}
-		if own := s.slots.attributes(h); own != nil {
-			own.flags &^= attrBackingOff
-		}
+		s.noteBackOff(h, a)
 		j.qtime = max(notBefore, until+s.jitter())
 		if a.kind == locationLeased {
 			j.qtime += 2 * askOneBefore // that node queues the job when the lease ends
 		}
 	})
 	if mustLog {
-		s.logState(h, false, fx)
+		s.logLocation(h, fx)
 	}
 	if notBefore == 0 {
 		s.strandIfGone(now, h)
+	}
+}
+
+// noteBackOff notes whether a job backs off at another node. Then no consumer has it, so it takes no slot. Call it within reschedule.
+func (s *jobTable) noteBackOff(h uint32, a *announcement) {
+	if own := s.slots.attributes(h); own != nil {
+		own.setBackOff(false, a.backingOff, a.Attributes != nil && a.Attributes.RestsGroup)
+	}
+}
+
+// logLocation logs that another node has a job. For a gate, that includes whether it backs off.
+func (s *jobTable) logLocation(h uint32, fx *Effects) {
+	if s.slots.attributes(h) != nil && s.queues[s.slots.get(h).queue].gate != nil {
+		s.logStateAndAttributes(h, false, fx)
+	} else {
+		s.logState(h, false, fx)
 	}
 }
 

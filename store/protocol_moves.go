@@ -26,9 +26,9 @@ type Move struct {
 }
 
 // MoveJob moves a job from one shard to another, or within one. It reports whether there was such a job, and calls look
-// with it. It refuses with ErrPaused, ErrFull or ErrTooManyQueues.
+// with it. It refuses with ErrPaused, ErrFull, ErrTooManyQueues or a *RuleError.
 func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) (moved bool, err error) {
-	h := from.toBeMoved(m, fx)
+	h := from.toBeMoved(now, m, fx)
 	if h == 0 {
 		return false, nil
 	}
@@ -41,6 +41,17 @@ func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) 
 	}
 	if q.list.expiry != nil {
 		to.beginAnew(now, q, fx)
+	}
+	source := from.queues[from.slots.get(h).queue]
+	if q.ruled != nil && q != source {
+		j := from.jobView(h)
+		if err := to.admit(q, &Spec{Body: j.Body, Retry: j.Retry, Attributes: j.Attributes}); err != nil {
+			to.releaseQueue(q)
+			return false, err
+		}
+	}
+	if source.gate != nil {
+		from.passGate(now, source.gate, h)
 	}
 	look(from.jobView(h))
 	relocate(now, from, to, h, q, m, func(j *slot) { to.placePush(now, q, j, m.ToSide, fx) }, fx)
@@ -90,7 +101,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 // from and to are the shards of its Move. refused is why no job can be moved now; nil: one can.
 func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effects) {
 	m := t.how.Move
-	if q := t.queue; q != nil && q.waiters.first == t && q.deliverable() {
+	if q := t.queue; q != nil && q.waiters.first == t && from.deliverable(now, q) {
 		from.endWait(q, t, fx)
 		if t.waiter.Claim() {
 			if m.Err = refused; refused == nil {
@@ -103,17 +114,16 @@ func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effect
 }
 
 // toBeMoved returns the job that a Move is about, 0 if there is none.
-func (s *Shard) toBeMoved(m *Move, fx *Effects) uint32 {
+func (s *Shard) toBeMoved(now int64, m *Move, fx *Effects) uint32 {
 	q := s.lookup(m.From)
-	if q == nil || !q.live || !q.deliverable() {
+	if q == nil || !q.live || !s.deliverable(now, q) {
 		return 0
 	}
-	if s.takesLast(q, m.Side, fx) {
-		h, _ := q.jobs.GetAt(q.jobs.Len() - 1)
-		return h
+	last := s.takesLast(q, m.Side, fx)
+	h := q.nextJob(last)
+	if !last {
+		s.noteTaken(q, h)
 	}
-	h, _ := q.jobs.Min()
-	s.noteTaken(q, h)
 	return h
 }
 
@@ -144,7 +154,9 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*
 
 // renewed returns the attributes of a job that was moved: what its producer said, without its history.
 func renewed(a *Attributes) *Attributes {
-	return &Attributes{Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries, Keep: a.Keep}
+	return &Attributes{
+		Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries, Keep: a.Keep, Group: a.Group,
+	}
 }
 
 // Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.

@@ -206,7 +206,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 		if changes > a.priorityChanges {
 			a.priority, a.priorityChanges = priority, changes
 		}
-		a.flags &^= attrDelivered | attrBackingOff
+		a.flags &^= attrDelivered | attrsOfBackOff
 		s.informLater(now, h, a, from)
 		switch {
 		case r.counts != nil:

@@ -25,6 +25,7 @@ type queue struct {
 	name       string
 	num        uint32 // its index in jobTable.queues
 	refs       int    // jobs that belong to it, in whatever state
+	bytes      int64  // of the bodies of those that are not acknowledged
 	live       bool
 	unserved   bool // it may have both jobs and waiters, because Serve or ServeMover is about to be called
 	pause      Pause
@@ -43,6 +44,9 @@ type queue struct {
 	imports    *imports // jobs from other nodes; nil until this queue needs some
 
 	consumption *consumption // nil until a consumer takes a job while this node has peers
+
+	ruled *ruled // nil: it has no rules
+	gate  *gate  // nil: it has no limits
 
 	waitedNext, waitedPrev *queue // in the list of queues with waiting consumers
 }
@@ -88,6 +92,9 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 	}
 	s.names[q.name] = q
 	s.account(&s.usage.Queues, queueCost(len(q.name)))
+	if s.rulebook != nil && !s.loading {
+		s.setRules(s.wheel.cur, q, s.rulebook.For(name))
+	}
 	return q, nil
 }
 
@@ -106,6 +113,7 @@ func (s *jobTable) releaseQueue(q *queue) {
 	if q.live || q.refs > 0 {
 		return
 	}
+	s.setRules(s.wheel.cur, q, nil)
 	s.noteListRecord(q, 0)
 	s.changes.forget(q)
 	delete(s.names, q.name)
@@ -138,7 +146,7 @@ func (q *queue) idle(now, limit int64) bool {
 		return false
 	}
 	hasDead, asksOthers := q.dead != nil && q.dead.Len() > 0, q.imports != nil && !q.imports.requested.Empty()
-	return !hasDead && !asksOthers && now-q.atime > limit
+	return !hasDead && !asksOthers && now-q.atime > limit && !q.gate.remembers(now)
 }
 
 // dropIdle drops an idle queue.
@@ -162,6 +170,11 @@ type QueueStat struct {
 	Oldest  int64 // the creation time of the oldest queued job, in nanoseconds; 0: there is none
 	Counts  Counts
 
+	Held     Load // the unfinished jobs that this node holds
+	HasQuota bool
+	Obstacle Obstacle
+	Groups   int // with jobs, if the rules tell them apart
+
 	// What this node adds to the statistics of the cluster; see statistics.go.
 	Leased    int       // jobs that consumers of this node have
 	DeadHere  int       // dead jobs that no other node counts
@@ -169,16 +182,19 @@ type QueueStat struct {
 	Imported  uint64    // jobs that other nodes gave or refused, which are in their EventQueued and EventLeft, too
 }
 
-func (q *queue) stat(now int64) QueueStat {
+func (s *jobTable) stat(now int64, q *queue) QueueStat {
 	st := QueueStat{
 		Name: q.name, Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
 		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: q.leased, DeadHere: q.deadHere, Imported: q.imported,
-		Inherited: q.inherited,
+		Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
+	}
+	if q.rules().HasGroups() {
+		st.Groups = q.gate.occupied
 	}
 	if q.jobs != nil {
 		st.Len = q.jobs.Len()
 		if h, ok := q.jobs.Oldest(); ok {
-			st.Oldest = q.jobs.s.slots.get(h).ctime
+			st.Oldest = s.slots.get(h).ctime
 		}
 	}
 	if q.imports != nil {
@@ -194,7 +210,7 @@ func (q *queue) stat(now int64) QueueStat {
 // Stat returns the statistics of a live queue. If all is set, it also finds one that ScanQueues finds with all.
 func (s *jobTable) Stat(now int64, name []byte, all bool) (QueueStat, bool) {
 	if q := s.lookup(name); q != nil && (q.live || all && q.refs > 0) {
-		return q.stat(now), true
+		return s.stat(now, q), true
 	}
 	return QueueStat{}, false
 }

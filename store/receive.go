@@ -106,6 +106,8 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.GiveBack(now, &m.ID, m.Lease, m.Turn, fx)
 	case *wire.Schedule:
 		s.mergeEntry(settings.FromSchedule(m), fx)
+	case *wire.Rules:
+		s.mergeEntry(settings.FromRules(m), fx)
 	case *wire.Pause:
 		if err = s.onPause(now, m, fx); err != nil {
 			s.NoteMissed(from)
@@ -126,7 +128,7 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
 		s.noteDemand(from, m)
-	case *wire.Pause, *wire.Schedule, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
+	case *wire.Pause, *wire.Schedule, *wire.Rules, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
 		s.NoteMissed(from)
 	case *wire.Renew:
 		s.send(SetOf(from), &wire.Renewed{ID: m.ID, Request: m.Request, NoJob: true}, fx)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -80,7 +81,7 @@ type record struct {
 	attributes   *Attributes
 	pause        Pause          // of a queue
 	queue        []byte         // of a put, queue, list, key or expiry
-	entry        settings.Entry // of a setting or schedule
+	entry        settings.Entry // of a setting, schedule or rules
 	low, high    uint16         // of a flush
 	clock        Clock          // of a clock
 	tail         Side           // of a list
@@ -130,6 +131,8 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			err = r.cutKey(note[len(ID{}):], index)
 		case noteSchedule:
 			r.entry, err = settings.ParseSchedule(note)
+		case noteRules:
+			r.entry, err = settings.ParseRules(note)
 		case noteExpiry:
 			err = r.decodeExpiry(rec, note)
 		case noteFinished:
@@ -186,7 +189,7 @@ func (r *record) decodeState(rec []byte, index NodeIndex) (err error) {
 	rest, err := r.cutHolders(rec[stateSize:], index)
 	if err == nil && rec[0] == recStateAttributes {
 		if r.attributes, rest, err = wire.CutAttributes(rest); err == nil {
-			err = r.attributes.ReadExtension(rest)
+			err = cmp.Or(r.attributes.ReadExtension(rest), r.attributes.SetGroup(rest[min(len(rest), wire.ExtensionSize):]))
 		}
 	}
 	return err
@@ -217,6 +220,7 @@ const (
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
 	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
+	KindRules    = "rules"    // what QSET or a directive has said about a pattern, or that it was deleted
 	KindNote     = "note"     // something that this program does not know
 )
 
@@ -227,25 +231,26 @@ type Record struct {
 	// Job is what the record says about the job: everything in a put; ID, State, NextQueue, Nacks, Redeliveries and Attributes in
 	// a state; nil otherwise.
 	Job        *Job
-	Delivered  bool     // of a put or state: the job was delivered here
-	QueuedOnce bool     // of a put or state: the job was in its queue before
-	Queue      string   // of a put, queue, setting or list
-	Pause      Pause    // of a queue or setting
-	PausedAt   int64    // of a setting: when the pause began or ended, in milliseconds; 0: never
-	Purged     int64    // of a setting: when the queue was last purged, in milliseconds; 0: never
-	Low, High  uint16   // of a flush: jobs and queues with a hash16 from Low to High
-	Holders    []NodeID // of a put or state: the nodes that may hold the job, if the record has them
-	Sync       uint16   // with Holders: the number of nodes that had to hold the job before its producer got an answer
-	Leased     bool     // with Holders: a consumer of this node has the job
-	Moved      bool     // with Holders: the job was given to another node
-	Spreading  bool     // with Holders: this node makes copies until enough nodes hold the job
-	Clock      Clock    // of a clock
-	Tail       Side     // of a list: the end whose jobs are delivered last
-	Token      int64    // of a token
-	Key        string   // of a key; "": it is free
-	Schedule   Schedule // of a schedule
-	End        *End     // of a finished job, which is kept until Until; nil: it was dropped
-	Until      int64    // of a key: until when it stays taken at least, in milliseconds; 0: as long as the job lives. Of an expiry: its time; 0: never
+	Delivered  bool       // of a put or state: the job was delivered here
+	QueuedOnce bool       // of a put or state: the job was in its queue before
+	Queue      string     // of a put, queue, setting or list
+	Pause      Pause      // of a queue or setting
+	PausedAt   int64      // of a setting: when the pause began or ended, in milliseconds; 0: never
+	Purged     int64      // of a setting: when the queue was last purged, in milliseconds; 0: never
+	Low, High  uint16     // of a flush: jobs and queues with a hash16 from Low to High
+	Holders    []NodeID   // of a put or state: the nodes that may hold the job, if the record has them
+	Sync       uint16     // with Holders: the number of nodes that had to hold the job before its producer got an answer
+	Leased     bool       // with Holders: a consumer of this node has the job
+	Moved      bool       // with Holders: the job was given to another node
+	Spreading  bool       // with Holders: this node makes copies until enough nodes hold the job
+	Clock      Clock      // of a clock
+	Tail       Side       // of a list: the end whose jobs are delivered last
+	Token      int64      // of a token
+	Key        string     // of a key; "": it is free
+	Schedule   Schedule   // of a schedule
+	Rules      RulesEntry // of rules
+	End        *End       // of a finished job, which is kept until Until; nil: it was dropped
+	Until      int64      // of a key: until when it stays taken at least, in milliseconds; 0: as long as the job lives. Of an expiry: its time; 0: never
 }
 
 // ParseRecord reads a record for people and tools. It accepts the records that Replay accepts. The body of the job
@@ -296,6 +301,8 @@ func ParseRecord(rec []byte) (Record, error) {
 			}
 		case noteSchedule:
 			r.Kind, r.Schedule = KindSchedule, *d.entry.(*Schedule)
+		case noteRules:
+			r.Kind, r.Rules = KindRules, *d.entry.(*RulesEntry)
 		}
 	}
 	r.Delivered, r.QueuedOnce = d.flags&flagDelivered != 0, d.flags&flagQueuedOnce != 0

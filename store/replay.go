@@ -38,7 +38,7 @@ func (s *jobTable) Replay(rec []byte, segment uint32) error {
 	case noteClock:
 		s.clock.Clock, s.clock.known = r.clock, true
 		s.moveRecord(&s.clock.recordedIn, segment, clockSize)
-	case noteSetting, noteSchedule:
+	case noteSetting, noteSchedule, noteRules:
 		s.replayEntry(r.entry, r.noteTime)
 	case noteList:
 		s.replayList(&r)
@@ -135,6 +135,11 @@ func (s *jobTable) replayState(r *record) error {
 		return wire.Corrupt("job %s is dead, of generation %d", r.id, generation)
 	}
 	j := s.slots.get(h)
+	if q := s.queues[j.queue]; j.state == Acked && r.jobState != Acked {
+		q.bytes += int64(j.bodyLen)
+	} else if j.state != Acked && r.jobState == Acked {
+		q.bytes -= int64(j.bodyLen)
+	}
 	s.reschedule(h, func() {
 		j.state, j.qtime, j.flags = r.jobState, r.nextQueue, j.flags&^keptFlags|r.flags&keptFlags
 		j.nacks, j.redeliveries = r.nacks, r.redeliveries
@@ -146,7 +151,7 @@ func (s *jobTable) replayState(r *record) error {
 		if r.attributes != nil {
 			s.setAttributes(h, r.attributes)
 		} else if a := s.slots.attributes(h); a != nil && r.jobState != Active {
-			a.flags &^= attrBackingOff
+			a.flags &^= attrsOfBackOff
 		}
 	})
 	return nil
@@ -225,12 +230,14 @@ type Trust struct {
 // Settled counts what became of the jobs of a log.
 type Settled struct {
 	Jobs, Queued, Expired int
+	Unfinished            int // of those that have expired: no acknowledgement is in the log
 	Doubtful              int // at-most-once jobs that may have been delivered: they are never queued again
 }
 
 // Add adds other counts.
 func (t *Settled) Add(o Settled) {
 	t.Jobs, t.Queued, t.Expired, t.Doubtful = t.Jobs+o.Jobs, t.Queued+o.Queued, t.Expired+o.Expired, t.Doubtful+o.Doubtful
+	t.Unfinished += o.Unfinished
 }
 
 // Settle ends the replay. It visits up to n positions from pos on (0 at first), puts jobs into their queues and drops
@@ -263,17 +270,17 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 	s.toNodeTime(h)
 	j := s.slots.get(h)
 	alone := s.others(h).Empty()
-	switch {
-	case alone && j.etime <= now && now < j.etime+int64(s.keepOf(h))*1000: // other holders would know better how it ended
-		sum.Expired++
-		s.finish(now, h, &End{Fate: wire.Expired, At: j.etime, Left: j.etime + int64(s.keepOf(h))*1000 - now}, fx)
-		s.remove(h, fx)
+	if j.etime <= now && s.outlivesDowntime(now, j, alone) {
+		s.reschedule(h, func() {
+			if j.etime = now; !alone { // the others may know that it is done
+				j.etime += rejoinTime
+			}
+		})
+	} else if j.etime <= now {
+		s.settleExpired(now, h, alone, fx, sum)
 		return
-	case j.etime <= now:
-		sum.Expired++
-		s.forget(h)
-		return
-	case alone && j.state == Acked: // nobody needs to know
+	}
+	if alone && j.state == Acked { // nobody needs to know
 		s.forget(h)
 		return
 	}
@@ -286,6 +293,24 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 	case enqueue:
 		s.putInQueue(now, h, j)
 		sum.Queued++
+	}
+}
+
+// settleExpired drops a job whose TTL has ended while the node was down.
+func (s *jobTable) settleExpired(now int64, h uint32, alone bool, fx *Effects, sum *Settled) {
+	j, keep := s.slots.get(h), int64(s.keepOf(h))*1000
+	sum.Expired++
+	delivered := j.retry == 0 && j.flags&flagDelivered != 0
+	if j.state != Acked && !delivered && !s.diedOfExpiry(h) {
+		if sum.Unfinished++; alone { // other holders would know better how it ended
+			s.countExpired(now, j, false, fx)
+		}
+	}
+	if alone && now < j.etime+keep {
+		s.finish(now, h, &End{Fate: wire.Expired, At: j.etime, Left: j.etime + keep - now}, fx)
+		s.remove(h, fx)
+	} else {
+		s.forget(h)
 	}
 }
 

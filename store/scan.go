@@ -49,7 +49,7 @@ func (s *jobTable) ScanQueues(now, pos int64, n int, all bool, yield func(QueueS
 		q := s.queues[pos]
 		pos++
 		if q != nil && (q.live || all && q.refs > 0) {
-			more = yield(q.stat(now))
+			more = yield(s.stat(now, q))
 		}
 	}
 	if pos >= end {

@@ -7,10 +7,11 @@ import (
 )
 
 // This file logs, sends, repeats and expires the entries of the replicated table (package settings), whatever their
-// kind. A shard has the entries whose names have one of its hashes. pauses.go, purge_broadcast.go and schedules.go write them.
+// kind. A shard has the entries whose names have one of its hashes. pauses.go, purge_broadcast.go, schedules.go
+// and rules.go write them.
 
 // entryNotes has the kind of note that records each kind of entry.
-var entryNotes = [...]byte{settings.KindQueue: noteSetting, settings.KindSchedule: noteSchedule}
+var entryNotes = [...]byte{settings.KindQueue: noteSetting, settings.KindSchedule: noteSchedule, settings.KindRules: noteRules}
 
 func entryRecordSize(e settings.Entry) int64 { return int64(noteHead + e.RecordSize()) }
 
@@ -44,8 +45,11 @@ func (s *jobTable) releaseEntry(row *settings.Row) {
 // storeEntry replaces the entry with the same key, and logs that.
 func (s *jobTable) storeEntry(e settings.Entry, fx *Effects) {
 	s.logEntry(s.putEntry(e), fx)
-	if kind, name := e.Key(); kind == settings.KindSchedule {
+	switch kind, name := e.Key(); kind {
+	case settings.KindSchedule:
 		fx.Scheduled = append(fx.Scheduled, name)
+	case settings.KindRules:
+		fx.Ruled = append(fx.Ruled, name)
 	}
 }
 
@@ -65,12 +69,18 @@ func (s *protocol) writeEntry(e settings.Entry, fx *Effects) {
 	}
 }
 
-// sendEntry sends an entry when this node's log has it: others delete jobs or count a run because of it. A pause does not
-// wait, so that it reaches the others before its client gets the reply.
+// sendEntry sends an entry when this node's log has it: others delete jobs or count a run because of it. Pauses and rules do
+// not wait, so that they reach the others before their client gets the reply.
 func (s *protocol) sendEntry(to Set, e settings.Entry, fx *Effects) {
 	for _, m := range e.Messages() {
-		_, pause := m.(*wire.Pause)
-		s.post(to, m, !pause, fx)
+		switch m.(type) {
+		case *wire.Pause:
+			s.send(to, m, fx)
+		case *wire.Rules:
+			s.send(to.And(s.view.Current), m, fx)
+		default:
+			s.sendAfterLog(to, m, fx)
+		}
 	}
 }
 

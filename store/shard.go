@@ -59,7 +59,9 @@ type Effects struct {
 	Claimed []Claimed
 	Ended   []Ended // jobs that have died, or whose end somebody waits for
 
-	Scheduled []string  // schedules that have changed
+	Scheduled []string // schedules that have changed
+	Ruled     []string // entries with rules that have changed
+	Expired   []Expired
 	Movers    []*Ticket // waiters whose turn has come to move a job: call ServeMover, without holding the shard
 
 	// The caller sets Postpone for a change that is only a step of an atomic command. Then no waiting consumer and no other
@@ -99,6 +101,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	}
 	if s.finished != nil {
 		at = min(at, s.nextFinished().until)
+	}
+	if s.gates.inUse || s.gates.rebuilding {
+		at = min(at, s.nextAtGates())
 	}
 	if s.news.at != 0 {
 		at = min(at, s.news.at)

@@ -53,6 +53,7 @@ type slab struct {
 	recordedIn *[slabSlots]uint32     // see the method; nil until a job of the slab is logged
 	copies     *[slabSlots]copies     // nil until a job of the slab has some
 	attributes *[slabSlots]attributes // nil until a job of the slab has some
+	standings  *[slabSlots]standing   // nil until a job of the slab has one
 	free       uint32                 // the first free slot plus one; slot.next links them
 	bump       uint32
 	used       uint32

@@ -56,6 +56,9 @@ type jobTable struct {
 	tokens map[ID]jobToken // of jobs that were delivered with one
 	keys   *keys           // of jobs that were added with one
 
+	rulebook Rulebook // nil until there is one
+	gates    gates
+
 	finished *finishedJobs // nil while there are none
 
 	loadedLists    map[string]loadedList // while loading: what the log says about lists, by queue
@@ -87,7 +90,7 @@ func (s *jobTable) init(now int64) {
 	s.used = s.usage.Total() // the other parts stay
 	s.liveBytes, s.loading, s.loadedLists = tally{}, false, nil
 	s.informed, s.wide, s.tokens = map[uint32]Set{}, nil, map[ID]jobToken{}
-	s.keys = newKeys()
+	s.keys, s.gates = newKeys(), gates{}
 	s.expiries, s.loadedExpiries, s.elements = expiries{}, nil, 0
 	s.changes.forgetAll()
 }
@@ -96,7 +99,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 648
+	queueFixed = 680
 	delayBytes = 4
 )
 
@@ -140,7 +143,9 @@ func (s *jobTable) reschedule(h uint32, change func()) {
 
 func (s *jobTable) schedule(h uint32) {
 	s.wheel.start(h)
-	s.count(h, 1)
+	if s.count(h, 1); s.gates.inUse {
+		s.regate(h)
+	}
 }
 
 func (s *jobTable) unschedule(h uint32) {
@@ -185,8 +190,13 @@ func (s *jobTable) insert(h uint32, j *slot, q *queue) {
 	s.index.Insert(h)
 	q.refs++
 	s.countElement(q, j, 1)
+	if j.state != Acked {
+		q.bytes += int64(j.bodyLen)
+	}
 	s.used += jobCost + int64(arena.ChunkSize(j.chunk()))
-	s.schedule(h)
+	if s.schedule(h); q.ruled != nil {
+		q.ruled.peak = max(q.ruled.peak, q.held().Jobs)
+	}
 }
 
 // remove forgets a job and frees its memory.
@@ -200,7 +210,12 @@ func (s *jobTable) remove(h uint32, fx *Effects) {
 	if j.flags&flagEvictable != 0 {
 		s.evictable.Delete(h)
 	}
-	s.unschedule(h)
+	if j.state != Acked {
+		q.bytes -= int64(j.bodyLen)
+	}
+	if s.unschedule(h); s.gates.inUse {
+		s.ungate(h)
+	}
 	s.dropCopies(h)
 	s.dropAttributes(h)
 	if !s.loading {
@@ -267,7 +282,7 @@ func (s *jobTable) putInQueue(now int64, h uint32, j *slot) *queue {
 	s.reschedule(h, func() {
 		j.flags |= flagQueuedOnce
 		if a := s.slots.attributes(h); a != nil {
-			a.flags &^= attrDelivered | attrBackingOff
+			a.flags &^= attrDelivered | attrsOfBackOff
 		}
 		j.state, j.qtime = Queued, 0
 		if j.retry > 0 {
@@ -300,7 +315,7 @@ func (s *jobTable) markDead(now int64, h uint32) {
 	}
 	s.reschedule(h, func() {
 		j.state, j.qtime = Dead, 0
-		s.slots.attributes(h).flags &^= attrDelivered | attrBackingOff
+		s.slots.attributes(h).flags &^= attrDelivered | attrsOfBackOff
 		if c := s.slots.copies(h); c != nil {
 			c.forgetLocation()
 		}
@@ -336,6 +351,7 @@ func (s *jobTable) toAcked(h uint32, j *slot, successor ID, fx *Effects) {
 		s.evictable.Delete(h)
 	}
 	s.removeFromOrder(h, j, s.queues[j.queue])
+	s.queues[j.queue].bytes -= int64(j.bodyLen)
 	s.reschedule(h, func() {
 		s.dropToken(&j.id)
 		s.endKey(&j.id, false)

@@ -11,10 +11,10 @@ func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	s.tickOrphanAcks(now, fx)
 	s.tickClaims(now, fx)
 	s.tickNews(now, fx)
-	if s.ExpireLists(now, budget, fx) || s.expireFinished(now, budget, fx) {
+	if s.ExpireLists(now, budget, fx) || s.expireFinished(now, budget, fx) || s.tickGates(now, budget, fx) {
 		return true
 	}
-	for budget > 0 && len(fx.Outbox.Buf) < maxOutbox {
+	for budget > 0 && len(fx.Outbox.Buf)+len(fx.Journal.Buf) < maxOutbox {
 		n := min(budget, tickStep)
 		budget -= n
 		if more = s.wheel.advance(now, n, func(h uint32) { s.timerFired(now, h, fx) }); !more {
@@ -24,7 +24,7 @@ func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	return true
 }
 
-// tickStep is after how many jobs Tick checks the size of the outbox.
+// tickStep is after how many jobs Tick checks the size of its messages and records.
 const tickStep = 16
 
 // timerFired does what is due for a job. Its timer has been stopped.
@@ -32,14 +32,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
 	s.wheel.start(h) // every path below calls reschedule or drop, which stop it again
 	if j.etime <= now {
-		if j.state != Acked && j.flags&flagEvictable == 0 {
-			s.countJobEvent(j, EventExpired)
-		}
-		if j.state != Acked {
-			s.finishAs(now, h, wire.Expired, fx)
-			s.end(h, Gone, false, fx)
-		}
-		s.drop(now, h, fx)
+		s.expire(now, h, fx)
 		return
 	}
 	if a := s.slots.attributes(h); a != nil && a.informAt != 0 && a.informAt <= now {
@@ -110,8 +103,8 @@ func (s *Shard) waitForPause(now int64, h uint32, j *slot, c *copies, fx *Effect
 		j.qtime = now + int64(j.retry)*1000
 		if c != nil {
 			j.qtime += s.jitter()
-			c.forgetLocation() // this is no lease
 		}
+		s.forgetLease(h, j)
 	})
 	s.logState(h, false, fx)
 }

@@ -4,10 +4,10 @@ package store
 type Usage struct {
 	Jobs      int64 // with their bodies, attributes and tokens
 	Finished  int64 // jobs that KEEP keeps after their end
-	Queues    int64
+	Queues    int64 // with their groups
 	Keys      int64 // of unique jobs, also those that FOR keeps after the job
 	Schedules int64 // also deleted ones that other nodes may not have heard of
-	Settings  int64 // the last PAUSE bcast and QPURGE bcast of each queue
+	Settings  int64 // the last PAUSE bcast and QPURGE bcast of each queue, and the rules of queues
 	Other     int64 // claims, watches, orphan acks, and what other nodes have asked for
 }
 

@@ -82,7 +82,7 @@ func (s *Shard) VerifyCounts() error {
 // recount has the sums over all jobs.
 type recount struct {
 	used                       int64
-	refs                       []int // by queue
+	refs, bytes                []int // by queue
 	classes                    [][numJobClasses]int
 	leased, deadHere, elements []int       // by queue
 	inherited                  []Inherited // by queue
@@ -119,7 +119,7 @@ func (s *Shard) verifyStructure(now int64) error {
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
-	sum.inherited, sum.elements = make([]Inherited, n), make([]int, n)
+	sum.inherited, sum.elements, sum.bytes = make([]Inherited, n), make([]int, n), make([]int, n)
 	var err error
 	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
@@ -155,6 +155,12 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	sum.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	sum.refs[j.queue]++
+	if j.state != Acked {
+		sum.bytes[j.queue] += int(j.bodyLen)
+	}
+	if s.slots.standing(h) != 0 {
+		sum.used += standingCost
+	}
 	if j.isElement() {
 		sum.elements[j.queue]++
 	}
@@ -221,7 +227,7 @@ func wideSet(nodes []uint16) bool {
 func (s *Shard) verifySums(sum *recount) error {
 	sum.used += int64(tokenCost * len(s.tokens))
 	parts := s.recountUsage()
-	sum.used += parts.Total() - parts.Queues // verifyQueues has added these
+	sum.used += parts.Total() - parts.Queues + s.gateBytes() // verifyQueues has added the queues themselves
 	switch {
 	case !memory.ListsFree(s.freeQueues, len(s.queues), func(i int) bool { return s.queues[i] == nil }):
 		return broken("the free places of queues are not %v", s.freeQueues)
@@ -308,7 +314,7 @@ func (s *Shard) verifyOthers() error {
 			return broken("job %s has a token, but is unknown or acknowledged", id)
 		}
 	}
-	if err := cmp.Or(s.verifyKeys(), s.verifyFinished()); err != nil {
+	if err := cmp.Or(s.verifyKeys(), s.verifyFinished(), s.verifyGates()); err != nil {
 		return err
 	}
 	for name, nodes := range s.demand {

@@ -36,6 +36,8 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 	case w.len == 0 && (q.waitedNext != nil || q.waitedPrev != nil || s.waited == q):
 		return badQueue(q, "it has no waiters, but is listed with those that have")
 	case !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || q.unserved:
+	case w.len > 0 && q.gate != nil:
+		return s.verifyAlarm(q)
 	case w.len > 0:
 		return badQueue(q, "it has jobs and waiters")
 	}
@@ -61,8 +63,8 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if int(q.list.elements) != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
 			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
 		}
-		if q.refs != sum.refs[num] {
-			return badQueue(q, "it has %d jobs", sum.refs[num])
+		if q.refs != sum.refs[num] || q.bytes != int64(sum.bytes[num]) {
+			return badQueue(q, "it has %d jobs with %d bytes", sum.refs[num], sum.bytes[num])
 		}
 		if leased, dead := sum.leased[num], sum.deadHere[num]; q.leased != leased || q.deadHere != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)

@@ -5,6 +5,7 @@ func (s *Shard) recountUsage() (u Usage) {
 	for _, q := range s.names {
 		u.Queues += queueCost(len(q.name))
 	}
+	u.Queues += s.gateBytes()
 	for _, o := range s.keys.byID {
 		u.Keys += o.cost()
 	}

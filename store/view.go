@@ -25,7 +25,13 @@ type View struct {
 	Starting   bool     // this node has just started, and the leader may not know it yet
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
 	Current    Set      // nodes with a link that know the messages about lists
+
+	Regathering bool  // the leader has new limits, and does not know all leases yet
+	TookOverAt  int64 // when the role or the term of this node last changed, in milliseconds
 }
+
+// opensGates reports whether this node delivers the jobs of queues with limits.
+func (v *View) opensGates() bool { return v.Role.decides() && !v.Regathering }
 
 // Role says what a node has to do with lists.
 type Role uint8

@@ -146,7 +146,7 @@ func TestOnlyAcknowledgedJobsAreDone(t *testing.T) {
 		"QPURGE": {func(n *meshNode, _ ID) { n.apply(func(*Shard) { n.purge("q", Purgeable) }) }, Gone},
 		"LREM": {func(n *meshNode, _ ID) {
 			n.apply(func(s *Shard) {
-				s.purgeJob(n.mesh.now, s.toBeMoved(&Move{From: []byte("q")}, &n.fx), s.names["q"], &n.fx)
+				s.purgeJob(n.mesh.now, s.toBeMoved(0, &Move{From: []byte("q")}, &n.fx), s.names["q"], &n.fx)
 			})
 		}, Gone},
 		"LMOVE":       {func(n *meshNode, _ ID) { require.True(t, n.move("q", "b")) }, Gone},

@@ -74,6 +74,8 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *store.Record, rec []by
 		}
 	case store.KindSchedule:
 		fmt.Fprintf(out, " name=%q ran=%s runs=%d does=%s", r.Schedule.Name, formatTime(r.Schedule.Ran), r.Schedule.Runs, r.Schedule.Text)
+	case store.KindRules:
+		fmt.Fprintf(out, " name=%q set=%s says=%q", r.Rules.Name, formatTime(r.Rules.At), r.Rules.Text)
 	}
 	return out.WriteByte('\n')
 }

@@ -36,7 +36,9 @@ type line struct {
 	Outcome string    `json:"outcome,omitempty"`
 	Ended   int64     `json:"ended,omitempty"`
 	Result  *bodyLine `json:"result,omitempty"`
-	Name    string    `json:"name,omitempty"` // of a schedule
+	Name    string    `json:"name,omitempty"` // of a schedule, or of rules
+	Set     int64     `json:"set,omitempty"`
+	Says    string    `json:"says,omitempty"`
 	Ran     int64     `json:"ran,omitempty"`
 	Runs    uint32    `json:"runs,omitempty"`
 	Does    string    `json:"does,omitempty"`
@@ -156,6 +158,8 @@ func newLine(b *aof.Batch, r *store.Record, rec []byte, wrong error) *line {
 	case store.KindSchedule:
 		sc := &r.Schedule
 		l.Name, l.Ran, l.Runs, l.Does = sc.Name, sc.Ran, sc.Runs, sc.Text
+	case store.KindRules:
+		l.Name, l.Set, l.Says = r.Rules.Name, r.Rules.At, r.Rules.Text
 	}
 	return l
 }

@@ -48,7 +48,11 @@ func buildIndex() (rightsByName, rightsByCategory map[string]Rights, allRights R
 	for i, e := range restricted {
 		right := rightOf(i)
 		rightsByName[e.name] = right
-		rightsByCategory[e.acl.Category] = rightsByCategory[e.acl.Category].with(right)
+		for _, category := range catalog.Categories {
+			if e.acl.In(category) {
+				rightsByCategory[category] = rightsByCategory[category].with(right)
+			}
+		}
 		allRights = allRights.with(right)
 	}
 	return rightsByName, rightsByCategory, allRights
@@ -76,7 +80,7 @@ func InCategory(category string) (names []string, ok bool) {
 		return nil, false
 	}
 	for _, e := range restricted {
-		if e.acl.Category == category {
+		if e.acl.In(category) {
 			names = append(names, e.name)
 		}
 	}

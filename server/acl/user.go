@@ -254,6 +254,15 @@ func (u *User) Queue(name string) bool {
 	return false
 }
 
+// Glob reports whether the user may use all queues that match a glob: it is one of the user's patterns, or begins like one that
+// ends with its only wildcard, a star.
+func (u *User) Glob(glob string) bool {
+	return u.allQueues || slices.ContainsFunc(u.patterns, func(p string) bool {
+		prefix, open := strings.CutSuffix(p, "*")
+		return p == glob || open && !strings.ContainsAny(prefix, `*?\`) && strings.HasPrefix(glob, prefix)
+	})
+}
+
 // Queues reports whether the user may use a job that is in one of these queues. Without names, its queue is unknown.
 func (u *User) Queues(names []string) bool {
 	return u.allQueues || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return !u.Queue(name) })

@@ -45,9 +45,16 @@ func (b *Broker) logOptions(cfg *config.Config) node.LogOptions {
 	}
 }
 
-// Load reads the append-only file, if the configuration asks for one.
+// Load reads the append-only file, if the configuration asks for one. Then it adds the settings of queues from the configuration.
 func (b *Broker) Load(ctx context.Context) error {
 	cfg := b.Config.Get()
+	if err := b.loadLog(ctx, cfg); err != nil {
+		return err
+	}
+	return b.declareQueues(cfg)
+}
+
+func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
 	if !cfg.AppendOnly && !cfg.AOFEnqueueJobsOnce {
 		if there, _ := node.LogPresent(b.logOptions(cfg)); there {
 			b.Log.Warn("there is an append-only file that is not loaded, as appendonly is no; switching that on later, or BGREWRITEAOF, replaces it",
@@ -111,6 +118,9 @@ func (b *Broker) reportLoaded(l *node.Loaded, cfg *config.Config, took time.Dura
 	if torn := l.Report.Torn; torn != nil {
 		b.Log.Warn("the end of the append-only file was torn and is cut: no later batch says that it was on disk",
 			"file", torn.File, "offset", torn.Offset, "bytes", torn.Bytes, "records", torn.Records, "why", torn.Why)
+	}
+	if l.Unfinished > 0 {
+		b.Log.Warn("jobs have expired while the node was down; they are lost unless another node has finished them", "jobs", l.Unfinished)
 	}
 	if l.Doubtful > 0 {
 		b.Log.Warn("at-most-once jobs may have been delivered before the node stopped, and are not queued again", "jobs", l.Doubtful)

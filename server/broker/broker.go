@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -137,6 +138,10 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 		OnScheduleError: func(name string, err error) {
 			b.Log.Error("a schedule did not add its job", "schedule", name, "error", err)
 		},
+		OnExpired: b.logExpired,
+		OnBadRules: func(name string, err error) {
+			b.Log.Error("this node cannot read the settings of some queues, and does not apply them", "entry", name, "error", err)
+		},
 	})
 	if err != nil {
 		return err
@@ -149,6 +154,15 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node.SetDefaults(cfg.DefaultReplicate, cfg.DefaultSync)
 	b.Node.SetLeaving(b.Identity.Leaving())
 	return nil
+}
+
+func (b *Broker) logExpired(e node.Expired) {
+	queue := cmp.Or(e.Queue, "(others)")
+	if e.Kept {
+		b.Log.Warn("jobs have expired unfinished, and are dead now; KICK puts them back", "queue", queue, "jobs", e.Jobs)
+	} else {
+		b.Log.Warn("jobs have expired unfinished, and are lost; raise their TTL, or keep them with QSET queue ONEXPIRE dead", "queue", queue, "jobs", e.Jobs)
+	}
 }
 
 // newRunID returns a random id for this start of the process.

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -40,6 +41,11 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 			return err
 		}
 	}
+	if name == "" {
+		if err := b.declareQueues(new); err != nil {
+			return err
+		}
+	}
 	b.Node.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
 	b.Node.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
 	b.Node.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
@@ -61,6 +67,14 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 		b.Log.Info("the users were changed", "users", len(new.User.All()))
 	default:
 		b.Log.Info("configuration changed", "directive", name)
+	}
+	return nil
+}
+
+// declareQueues gives the cluster the settings of the directive queue.
+func (b *Broker) declareQueues(cfg *config.Config) error {
+	if err := b.Node.DeclareRules(cfg.Queue); err != nil {
+		return fmt.Errorf("the directive queue: %w", err)
 	}
 	return nil
 }

@@ -86,7 +86,12 @@ type ACL struct {
 }
 
 // Categories are the categories of rights.
-var Categories = []string{"produce", "consume", "inspect", "admin"}
+var Categories = []string{"produce", "consume", "inspect", "admin", "settings"}
+
+// In reports whether a right belongs to a category. admin includes settings, so that -@admin keeps a user from them.
+func (a ACL) In(category string) bool {
+	return a.Category == category || a.Category == "settings" && category == "admin"
+}
 
 // Open is the category of commands that every user may run.
 const Open = "open"

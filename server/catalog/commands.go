@@ -76,7 +76,7 @@ var Commands = []Command{
 		"HELLO [2|3 [AUTH user password] [SETNAME name]]",
 	}},
 	{Name: "addjob", Arity: -4, Flags: Write | DenyOOM | Fast | Overtakes | NamesQueue, ACL: ACL{"produce", 1}, Usage: []string{
-		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]",
+		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]",
 	}},
 	{Name: "ackjob", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 3}},
 	{Name: "deljob", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 20}, Usage: []string{
@@ -106,7 +106,7 @@ var Commands = []Command{
 		"ENQUEUE id [id ...] [CLUSTER]",
 	}},
 	{Name: "nack", Arity: -1, Flags: Write | DenyOOM | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 5}, Usage: []string{
-		"NACK id [id ...] [DELAY s] [FREE] [REASON text]",
+		"NACK id [id ...] [DELAY s] [FREE] [GROUP] [REASON text]",
 	}},
 	{Name: "dequeue", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 9}},
 	{Name: "working", Arity: 2, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 6}},
@@ -156,6 +156,17 @@ var Commands = []Command{
 		"WORKERS [QUEUE q] [CLUSTER]",
 	}},
 	{Name: "schedules", Arity: -1, Flags: ReadOnly, ACL: ACL{Category: "inspect"}},
+	{Name: "qset", Arity: -2, Flags: Write, ACL: ACL{Category: "settings"}, Usage: []string{
+		"QSET pattern [TTL s] [RETRY s] [MAXTRIES n] [BACKOFF base max] [KEEP s] [MAXJOBS n] [MAXBYTES size] [GROUPMAXJOBS n] [ONEXPIRE DROP|DEAD] " +
+			"[RATE n s] [BURST n] [ACTIVE n] [GROUPRATE n s] [GROUPACTIVE n] [ORDERED] [FAIR] [BREAKER n s]",
+	}},
+	{Name: "qunset", Arity: 2, Flags: Write, ACL: ACL{Category: "settings"}},
+	{Name: "qget", Arity: -1, Flags: ReadOnly, ACL: ACL{Category: "inspect"}, Usage: []string{
+		"QGET [queue]",
+	}},
+	{Name: "qgroups", Arity: -2, Flags: ReadOnly | NamesQueue, ACL: ACL{Category: "inspect"}, Usage: []string{
+		"QGROUPS queue [AFTER key] [COUNT n]",
+	}},
 
 	// The commands of Redis for lists.
 	{Name: "lpush", Arity: -3, Flags: Write | DenyOOM | Fast | Overtakes, Keys: Keys{1, 1}, ACL: ACL{Category: "produce"}},

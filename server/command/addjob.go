@@ -11,9 +11,9 @@ import (
 )
 
 // ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n]
-// [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]
+// [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]
 func addJob(s *session.Session, args [][]byte) {
-	req, err := parseAddJob(args, s.Config.Get(), s.Node.DefaultCopies())
+	req, err := parseAddJob(args, s.Config.Get(), s.Node.Rules().For(args[1]), s.Node.DefaultCopies())
 	if err != nil {
 		s.Fail(err)
 		return
@@ -21,16 +21,13 @@ func addJob(s *session.Session, args [][]byte) {
 	s.Add(&req.spec, req.timeout, req.async)
 }
 
-// Default values for ADDJOB, in seconds.
-const (
-	defaultTTL   = 86_400
-	defaultRetry = 300 // or a tenth of the TTL, if that is less
-)
-
 // maxSeconds is the maximum of TTL, RETRY and DELAY.
 const maxSeconds = math.MaxUint32
 
-const errUnique session.Fault = "ERR UNIQUE takes a key of 1 to 512 bytes"
+const (
+	errUnique session.Fault = "ERR UNIQUE takes a key of 1 to 512 bytes"
+	errGroup  session.Fault = "ERR GROUP takes a key of 1 to 512 bytes"
+)
 
 // addJobArgs has the arguments of ADDJOB. Queue and body share the memory of the arguments.
 type addJobArgs struct {
@@ -39,13 +36,12 @@ type addJobArgs struct {
 	async   bool
 }
 
-// parseAddJob parses ADDJOB, and checks everything that does not depend on the node. copies is the default for
-// REPLICATE.
-func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs, err error) {
+// parseAddJob parses ADDJOB, and checks everything that does not depend on the node. rules are those of the queue, or
+// nil. copies is the default for REPLICATE.
+func parseAddJob(args [][]byte, cfg *config.Config, rules *node.Rules, copies int) (req addJobArgs, err error) {
 	spec := &req.spec
 	spec.Queue, spec.Body = args[1], args[2]
-	spec.TTL = defaultTTL
-	retry := int64(-1)
+	var set given
 	attributes := node.Attributes{Priority: node.DefaultPriority}
 	for i := 4; i < len(args); i++ {
 		word := args[i]
@@ -69,7 +65,7 @@ func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs,
 			spec.TTL = uint32(n)
 		case session.Is(word, "RETRY"):
 			n, err = option(args[i], 0, maxSeconds, "ERR RETRY time must be a non negative number", "RETRY")
-			retry = n
+			spec.Retry, set.retry = uint32(n), true
 		case session.Is(word, "DELAY"):
 			n, err = option(args[i], 0, maxSeconds, "ERR DELAY time must be a non negative number", "DELAY")
 			spec.Delay = uint32(n)
@@ -81,7 +77,7 @@ func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs,
 			attributes.Priority = uint32(n)
 		case session.Is(word, "MAXTRIES"):
 			n, err = option(args[i], 0, math.MaxUint16, "ERR MAXTRIES must be between 0 and 65535; 0 is no limit", "")
-			attributes.MaxTries = uint16(n)
+			attributes.MaxTries, set.maxTries = uint16(n), true
 		case session.Is(word, "UNIQUE"):
 			if spec.Unique = args[i]; len(spec.Unique) == 0 || len(spec.Unique) > node.MaxKey {
 				err = errUnique
@@ -91,7 +87,11 @@ func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs,
 			spec.For = uint32(n)
 		case session.Is(word, "KEEP"):
 			n, err = option(args[i], 0, maxSeconds, "ERR KEEP must be a number of seconds; 0 does not keep the job", "KEEP")
-			attributes.Keep = uint32(n)
+			attributes.Keep, set.keep = uint32(n), true
+		case session.Is(word, "GROUP"):
+			if attributes.Group = args[i]; len(args[i]) == 0 || len(args[i]) > node.MaxGroup {
+				err = errGroup
+			}
 		case session.Is(word, "BACKOFF"):
 			if i++; i == len(args) {
 				return req, addJobUsageError(args, i-2)
@@ -104,17 +104,13 @@ func parseAddJob(args [][]byte, cfg *config.Config, copies int) (req addJobArgs,
 			return req, err
 		}
 	}
-	if !attributes.Plain() {
-		own := attributes // otherwise every ADDJOB would allocate it
-		spec.Attributes = &own
-	}
 	if req.timeout, err = session.ParseTimeout(args[3]); err != nil {
 		return req, err
 	}
-	if retry < 0 {
-		retry = max(1, min(defaultRetry, int64(spec.TTL)/10))
+	if rules != nil && spec.TTL == 0 && spec.Delay >= cmp.Or(rules.Defaults.TTL, maxSeconds) {
+		return req, session.Fault(fmt.Sprintf("ERR DELAY %d is not below the TTL %d that QSET has set for the queue: add a longer TTL", spec.Delay, rules.Defaults.TTL))
 	}
-	spec.Retry = uint32(retry)
+	applyDefaults(spec, &attributes, set, rules, defaultTTL)
 	return req, checkAddJob(&req, cfg, copies)
 }
 

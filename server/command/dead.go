@@ -10,9 +10,12 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// NACK id[:token] [id[:token] ...] [DELAY s] [FREE] [REASON text]
+// NACK id[:token] [id[:token] ...] [DELAY s] [FREE] [GROUP] [REASON text]
 func nack(s *session.Session, args [][]byte) {
 	ids, how, err := splitNackOptions("NACK", args)
+	if err == nil && how != nil && how.Group && how.Delay <= 0 {
+		err = session.Fault("ERR GROUP lets the group of the job rest for the time of DELAY: add DELAY s")
+	}
 	if err != nil {
 		s.Fail(err)
 		return
@@ -50,20 +53,21 @@ func splitNackOptions(name string, args [][]byte) (ids [][]byte, how *node.Refus
 	for i := 1; i < len(args); i++ {
 		isNack, isReason := name == "NACK", session.Is(args[i], "REASON")
 		isDelay, isFree := isNack && session.Is(args[i], "DELAY"), isNack && session.Is(args[i], "FREE")
-		isOption := isDelay || isFree || isReason
+		isGroup := isNack && session.Is(args[i], "GROUP")
+		isOption := isDelay || isFree || isGroup || isReason
 		switch {
 		case !isOption && how == nil:
 			if looksLikeOption(args[i]) {
 				return nil, nil, session.UsageError(session.ErrBadID, name, args, i)
 			}
 			continue // this is an ID
-		case !isOption, !isFree && i+1 == len(args):
+		case !isOption, !isFree && !isGroup && i+1 == len(args):
 			return nil, nil, session.UsageError(session.ErrSyntax, name, args, i)
 		case how == nil:
 			ids, how = args[:i], &node.Refusal{Delay: -1}
 		}
-		if isFree {
-			how.Free = true
+		if isFree || isGroup {
+			how.Free, how.Group = how.Free || isFree, how.Group || isGroup
 			continue
 		}
 		i++

@@ -16,7 +16,7 @@ const (
 
 // newElement returns the push of an element to a list. If there is no space for it, it replies with an error.
 func newElement(s *session.Session, list, body []byte) (p *node.Push, ok bool) {
-	p = &node.Push{Spec: node.Spec{Queue: list, Side: node.Right, Retry: defaultRetry}, Bodies: [][]byte{body}}
+	p = &node.Push{Spec: elementSpec(s.Node, list, node.Right), Bodies: [][]byte{body}}
 	err := checkJobSize(body, s.Config.Get())
 	if err == nil {
 		err = s.CheckMemoryFor(p)

@@ -26,7 +26,7 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 			s.RefuseList(err)
 			return
 		}
-		s.Push(&node.Push{Spec: node.Spec{Queue: args[1], Side: side, Retry: defaultRetry}, Bodies: args[2:], Existing: existing})
+		s.Push(&node.Push{Spec: elementSpec(s.Node, args[1], side), Bodies: args[2:], Existing: existing})
 	}
 }
 

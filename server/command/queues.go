@@ -75,6 +75,7 @@ func qStat(s *session.Session, args [][]byte) {
 	now := s.Node.Now()
 	r := &s.Reply
 	const plain, full = 20, 46 // elements
+	from := len(r.B)
 	if len(args) > 2 {
 		r.Array(full)
 	} else {
@@ -111,6 +112,22 @@ func qStat(s *session.Session, args [][]byte) {
 	for _, e := range events {
 		number(e.short, int64(q.Counts.Events[e.event]))
 	}
+	addSettingsFields(s, from, args[1], q.Groups, q.Obstacle.String())
+}
+
+// addSettingsFields adds fields to the reply of QSTAT that begins at from, if the queue has settings.
+func addSettingsFields(s *session.Session, from int, name []byte, groups int, waitsFor string) {
+	setting, r := s.Node.Rules().Match(name), &s.Reply
+	if setting == nil {
+		return
+	}
+	s.ExtendArray(from, 6)
+	r.BulkString("settings")
+	r.BulkString(s.ShownName(setting.Pattern))
+	r.BulkString("groups")
+	r.Int(int64(groups))
+	r.BulkString("waits-for")
+	r.BulkString(waitsFor)
 }
 
 // qStatCluster is QSTAT queue CLUSTER. What QSTAT FULL also has, has the same name.
@@ -131,6 +148,7 @@ func qStatCluster(s *session.Session, name []byte) {
 		{"len", q.Queued}, {"blocked", q.Consumers}, {"jobs-in", q.In}, {"jobs-out", q.Out}, {"in-rate", q.InRate}, {"out-rate", q.OutRate},
 		{"active", q.Active}, {"delayed", q.Delayed}, {"dead", q.Dead}, {"oldest-age", age}, {"nodes", int64(nodes)},
 	}
+	from := len(s.Reply.B)
 	s.Reply.Array(2 + 2*len(numbers))
 	s.Reply.BulkString("name")
 	s.Reply.BulkString(s.ShownName(string(name)))
@@ -138,6 +156,7 @@ func qStatCluster(s *session.Session, name []byte) {
 		s.Reply.BulkString(f.name)
 		s.Reply.Int(f.n)
 	}
+	addSettingsFields(s, from, name, int(q.Groups), q.WaitsFor())
 }
 
 // events has the names of the events that QSTAT FULL and INFO count.

@@ -21,8 +21,8 @@ func setSchedule(s *session.Session, args [][]byte) {
 	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
 	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	spec, err := checkSchedule(&sc, cfg, s.Node.DefaultCopies())
-	if err == nil && spec.Attributes != nil && spec.Attributes.Keep > 0 && s.Node.HasOldPeer() {
+	spec, err := checkSchedule(&sc, cfg, s.Node)
+	if err == nil && spec.Attributes != nil && (spec.Attributes.Keep > 0 || len(spec.Attributes.Group) > 0) && s.Node.HasOldPeer() {
 		err = errKeepWithOldPeer
 	}
 	if err != nil {
@@ -61,13 +61,13 @@ func whenFault(when string, wrong *schedule.WhenError) session.Fault {
 // cutCatchUp returns the arguments of ADDJOB without the option CATCHUP, and whether that was there.
 func cutCatchUp(args [][]byte) (add [][]byte, found bool) {
 	add = append(add, args[:3]...)
-	isKey := false // UNIQUE is the only option whose value is a text
+	isKey := false // UNIQUE and GROUP are the only options whose value is a text
 	for _, word := range args[3:] {
 		if !isKey && session.Is(word, "CATCHUP") {
 			found = true
 			continue
 		}
-		add, isKey = append(add, word), !isKey && session.Is(word, "UNIQUE")
+		add, isKey = append(add, word), !isKey && (session.Is(word, "UNIQUE") || session.Is(word, "GROUP"))
 	}
 	return add, found
 }
@@ -95,14 +95,18 @@ const errOtherDatabase session.Fault = "ERR a schedule of another database has t
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
 
-const errKeepWithOldPeer session.Fault = "ERR a node of version 0.2 could not run a schedule with KEEP: upgrade all nodes first"
+const errKeepWithOldPeer session.Fault = "ERR a node of version 0.2 could not run a schedule with KEEP or GROUP: upgrade all nodes first"
 
 // checkSchedule returns the job that a schedule adds, or what is wrong with it.
-func checkSchedule(sc *schedule.Schedule, cfg *config.Config, copies int) (*node.Spec, error) {
+func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) (*node.Spec, error) {
 	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
 		return nil, session.Fault("ERR the name of a schedule has 1 to 400 bytes")
 	}
-	spec, err := parseScheduled(sc.Add, cfg, copies)
+	rules := n.Rules().For(sc.Add[0])
+	spec, err := parseScheduled(sc.Add, cfg, rules, n.DefaultCopies())
+	if err == nil && rules != nil {
+		err = rules.Check(spec)
+	}
 	if err != nil {
 		if text, _, found := strings.Cut(session.ErrorText(err), "try ADDJOB"); found {
 			usage, _ := catalog.UsageOf("SCHEDULE")
@@ -117,10 +121,10 @@ func ScheduledJob(b *broker.Broker, add [][]byte) (*node.Spec, error) {
 	if len(add) < 3 {
 		return nil, errors.New("its job has no body or no timeout")
 	}
-	cfg := b.Config.Get()
-	spec, err := parseScheduled(add, cfg, b.Node.DefaultCopies())
+	cfg, rules := b.Config.Get(), b.Node.Rules().For(add[0])
+	spec, err := parseScheduled(add, cfg, rules, b.Node.DefaultCopies())
 	if err != nil { // a single node takes RETRY 0 without REPLICATE 1, and may have joined a cluster since
-		if alone, again := parseScheduled(add, cfg, 1); again == nil {
+		if alone, again := parseScheduled(add, cfg, rules, 1); again == nil {
 			alone.Repl = 1
 			return alone, nil
 		}
@@ -128,8 +132,8 @@ func ScheduledJob(b *broker.Broker, add [][]byte) (*node.Spec, error) {
 	return spec, err
 }
 
-func parseScheduled(add [][]byte, cfg *config.Config, copies int) (*node.Spec, error) {
-	req, err := parseAddJob(append([][]byte{[]byte("ADDJOB")}, add...), cfg, copies)
+func parseScheduled(add [][]byte, cfg *config.Config, rules *node.Rules, copies int) (*node.Spec, error) {
+	req, err := parseAddJob(append([][]byte{[]byte("ADDJOB")}, add...), cfg, rules, copies)
 	if req.async {
 		req.spec.Sync = 1
 	}

@@ -59,6 +59,9 @@ func fullFields(j *node.Job) []field {
 	if a.DiedAt != 0 {
 		fields = append(fields, field{"died-at", a.DiedAt})
 	}
+	if len(a.Group) > 0 {
+		fields = append(fields, field{"group", a.Group})
+	}
 	if e := j.End; e != nil {
 		fields = append(fields, field{"outcome", e.Fate.String()}, field{"ended-at", e.At}, field{"result", bytesIf(e.Result != nil, e.Result)})
 	}

@@ -83,6 +83,10 @@ func New(renames []config.Rename) (*session.Commands, error) {
 		"publish":      {Run: publish},
 		"pubsub":       {Run: pubSub},
 		"punsubscribe": {Run: pUnsubscribe},
+		"qget":         {Run: qGet, Queues: queuesOfSettings},
+		"qgroups":      {Run: qGroups},
+		"qset":         {Run: qSet, Queues: queuesOfSettings},
+		"qunset":       {Run: qUnset, Queues: queuesOfSettings},
 		"qlen":         {Run: qLen},
 		"qpeek":        {Run: qPeek, AsksNodes: true},
 		"qpurge":       {Run: qPurge},
@@ -132,6 +136,7 @@ func New(renames []config.Rename) (*session.Commands, error) {
 func parts() map[string]session.Part {
 	return map[string]session.Part{
 		"workers":     {Run: workers, Arity: 1},
+		pingPart:      {Run: ping, Arity: 1},
 		"find-queues": {Run: findQueues, Arity: 2},
 		"find-jobs":   {Run: findJobs, Arity: 2},
 		"peek-jobs":   {Run: peekJobs, Arity: 3},

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+
+	sizes "github.com/disqo/disqo/server/size"
 )
 
 // ClientsLimit is the value of maxmemory-clients. The zero value means no limit.
@@ -67,7 +69,7 @@ var errClientsLimit = errors.New("must be auto, a number of bytes with an option
 // clientsLimit is "auto", a size, or a percentage.
 func clientsLimit(field func(*Config) *ClientsLimit) codec {
 	k := singleValue(field, ClientsLimit{Auto: true}, "auto, bytes, or 0%..100% of maxmemory", readClientsLimit,
-		func(l ClientsLimit) string { return l.text(writeSize) })
+		func(l ClientsLimit) string { return l.text(sizes.Format) })
 	k.show = func(c *Config) string {
 		return field(c).text(func(n int64) string { return strconv.FormatInt(n, 10) })
 	}
@@ -83,7 +85,7 @@ func readClientsLimit(s string) (ClientsLimit, error) {
 	if number, ok := strings.CutSuffix(s, "%"); ok {
 		l.Percent, err = readNumber(number, 0, 100)
 	} else {
-		l.Bytes, err = readSize(s)
+		l.Bytes, err = sizes.Parse(s)
 	}
 	if err != nil {
 		return l, errClientsLimit

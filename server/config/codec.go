@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	sizes "github.com/disqo/disqo/server/size"
 )
 
 // codec converts one directive between text and its field of Config. parse reads what entries returns back to the same
@@ -44,7 +46,6 @@ const (
 var (
 	errOneValue  = errors.New("takes exactly one value")
 	errNotNumber = errors.New("must be a whole number")
-	errNotSize   = errors.New("must be a number of bytes, with an optional unit: b k kb m mb g gb")
 	errNotYesNo  = errors.New("must be 'yes' or 'no'")
 )
 
@@ -116,49 +117,20 @@ func octal(field func(*Config) *uint32, def, high uint32) codec {
 
 // size is a number of bytes from low to high. A file may use units. CONFIG GET returns plain bytes.
 func size(field func(*Config) *int64, def, low, high int64) codec {
-	bounds := writeSize(low) + ".." + writeSize(high)
+	bounds := sizes.Format(low) + ".." + sizes.Format(high)
 	if high == unboundedBytes {
-		bounds = writeSize(low) + " or more"
+		bounds = sizes.Format(low) + " or more"
 	}
 	read := func(s string) (int64, error) {
-		n, err := readSize(s)
+		n, err := sizes.Parse(s)
 		if err == nil && (n < low || n > high) {
 			err = fmt.Errorf("must be %s", bounds)
 		}
 		return n, err
 	}
-	k := singleValue(field, def, "bytes, "+bounds, read, writeSize)
+	k := singleValue(field, def, "bytes, "+bounds, read, sizes.Format)
 	k.show = func(c *Config) string { return strconv.FormatInt(*field(c), 10) }
 	return k
-}
-
-// sizeUnits are the units of a size. As in Redis, k is 1000 and kb is 1024.
-var sizeUnits = map[string]int64{
-	"": 1, "b": 1,
-	"k": 1e3, "kb": 1 << 10,
-	"m": 1e6, "mb": 1 << 20,
-	"g": 1e9, "gb": 1 << 30,
-}
-
-func readSize(s string) (int64, error) {
-	s = strings.ToLower(s)
-	digits := strings.TrimRight(s, "kmgb")
-	unit, ok := sizeUnits[s[len(digits):]]
-	n, err := strconv.ParseInt(digits, 10, 64)
-	if !ok || err != nil || n < 0 || n > math.MaxInt64/unit {
-		return 0, errNotSize
-	}
-	return n * unit, nil
-}
-
-// writeSize returns a size with the largest unit that divides it.
-func writeSize(n int64) string {
-	for _, unit := range []string{"gb", "mb", "kb"} {
-		if n != 0 && n%sizeUnits[unit] == 0 {
-			return strconv.FormatInt(n/sizeUnits[unit], 10) + unit
-		}
-	}
-	return strconv.FormatInt(n, 10)
 }
 
 // boolean is yes or no.

@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/rules"
+
+	sizes "github.com/disqo/disqo/server/size"
 )
 
 // outputClass is a class of clients with its own limit for replies that the client has not read.
@@ -53,7 +56,7 @@ func outputLimits() codec {
 		},
 		entries: func(c *Config) (list []entry) {
 			for i := range outputClasses {
-				list = append(list, entry{key: outputClasses[i].name, args: write(c, &outputClasses[i], writeSize)})
+				list = append(list, entry{key: outputClasses[i].name, args: write(c, &outputClasses[i], sizes.Format)})
 			}
 			return list
 		},
@@ -79,8 +82,8 @@ func readOutputLimit(c *Config, words []string) error {
 	if i < 0 {
 		return errors.New("the client classes are 'normal' and 'pubsub'")
 	}
-	hard, errHard := readSize(words[1])
-	soft, errSoft := readSize(words[2])
+	hard, errHard := sizes.Parse(words[1])
+	soft, errSoft := sizes.Parse(words[2])
 	seconds, errSeconds := readNumber(words[3], 0, unboundedNumber)
 	*outputClasses[i].field(c) = OutputLimit{Hard: hard, Soft: soft, SoftSeconds: seconds}
 	return cmp.Or(errHard, errSoft, errSeconds)
@@ -165,13 +168,47 @@ func users(field func(*Config) *acl.Users) codec {
 			return list
 		},
 		show: func(*Config) string { return "" },
-		key: func(args []string) string {
-			if len(args) == 0 {
-				return ""
-			}
-			return args[0]
-		},
+		key:  firstWord,
 	}
+}
+
+// queueSettings is "queue PATTERN setting ...", with the words of QSET. The directive is repeatable. The last line for a pattern
+// replaces all earlier ones.
+func queueSettings(field func(*Config) *[]rules.Setting) codec {
+	return codec{
+		values: "<pattern> <setting of QSET> ...",
+		reset:  func(c *Config) { *field(c) = nil },
+		parse: func(c *Config, args []string) error {
+			if len(args) == 0 {
+				return errors.New("takes a pattern and settings")
+			}
+			options, err := rules.Parse(args[1:])
+			if err = cmp.Or(rules.CheckPattern(args[0]), err); err != nil {
+				return err
+			}
+			list := slices.DeleteFunc(slices.Clone(*field(c)), func(s rules.Setting) bool { return s.Pattern == args[0] })
+			if len(list) == rules.MaxGlobs {
+				return fmt.Errorf("may be given for %d patterns at most; one glob can stand for many queues", rules.MaxGlobs)
+			}
+			*field(c) = append(list, rules.Setting{Pattern: args[0], Options: options})
+			return nil
+		},
+		entries: func(c *Config) (list []entry) {
+			for _, s := range *field(c) {
+				list = append(list, entry{key: s.Pattern, args: append([]string{s.Pattern}, s.Words()...)})
+			}
+			return list
+		},
+		show: func(*Config) string { return "" },
+		key:  firstWord,
+	}
+}
+
+func firstWord(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
 }
 
 // isCommandName reports whether s can be the name of a command: printable ASCII without blanks.

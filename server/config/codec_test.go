@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/acl"
+
+	sizes "github.com/disqo/disqo/server/size"
 )
 
 // Lines of a configuration file, and the value that CONFIG GET then returns.
@@ -226,8 +228,8 @@ func TestSizes(t *testing.T) {
 		0: "0", 1: "1", 1000: "1000", 1024: "1kb", 1025: "1025", 3 << 20: "3mb", 1 << 40: "1024gb",
 		math.MaxInt64: "9223372036854775807",
 	} {
-		require.Equal(t, want, writeSize(n))
-		back, err := readSize(want)
+		require.Equal(t, want, sizes.Format(n))
+		back, err := sizes.Parse(want)
 		require.NoError(t, err)
 		require.Equal(t, n, back)
 	}

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/rules"
 )
 
 // Config is an immutable snapshot of all directives. It may be kept and shared; nobody may change it, including its
@@ -60,7 +61,8 @@ type Config struct {
 	MaxJobSize       int64        // largest body of a job, 1kb..512mb
 	MaxQueueName     int          // longest queue name in bytes, 1..65535
 	MaxQueues        int          // queues at the same time, 1..1000000000
-	Databases        int          // name spaces for SELECT, 1 or more
+	Queue            []rules.Setting
+	Databases        int // name spaces for SELECT, 1 or more
 
 	// What one client may ask for.
 

@@ -1,6 +1,9 @@
 package config
 
-import "github.com/disqo/disqo/server/acl"
+import (
+	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/rules"
+)
 
 // addedDirectives are the directives that Disque does not have. Most of them limit what one client can use. The
 // defaults fit normal use. The upper bounds keep the node safe.
@@ -59,6 +62,8 @@ var addedDirectives = []directive{
 		"longest name of a queue"},
 	{"max-queues", readable | settable, number(func(c *Config) *int { return &c.MaxQueues }, 1000000, 1, 1000000000, "queues"),
 		"queues that exist at once"},
+	{"queue", reloadable, queueSettings(func(c *Config) *[]rules.Setting { return &c.Queue }),
+		"settings for the queues that match a pattern, in the words of QSET, for the whole cluster; repeatable. A QSET for the same pattern wins"},
 	{"multi-max-commands", readable | settable, number(func(c *Config) *int { return &c.MultiMaxCommands }, 65536, 1, 1<<20, "commands"),
 		"commands queued by one MULTI"},
 	{"multi-max-bytes", readable | settable, size(func(c *Config) *int64 { return &c.MultiMaxBytes }, 64*mb, 1*kb, 1*gb),

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// Add adds a job and returns its id. It sets ID and External in the spec, and Repl and Sync if they are 0: see
+// Add adds a job and returns its id. It sets ID, External and Unheld in the spec, and Repl and Sync if they are 0: see
 // fillCopies.
 //
 // With async, the producer does not wait for copies, but there must be enough nodes for them.
@@ -21,8 +21,14 @@ import (
 //
 // Errors are *replication.Shortage, those of store.Shard.Add, and those of a log without space.
 func (n *Node) Add(spec *store.Spec, async bool, logged *LogPos) (id store.ID, waits bool, err error) {
-	if err = n.plan(spec, async, n.MemoryLevel() > 0); err != nil {
+	lowMemory := n.MemoryLevel() > 0
+	if err = n.plan(spec, async, lowMemory); err != nil {
 		return store.ID{}, false, err
+	}
+	if spec.External && n.Rules().For(spec.Queue).Ordered() { // later jobs must wait for this one, so this node must hold it
+		if spec.External = false; lowMemory {
+			return store.ID{}, false, ErrMemory
+		}
 	}
 	spec.ID = n.newID(store.Hash16(spec.Queue), spec.TTL, spec.Retry == 0)
 	need := reservation{spec.PutSize() + aof.RecordOverhead + changeSize, aof.Ordinary}
@@ -59,7 +65,7 @@ func (n *Node) plan(spec *store.Spec, async, lowMemory bool) error {
 		copies, spec.Sync = spec.Repl, 1
 	}
 	leaving := n.Leaving()
-	spec.External = leaving || lowMemory
+	spec.External, spec.Unheld = leaving || lowMemory, n.unheld(spec.Queue)
 	view := n.peers.view.Load()
 	_, err := replication.Plan(replication.Situation{
 		Copies: int(copies), Reachable: view.Reachable.Len(), Full: view.Full.Len(), Leaving: leaving, LowMemory: lowMemory,

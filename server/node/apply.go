@@ -198,13 +198,19 @@ func (n *Node) onEachShard(do change) {
 	}
 }
 
-// settleRare reports ended jobs and changed schedules, adds jobs whose keys are free, and moves jobs for waiting clients.
+// settleRare reports ended jobs and changed entries, adds jobs whose keys are free, and moves jobs for waiting clients.
 func (n *Node) settleRare(r *rareOutcome) {
 	for i := range r.ended {
 		n.onEnd(&r.ended[i])
 	}
 	for _, name := range r.scheduled {
 		n.scheduler.Changed(name)
+	}
+	if len(r.ruled) > 0 {
+		n.rulesChanged(r.ruled)
+	}
+	if len(r.expired) > 0 {
+		n.noteExpired(r.expired)
 	}
 	for i := range r.claimed {
 		n.addClaimed(&r.claimed[i])
@@ -235,6 +241,8 @@ type rareOutcome struct {
 	ended     []store.Ended   // jobs whose end somebody waits for, and those that died
 	scheduled []string        // schedules that changed
 	movers    []*store.Ticket // waiters whose turn has come to move a job
+	ruled     []string        // entries with rules that changed
+	expired   []store.Expired
 }
 
 // applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errLogChanged, nothing has
@@ -271,9 +279,9 @@ func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
 		out.wakes, out.added, out.moved = fx.Wakes, fx.Added, fx.Moved
 		fx.Wakes, fx.Added, fx.Moved = nil, nil, nil
 	}
-	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers) > 0 {
-		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers}
-		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers = nil, nil, nil, nil
+	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers)+len(fx.Ruled)+len(fx.Expired) > 0 {
+		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired}
+		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired = nil, nil, nil, nil, nil, nil
 	}
 }
 

@@ -85,10 +85,12 @@ func (n *Node) Dequeue(id *store.ID, logged *LogPos) (ok bool, err error) {
 
 // Promote changes the priority of a job. It reports whether the job was known and not yet acknowledged.
 func (n *Node) Promote(id *store.ID, priority uint32, logged *LogPos) (ok bool, err error) {
+	var refused error
 	err = n.onJob(id, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		ok = s.Promote(id, priority, fx)
+		refused = s.CheckPriority(id)
+		ok = refused == nil && s.Promote(id, priority, fx)
 	})
-	return ok, err
+	return ok, firstError(err, refused)
 }
 
 // KickJob puts a dead job back into its queue, and reports whether it was dead.
@@ -150,10 +152,12 @@ func (n *Node) Nack(id *store.ID, d Delivery, how *store.Refusal, logged *LogPos
 	if how != nil {
 		reason = how.Reason
 	}
+	var refused error
 	err = n.onDelivery(id, d, reason, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		ok = s.Nack(now, id, how, fx)
+		refused = s.CheckRefusal(id, how)
+		ok = refused == nil && s.Nack(now, id, how, fx)
 	})
-	return ok, err
+	return ok, firstError(err, refused)
 }
 
 // Bury makes a job dead, and reports whether it did. reason may be empty.

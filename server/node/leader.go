@@ -83,7 +83,7 @@ func (n *Node) initLead(o *Options) {
 	l.election, l.onChange = election.New(now, o.Bus != nil && o.Bus.Joins), o.OnLeader
 	l.due.Store(never)
 	l.streams = n.newStreams(o.OnGuest)
-	v := &store.View{}
+	v := &store.View{TookOverAt: now}
 	n.elect(now, v, v)
 	n.noteLeader(now, v)
 	n.peers.view.Store(v)
@@ -169,7 +169,10 @@ func (n *Node) elect(now int64, old, v *store.View) (changed bool) {
 	if v.Role == store.Unled && old.Role != store.Unled {
 		n.peers.takeover.needed.Store(true) // nobody gathers the elements of nodes that are gone
 	}
-	changed = n.aimStreams(v) || changed || v.Role != old.Role
+	if v.TookOverAt = old.TookOverAt; changed || v.Role != old.Role {
+		v.TookOverAt = now
+	}
+	changed = n.aimStreams(v) || changed || v.Role != old.Role || forwards(v) && !forwards(old) && n.Rules().HasLimits()
 	if changed {
 		n.noteLeader(now, v)
 	}

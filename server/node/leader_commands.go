@@ -57,10 +57,13 @@ func (n *Node) Enter() bool {
 func (n *Node) Leave() { n.lead.running.Add(-1) }
 
 // HasLists reports whether IsList or InList may report a list. It takes no lock.
-func (n *Node) HasLists() bool { return n.listShards.Load() > 0 }
+func (n *Node) HasLists() bool { return n.listShards.Load() > 0 || n.Rules().HasLimits() }
 
 // IsList reports whether the leader serves a queue.
 func (n *Node) IsList(name []byte) (is bool) {
+	if n.Rules().For(name).Limited() {
+		return true
+	}
 	if sh := n.byQueue(name); sh.hasLists.Load() {
 		sh.read(func(s *store.Shard) { is = s.IsList(n.clock.Now(), name) })
 	}

@@ -26,6 +26,9 @@ type gatherer struct {
 	again     bool      // the elements must be gathered
 	retryAt   int64     // the same from this time on; 0: never
 
+	// How often queues have got gates, and for how many of these changes the leader has gathered their jobs.
+	limitsChanged, limitsGathered uint64
+
 	rounds     map[uint64]*Round
 	lastRound  uint64
 	firstRound uint64 // see store.View
@@ -44,6 +47,7 @@ type pass struct {
 	// Under peers.mu.
 	asked      store.Set // followers that have answered all rounds so far
 	wanted     bool      // this round has found elements that the leader did not know
+	limits     uint64    // gatherer.limitsChanged when it began
 	incomplete bool      // it had no space for something
 }
 
@@ -95,7 +99,7 @@ func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (
 	if g.retryAt != 0 && now >= g.retryAt {
 		g.again, g.retryAt = true, 0
 	}
-	v.FirstRound, v.Gathering = g.firstRound, g.pass != nil
+	v.FirstRound, v.Gathering, v.Regathering = g.firstRound, g.pass != nil, g.limitsGathered != g.limitsChanged
 	return g.again && g.pass == nil
 }
 
@@ -146,15 +150,22 @@ func (n *Node) gatherStep() bool {
 	p.mu.Lock()
 	ps := g.pass
 	begin := ps == nil && g.again && n.Leads() && (n.lead.serving || !g.expected)
+	var newcomers store.Set
 	if begin {
 		ps = &pass{}
 		g.pass = ps
+		for _, m := range p.members {
+			if m.lead.answers && !m.lead.served {
+				newcomers = newcomers.With(m.number)
+			}
+		}
 	}
 	p.mu.Unlock()
 	switch {
 	case begin:
 		n.readLinks()                                               // no shard hands an element over from now on
 		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
+		n.sendRules(newcomers)
 		n.nextRound(ps)
 	case ps == nil:
 		return false
@@ -179,6 +190,7 @@ func (n *Node) nextRound(ps *pass) {
 	switch {
 	case ps.round == nil || ps.round.failed && ps.tries < gatherTries:
 		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, false
+		ps.limits = g.limitsChanged
 	case ps.round.failed:
 		ps.step, ps.incomplete = 0, true
 	case ps.wanted:
@@ -281,7 +293,7 @@ func (n *Node) endPass(ps *pass) {
 	p, g := &n.peers, &n.lead.gather
 	p.mu.Lock()
 	if g.pass == ps {
-		g.pass, n.lead.serving = nil, true
+		g.pass, g.limitsGathered, n.lead.serving = nil, ps.limits, true
 		for _, m := range p.members {
 			if ps.asked.Has(m.number) {
 				m.lead.gathered, m.lead.served = !ps.incomplete, true

@@ -38,6 +38,9 @@ func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
 
 // Gathered reports whether the leader has all queued jobs of a list. If not, call Gather.
 func (n *Node) Gathered(name []byte) bool {
+	if n.Rules().For(name).Limited() { // the followers keep none of its jobs
+		return true
+	}
 	var ok, renew bool
 	sh := n.byQueue(name)
 	sh.mu.Lock()
@@ -119,6 +122,10 @@ func (n *Node) receiveGather(from uint16, payload []byte) error {
 	case err != nil:
 	case m.Step == wire.Offer:
 		n.receiveOffer(from, &m)
+	case m.Step == wire.Again:
+		if n.Leads() {
+			n.regather()
+		}
 	case m.Step == wire.Counted:
 		n.receiveChangeCounts(m.Names)
 	case m.Step == wire.Named || m.Step == wire.Answered:

@@ -62,7 +62,7 @@ func (n *Node) Rename(from, to []byte) error {
 		return true
 	})
 	expires, replaced := n.ExpiresAt(from), n.QueueLen(to)
-	err := n.PreparePush(to, false)
+	err := n.PreparePush(to, false, n.growthByRename(to, shifts))
 	if err == nil {
 		err = n.reserveShifts(to, shifts, replaced*n.removalSize(to))
 	}
@@ -76,6 +76,21 @@ func (n *Node) Rename(from, to []byte) error {
 		err = n.SetExpiry(to, expires)
 	}
 	return err
+}
+
+// growthByRename returns by how much a list with settings grows if other jobs replace its own.
+func (n *Node) growthByRename(list []byte, shifts []store.Shift) (more store.Load) {
+	if n.Rules().For(list) == nil {
+		return more
+	}
+	for i := range shifts {
+		more = more.Plus(store.Load{Jobs: 1, Bytes: int64(shifts[i].Size)})
+	}
+	n.Peek(list, n.QueueLen(list), false, func(j *store.Job) bool {
+		more = more.Plus(store.Load{Jobs: -1, Bytes: -int64(len(j.Body))})
+		return true
+	})
+	return more
 }
 
 // reserveShifts reserves the log's space for shifts and some more bytes, up to AtomicLogBytes. So a command is refused before

@@ -91,21 +91,25 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 
 // planPush completes the spec of elements, apart from id and body.
 func (n *Node) planPush(spec *store.Spec) error {
-	spec.TTL = store.Forever
+	if spec.TTL == 0 {
+		spec.TTL = store.Forever
+	}
 	err := n.plan(spec, false, false)
 	spec.External = false // a node that leaves hands the elements over later, like its other jobs
 	return err
 }
 
 // PreparePush returns why a push or a move to a list would be refused, apart from memory and the log. It needs a Hold. copies
-// says that the elements are new, and need copies.
-func (n *Node) PreparePush(name []byte, copies bool) (refused error) {
+// says that the elements are new, and need copies. more is all that the list gets in the Hold.
+func (n *Node) PreparePush(name []byte, copies bool, more store.Load) (refused error) {
 	if copies {
 		if err := n.plan(&store.Spec{}, false, false); err != nil {
 			return err
 		}
 	}
-	_ = n.apply(n.byQueue(name), reservation{}, nil, func(s *store.Shard, now int64, _ *store.Effects) { refused = s.PreparePush(now, name) })
+	_ = n.apply(n.byQueue(name), reservation{}, nil, func(s *store.Shard, now int64, _ *store.Effects) {
+		refused = s.PreparePush(now, name, more, n.unheld(name))
+	})
 	return refused
 }
 

@@ -252,6 +252,8 @@ func (n *Node) settle(ctx context.Context, trust store.Trust, sum *store.Settled
 	var failed error
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	n.loadRules() // for jobs that have expired
+	defer n.loadRules()
 	next := atomic.Int64{}
 	work := func() {
 		for i := next.Add(1) - 1; i < int64(len(n.shards)); i = next.Add(1) - 1 {

@@ -42,6 +42,12 @@ type state struct {
 	defaultRepl     atomic.Int64 // see SetDefaults
 	defaultSync     atomic.Int64
 
+	ruling     ruling
+	quotas     quotas
+	expiries   expiries
+	onExpired  func(store.Expired)
+	onBadRules func(name string, err error)
+
 	timers    timers
 	scheduler *schedule.Scheduler
 
@@ -82,7 +88,7 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{state: &state{
 		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, onLogFailure: o.OnFail, onEnd: o.OnEnd, watched: o.Watched,
-		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards),
+		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards), onExpired: o.OnExpired, onBadRules: o.OnBadRules,
 	}}
 	n.hashShift = uint(16 - bits.TrailingZeros(uint(o.Shards)))
 	n.SetID(o.ID)
@@ -125,6 +131,7 @@ func (n *Node) Close() error {
 		n.peers.links.Close()
 	}
 	n.timers.stop()
+	n.reportExpired(true)
 	n.recordClock(false)
 	return n.closeLog()
 }

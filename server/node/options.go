@@ -36,8 +36,12 @@ type Options struct {
 	// ScheduledJob and OnScheduleError are Job and OnError of schedule.Options. The defaults let a node run no schedules.
 	ScheduledJob    func(add [][]byte) (*store.Spec, error)
 	OnScheduleError func(name string, err error)
-	// OnLeader is called, from any goroutine, when the leader or the role of this node has changed. It must not block. The
-	// default does nothing.
+	// OnExpired is called with the jobs that have expired unfinished, at most every ten seconds for a queue. OnBadRules is called
+	// with an entry of the replicated table that the node cannot read. The defaults do nothing.
+	OnExpired  func(store.Expired)
+	OnBadRules func(name string, err error)
+	// OnLeader is called, from any goroutine, when the leader, the role of this node or the rules of queues have changed. It must
+	// not block. The default does nothing.
 	OnLeader func()
 	// OnGuest is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
 	// owner of the stream, or nil to refuse it. The default refuses all.
@@ -80,6 +84,12 @@ func (o *Options) fill() error {
 	o.Clock.fill()
 	if o.OnEnd == nil {
 		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*store.ID) bool { return false }
+	}
+	if o.OnExpired == nil {
+		o.OnExpired = func(store.Expired) {}
+	}
+	if o.OnBadRules == nil {
+		o.OnBadRules = func(string, error) {}
 	}
 	if o.OnLeader == nil {
 		o.OnLeader = func() {}

@@ -200,6 +200,8 @@ func (n *Node) spaceFor(message wire.Message) (need reservation, ok bool) {
 		ok = len(m.Queue) <= store.LongName || n.MemoryLevel() == 0
 	case *wire.List:
 		need.bytes += 2 * len(m.Queue)
+	case *wire.Rules:
+		need.bytes += len(m.Name) + len(m.Text)
 	case *wire.Schedule:
 		need.bytes += len(m.Name) + len(m.Text)
 	case *wire.Queued:

@@ -84,6 +84,7 @@ func (n *Node) RunDue() time.Duration {
 		n.recordClock(false)
 		n.dropIdleQueues()
 		n.upkeep()
+		n.reportExpired(false)
 		n.scheduler.CheckClock()
 		t.lastUpkeep = now
 	}

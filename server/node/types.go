@@ -34,6 +34,10 @@ type (
 	Filter     = store.Filter
 	Sighting   = store.Sighting
 	Place      = store.Place
+	Rules      = store.Rules
+	RuleError  = store.RuleError
+	Load       = store.Load
+	Expired    = store.Expired
 	Shortage   = replication.Shortage
 	FullError  = aof.FullError
 	FS         = aof.FS
@@ -101,6 +105,8 @@ const (
 	MaxReason       = store.MaxReason
 	MaxResult       = store.MaxResult
 	MaxKey          = store.MaxKey
+	MaxGroup        = store.MaxGroup
+	Forever         = store.Forever
 )
 
 // NeverSync is the policy of a log that is synced only when it ends.

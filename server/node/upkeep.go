@@ -39,6 +39,7 @@ func (n *Node) dropIdleQueues() {
 func (n *Node) upkeep() {
 	n.forgetRemoved()
 	n.shareStats()
+	n.estimateQuotas()
 	n.runPeerPurges()
 	if n.Size() == 1 {
 		if !n.Unled() {

@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/node"
@@ -82,8 +83,9 @@ type listSpan struct {
 	writes      bool
 	denyOOM     bool // a command is refused when memory is full
 	growth      node.Growth
-	targets     [][]byte // the full names of the lists that get elements
-	largest     int      // the size of the largest reply so far
+	targets     [][]byte             // the full names of the lists that get elements
+	loads       map[string]node.Load // what those with settings get
+	largest     int                  // the size of the largest reply so far
 
 	err       error // why no list command is executed
 	postponed []postponed
@@ -128,7 +130,7 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		span.denyOOM = span.denyOOM || s.needsMemory(cmd)
 		if cmd.Lists.adds() || cmd.Lists == MovesToList {
-			span.targets = append(span.targets, nameIn(database, names[len(names)-1]))
+			span.addTarget(s.Node, nameIn(database, names[len(names)-1]), cmd, args)
 		}
 		if cmd.Lists == PushesToList {
 			s.Node.AddGrowth(&span.growth, args[1], args[2:])
@@ -140,6 +142,28 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		span.lists = nil
 	}
 	return span
+}
+
+// addTarget notes that a command adds to a list.
+func (span *listSpan) addTarget(n *node.Node, list []byte, cmd *Command, args [][]byte) {
+	if span.targets = append(span.targets, list); n.Rules().For(list) == nil {
+		return
+	}
+	load := span.loads[string(list)]
+	switch {
+	case cmd.Lists == PushesToList:
+		for _, body := range args[2:] {
+			load = load.Plus(node.Load{Jobs: 1, Bytes: int64(len(body))})
+		}
+	case cmd.Name == "linsert":
+		load = load.Plus(node.Load{Jobs: 1, Bytes: int64(len(args[4]))})
+	case cmd.Lists == MovesToList && !strings.HasPrefix(cmd.Name, "rename") && string(args[1]) != string(args[2]):
+		load.Jobs++
+	}
+	if span.loads == nil {
+		span.loads = map[string]node.Load{}
+	}
+	span.loads[string(list)] = load
 }
 
 // hasMemoryFor reports whether the list commands of a transaction may run. As in Redis, this is decided once for all.
@@ -156,7 +180,7 @@ func (s *Session) beginListSpan(span *listSpan) {
 	span.err = s.beginHold(span.lists, span.writes, span.growth)
 	for i := 0; i < len(span.targets) && span.err == nil; i++ {
 		if span.err = CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
-			span.err = s.Node.PreparePush(span.targets[i], span.growth != node.Growth{})
+			span.err = s.Node.PreparePush(span.targets[i], span.growth != node.Growth{}, span.loads[string(span.targets[i])])
 		}
 	}
 }

@@ -28,7 +28,7 @@ type Command struct {
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
 	Repeatable bool
 
-	isExec, isGetJob, isWatch bool
+	isExec, isAddJob, isGetJob, isWatch bool
 
 	Took broker.Histogram // empty unless Commands.Timed
 
@@ -143,6 +143,7 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
 		cmd.StaysHere, cmd.AsksNodes, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].AsksNodes, run[row.Name].Repeatable
 		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
+		cmd.isAddJob = row.Name == "addjob"
 		if cmd.Run == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}

@@ -68,6 +68,7 @@ func faultOf(err error) error {
 		limit LimitFault
 		full  *node.FullError
 		short *node.Shortage
+		rule  *node.RuleError
 	)
 	switch {
 	case errors.As(err, &fault):
@@ -79,6 +80,8 @@ func faultOf(err error) error {
 			". No job is added until there is space; acknowledging jobs goes on and makes some")
 	case errors.As(err, &short):
 		return LimitFault("NOREPL " + short.Error())
+	case errors.As(err, &rule) && rule.Full: // producers know this code for a queue that is full
+		return LimitFault("MAXLEN " + rule.Text)
 	}
 	for _, e := range nodeErrors {
 		if errors.Is(err, e.err) {

@@ -96,7 +96,7 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 	case r == local && waits && cmd.Name != "multi":
 		return false
 	case r == local:
-		s.run(cmd, full)
+		s.runHere(cmd, args, full)
 	case waits || !s.runIfGathered(r, cmd, args, full):
 		s.pushRequest(r, cmd, args)
 	}
@@ -120,15 +120,14 @@ func (s *Session) runIfGathered(r route, cmd *Command, args, full [][]byte) bool
 
 // runHere runs a command that may use lists. If it waits for an element, it can begin again at another leader.
 func (s *Session) runHere(cmd *Command, args, full [][]byte) {
-	if cmd.Lists == NoLists && !cmd.isExec && s.guest == nil {
-		s.run(cmd, full)
-		return
+	epoch, followsLeader := uint64(0), cmd.Lists != NoLists || cmd.isExec || s.guest != nil
+	if followsLeader {
+		epoch = s.Node.Epoch()
+		s.Node.ExpireLists()
 	}
-	epoch := s.Node.Epoch()
-	s.Node.ExpireLists()
 	if s.run(cmd, full); s.waiter != nil {
 		w := s.waiter
-		w.cmd, w.epoch, w.words = cmd, epoch, resp.AppendArgs(w.words[:0], cmd.Name, args[1:])
+		w.cmd, w.epoch, w.followsLeader, w.words = cmd, epoch, followsLeader, resp.AppendArgs(w.words[:0], cmd.Name, args[1:])
 	}
 }
 
@@ -162,13 +161,16 @@ func (r *request) size() int {
 	return len(r.words)
 }
 
-// restartWait makes a request of a command that waits for an element, because the leader has changed. It has the claim.
+// restartWait makes a request of a command that waits for an element, because it belongs at another node now. It has the claim.
 func (s *Session) restartWait(w *waiter) {
 	if s.endWait(); len(s.requests.line) > 0 {
 		s.requests.line[0].runs = false
 		return
 	}
-	r := s.newRequest(needsLeader, w.cmd)
+	r := s.newRequest(prefersLeader, w.cmd)
+	if w.followsLeader {
+		r.route = needsLeader
+	}
 	r.words, r.began, r.silent, r.noted = append(r.words, w.words...), w.began, w.silent, true
 	s.requests.line = append(s.requests.line, r)
 	s.requests.bytes += r.size()

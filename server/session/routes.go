@@ -2,9 +2,11 @@ package session
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/resp"
 )
 
 // This file decides which node runs a command. It is the only place that does.
@@ -14,7 +16,7 @@ type route uint8
 
 const (
 	local         route = iota // at the client's node
-	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list
+	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list, or of a queue with limits
 	needsLeader
 )
 
@@ -27,6 +29,8 @@ func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 		return s.routeOfExec(s.tx)
 	case cmd.StaysHere || !s.Node.HasLists() && !s.Node.HasFetched():
 	case cmd.AsksNodes && hasCluster(args):
+	case cmd.isAddJob && s.Node.Rules().For(args[1]).Ordered():
+		return needsLeader
 	case cmd.Flags&catalog.NamesQueue != 0 && s.Node.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && s.namesJobsOfLists(args),
 		cmd.isGetJob && s.getsFromList(cmd, args):
@@ -182,4 +186,16 @@ func (w *needs) addUpcoming(s *Session) {
 		left--
 		return left > 0
 	})
+}
+
+// waitsInVain reports whether a GETJOB waits here for a queue with limits, whose jobs only the leader delivers. The limits are new,
+// or there was no leader when it began.
+func (s *Session) waitsInVain(w *waiter) bool {
+	book := s.Node.Rules()
+	if !book.HasLimits() || w.pop != nil || s.guest != nil || !s.Node.Forwards() {
+		return false
+	}
+	args, _, _ := resp.CutCommand(w.words, nil)
+	queues, _ := w.cmd.queuesIn(args, s.Config.Get())
+	return slices.ContainsFunc(queues, func(name []byte) bool { return book.For(s.FullName(name)).Limited() })
 }

@@ -149,11 +149,12 @@ type waiter struct {
 	pop      *Pop   // nil for GETJOB
 	silent   bool   // CLIENT REPLY suppresses the reply to this command
 
-	// The command, if it must begin again when the leader changes.
-	cmd   *Command
-	words []byte
-	epoch uint64
-	began int64 // when the client sent it, if it has a timeout
+	// The command, for when it must begin again at the leader.
+	followsLeader bool // it must whenever the leader changes
+	cmd           *Command
+	words         []byte
+	epoch         uint64
+	began         int64 // when the client sent it, if it has a timeout
 
 	reply    resp.Reply
 	jobs     []Delivery // their positions count from the beginning of reply
@@ -316,7 +317,7 @@ func (s *Session) settleWaiter() bool {
 		s.replyToWaiter(w, "")
 	case unblock != 0 && w.takeClaim():
 		s.replyToWaiter(w, unblockErrors[unblock])
-	case w.cmd != nil && w.epoch != s.Node.Epoch() && w.takeClaim():
+	case w.cmd != nil && (w.followsLeader && w.epoch != s.Node.Epoch() || s.waitsInVain(w)) && w.takeClaim():
 		s.restartWait(w)
 	case w.until != 0 && s.Node.Now() >= w.until && w.takeClaim():
 		s.replyToWaiter(w, "")

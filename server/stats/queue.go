@@ -10,13 +10,32 @@ type Queue struct {
 	Oldest                        int64 // when the oldest queued job was created, Unix milliseconds; 0: there is none
 	In, Out                       int64 // jobs that came and left since the queue was created. Of one node, Out may be negative
 	InRate, OutRate               int64 // the same per second
+
+	// Version 0.2 does not send these.
+	Expired           int64 // jobs that have expired unfinished since the queue was created
+	Copies, CopyBytes int64 // unfinished jobs and their bodies, each as often as nodes hold it; only with a quota
+	Groups            int64 // with jobs, if the settings tell them apart
+	Obstacle          int64 // a store.Obstacle: why the queued jobs wait
 }
 
-const numFields = 10
+// The numbers of a Queue in a message, and those that all versions send.
+const (
+	numFields = 15
+	oldFields = 10
+)
+
+// Jobs returns the number of unfinished jobs.
+func (q *Queue) Jobs() int64 { return q.Queued + q.Active + q.Delayed + q.Dead }
+
+// WaitsFor returns the name of the obstacle.
+func (q *Queue) WaitsFor() string { return store.Obstacle(min(max(0, q.Obstacle), 255)).String() }
 
 // fields returns the numbers in the order in which messages have them.
 func (q *Queue) fields() [numFields]*int64 {
-	return [...]*int64{&q.Queued, &q.Active, &q.Delayed, &q.Dead, &q.Consumers, &q.Oldest, &q.In, &q.Out, &q.InRate, &q.OutRate}
+	return [...]*int64{
+		&q.Queued, &q.Active, &q.Delayed, &q.Dead, &q.Consumers, &q.Oldest, &q.In, &q.Out, &q.InRate, &q.OutRate,
+		&q.Expired, &q.Copies, &q.CopyBytes, &q.Groups, &q.Obstacle,
+	}
 }
 
 // Add adds the statistics of another node or queue.
@@ -25,23 +44,28 @@ func (q *Queue) Add(o Queue) {
 	if q.Oldest == 0 || o.Oldest == 0 {
 		oldest = q.Oldest + o.Oldest
 	}
-	from := o.fields()
+	groups, obstacle, from := max(q.Groups, o.Groups), max(q.Obstacle, o.Obstacle), o.fields() // the leader knows best
 	for i, n := range q.fields() {
 		*n += *from[i]
 	}
-	q.Oldest = oldest
+	q.Oldest, q.Groups, q.Obstacle = oldest, groups, obstacle
 }
 
 // queueOf returns the statistics of a queue of this node, without rates. A job that another node handed over is not
 // counted again.
 func queueOf(st *store.QueueStat) Queue {
 	jobs, events := &st.Counts.Jobs, &st.Counts.Events
-	return Queue{
+	q := Queue{
 		Queued: int64(jobs[store.ClassQueued] + st.Inherited.Queued), Active: int64(st.Leased + st.Inherited.Leased),
 		Delayed: int64(jobs[store.ClassDelayed] + st.Inherited.Delayed), Dead: int64(st.DeadHere),
 		Consumers: int64(st.Blocked), Oldest: st.Oldest / 1e6,
 		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
+		Expired: int64(events[store.EventExpired]), Groups: int64(st.Groups), Obstacle: int64(st.Obstacle),
 	}
+	if st.HasQuota {
+		q.Copies, q.CopyBytes = st.Held.Jobs, st.Held.Bytes
+	}
+	return q
 }
 
 // setRates sets the rates. was has the statistics from ago milliseconds earlier.

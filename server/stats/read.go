@@ -65,3 +65,16 @@ func (c *Cluster) Names() (names []string, settled, full bool) {
 	defer c.mu.Unlock()
 	return slices.Collect(maps.Keys(c.totals)), now-c.viewAt >= settleTime+Lag, len(c.totals) >= maxQueues
 }
+
+// Select returns the totals of the queues that wanted accepts. wanted must not call the Cluster.
+func (c *Cluster) Select(wanted func(name string) bool) map[string]Queue {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	queues := map[string]Queue{}
+	for name, t := range c.totals {
+		if wanted(name) {
+			queues[name] = t.Queue
+		}
+	}
+	return queues
+}

@@ -138,7 +138,9 @@ func (l *Line) Delete(h uint32) {
 	if l.len == 0 {
 		return
 	}
-	if k, i := l.search(h); l.blocks[k].jobs()[i] == h {
+	if l.blocks[0].jobs()[0] == h {
+		l.take(0, 0)
+	} else if k, i := l.search(h); l.blocks[k].jobs()[i] == h {
 		l.take(k, i)
 	}
 }

@@ -1,4 +1,5 @@
-// Package settings has the replicated table: what is valid for the whole cluster, such as pauses, purges and schedules.
+// Package settings has the replicated table: what is valid for the whole cluster, such as pauses, purges, schedules
+// and the rules of queues.
 //
 // Each node keeps the whole table. Any node may change an entry, and the last writer wins. Merging is commutative and
 // idempotent, so nodes agree when they have received the same entries, in any order and however often.

@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"iter"
+
 	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -12,6 +14,7 @@ type Kind uint8
 const (
 	KindQueue Kind = iota
 	KindSchedule
+	KindRules
 	numKinds
 )
 
@@ -89,6 +92,13 @@ func (t *Table) All(yield func(*Row) bool) {
 				return
 			}
 		}
+	}
+}
+
+// Of is All for one kind.
+func (t *Table) Of(kind Kind) iter.Seq[*Row] {
+	return func(yield func(*Row) bool) {
+		t.rows[kind].Scan(func(_ string, row *Row) bool { return yield(row) })
 	}
 }
 

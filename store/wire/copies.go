@@ -57,6 +57,9 @@ func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
 	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader)
+	if c.Attributes != nil && len(c.Attributes.Group) > 0 { // version 0.2 ignores the name here
+		p.parts, p.name = p.parts|partName, c.Attributes.Group
+	}
 	return p
 }
 

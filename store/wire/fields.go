@@ -41,8 +41,8 @@ func CutSet(src []byte, index nodeset.Index) (s nodeset.Set, rest []byte, err er
 	return nodeset.Of(numbers...), src, nil
 }
 
-// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, KEEP, and a history of death. Records,
-// messages and views have them in this form.
+// Attributes are what only some jobs have: a priority, a limit of tries, a back-off, KEEP, a group, and a history of
+// death. Records, messages and views have them in this form.
 type Attributes struct {
 	Priority                 uint32 // lower is more urgent
 	BackoffFirst, BackoffMax uint32 // seconds; BackoffFirst 0: there is no back-off
@@ -51,13 +51,21 @@ type Attributes struct {
 	Tries                    uint16 // failed deliveries since the job was added or put back, if it had attributes then
 	PriorityChanges          uint16 // how often the priority was changed
 	BackingOff               bool   // the job waits after a failed delivery
+	WaitsElsewhere           bool   // it does so at another node
+	RestsGroup               bool   // and its group waits with it
 	Reason                   []byte // what the consumer said about the last failure
 	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
 
 	// The extension.
 	Keep   uint32 // seconds for which the job is kept after it has ended
 	DiedAt int64  // of a dead job: milliseconds since the epoch; 0: not known
+
+	// Group is the key of the job's group. It never changes, so only messages and records with the whole job have it.
+	Group []byte
 }
+
+// MaxGroup is the maximum length of the key of a group, in bytes.
+const MaxGroup = 512
 
 // MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
 const MaxReason = 512
@@ -73,7 +81,9 @@ const (
 	AttributesSize = 4*4 + 3*2 + 1 + 2
 	noReason       = 1<<16 - 1
 
-	encodedBackingOff = 1
+	encodedBackingOff     = 1 << 0
+	encodedWaitsElsewhere = 1 << 1
+	encodedRestsGroup     = 1 << 2
 )
 
 // AppendAttributes appends the encoding of attributes.
@@ -84,11 +94,7 @@ func AppendAttributes(dst []byte, a *Attributes) []byte {
 	for _, n := range [...]uint16{a.MaxTries, a.Tries, a.PriorityChanges} {
 		dst = le.AppendUint16(dst, n)
 	}
-	var flags byte
-	if a.BackingOff {
-		flags = encodedBackingOff
-	}
-	dst = append(dst, flags)
+	dst = append(dst, bit(a.BackingOff, encodedBackingOff)|bit(a.WaitsElsewhere, encodedWaitsElsewhere)|bit(a.RestsGroup, encodedRestsGroup))
 	if a.WithoutReason {
 		return le.AppendUint16(dst, noReason)
 	}
@@ -108,7 +114,7 @@ func CutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
 	for i, n := range [...]*uint16{&a.MaxTries, &a.Tries, &a.PriorityChanges} {
 		*n = le.Uint16(src[16+2*i:])
 	}
-	a.BackingOff = src[22]&encodedBackingOff != 0
+	a.BackingOff, a.WaitsElsewhere, a.RestsGroup = src[22]&encodedBackingOff != 0, src[22]&encodedWaitsElsewhere != 0, src[22]&encodedRestsGroup != 0
 	n := int(le.Uint16(src[23:]))
 	src = src[AttributesSize:]
 	switch {
@@ -145,6 +151,17 @@ func (a *Attributes) ReadExtension(src []byte) error {
 	return nil
 }
 
+// SetGroup sets the key of the group, which aliases key.
+func (a *Attributes) SetGroup(key []byte) error {
+	if len(key) > MaxGroup {
+		return Corrupt("the key of a group has %d bytes", len(key))
+	}
+	if len(key) > 0 {
+		a.Group = key
+	}
+	return nil
+}
+
 // validate refuses what no node writes.
 func (a *Attributes) validate() error {
 	if (a.BackoffFirst == 0) != (a.BackoffMax == 0) || a.BackoffMax < a.BackoffFirst {
@@ -159,5 +176,5 @@ const DefaultPriority = 1024
 // Plain reports whether these are the attributes of a job without any.
 func (a *Attributes) Plain() bool {
 	return a.Priority == DefaultPriority && a.BackoffFirst|a.BackoffMax|a.Generation == 0 &&
-		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason) == 0 && !a.Extended()
+		a.MaxTries|a.Tries|a.PriorityChanges == 0 && !a.BackingOff && len(a.Reason)+len(a.Group) == 0 && !a.Extended()
 }

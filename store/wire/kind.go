@@ -50,6 +50,7 @@ const (
 	KindSubscribers // package server/node encodes it
 	KindAsk         // package server/node encodes it
 	KindFinished
+	KindRules
 	endOfKinds
 )
 
@@ -106,6 +107,7 @@ var kinds = [endOfKinds]struct {
 	KindSubscribers: {"SUBSCRIBERS", 0},
 	KindAsk:         {"ASK", 0},
 	KindFinished:    {"FINISHED", partCounts | partHolders | partName | partJob | partAttributes},
+	KindRules:       {"RULES", partTime | partName},
 }
 
 // Known reports whether this version knows the kind.

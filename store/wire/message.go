@@ -36,7 +36,7 @@ func (p *packet) envelope(m Message) Envelope {
 
 func (p *packet) aboutJob() bool {
 	switch p.kind {
-	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule, KindList:
+	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule, KindList, KindRules:
 		return false
 	}
 	return true
@@ -157,6 +157,8 @@ func (p *packet) unpack() Message {
 		return &Purge{Queue: p.name, Classes: uint8(p.amount), Until: p.time, Fresh: p.has(purgeFresh)}
 	case KindSchedule:
 		return &Schedule{Name: p.name, Text: p.text, At: p.time, LastRun: p.stamp, Runs: p.number}
+	case KindRules:
+		return &Rules{Name: p.name, Text: p.text, At: p.time}
 	case KindClaim:
 		return &Claim{ID: p.id, Round: p.serial, Queue: p.name, Key: p.text, Owner: p.otherID}
 	case KindClaimed:

@@ -75,7 +75,7 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 		AppendExtension(p.otherID[:0], p.attributes)
 	}
 	if p.end != nil {
-		p.text = endText
+		p.text = endText + p.text
 	}
 	dst = append(append(dst, parts, p.flags, p.serial), p.id[:]...)
 	if parts&partTime != 0 {
@@ -169,6 +169,13 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 	}
 	if len(r.rest) >= 8 {
 		p.readTail(&r, nodes)
+	}
+	switch {
+	case p.attributes == nil:
+	case p.kind == KindReplJob || p.kind == KindYourJob:
+		r.fail(p.attributes.SetGroup(p.name))
+	case p.kind == KindFinished && p.text != "":
+		r.fail(p.attributes.SetGroup([]byte(p.text[len(endText):])))
 	}
 	if p.kind == KindFinished && p.end == nil {
 		r.fail(errNoEnd)

@@ -69,6 +69,15 @@ func (m *Schedule) pack() packet {
 	return packet{kind: KindSchedule, name: m.Name, text: m.Text, time: m.At, stamp: m.LastRun, number: m.Runs}
 }
 
+// Rules has the settings of the queues that match a pattern.
+type Rules struct {
+	Name []byte
+	Text string // "": they were deleted
+	At   int64  // when the text was set, in milliseconds
+}
+
+func (m *Rules) pack() packet { return packet{kind: KindRules, name: m.Name, text: m.Text, time: m.At} }
+
 // Resend asks the receiver to send again what it sends over a new link, because the sender had no space for some of it.
 // Version 0.2 takes it for a purge of nothing.
 type Resend struct{}

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"sync"
+
+	"github.com/disqo/disqo/store"
+)
+
+const (
+	expiryReportEvery = 10_000 // milliseconds
+	expiryReportsMax  = 20     // queues that are named each time
+)
+
+// expiries has the expired jobs that are not reported yet.
+type expiries struct {
+	mu     sync.Mutex
+	list   []store.Expired // a last entry without a queue stands for all further ones
+	nextAt int64
+}
+
+// noteExpired adds jobs to the next report.
+func (n *Node) noteExpired(more []store.Expired) {
+	e := &n.expiries
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, x := range more {
+		e.add(x)
+	}
+}
+
+func (e *expiries) add(x store.Expired) {
+	for i := range e.list {
+		if known := &e.list[i]; known.Kept == x.Kept && (known.Queue == x.Queue || i >= expiryReportsMax) {
+			known.Jobs += x.Jobs
+			return
+		}
+	}
+	if len(e.list) >= expiryReportsMax {
+		x.Queue = ""
+	}
+	e.list = append(e.list, x)
+}
+
+// reportExpired calls Options.OnExpired, unless it has done so a short time ago. last says that the node stops.
+func (n *Node) reportExpired(last bool) {
+	e, now := &n.expiries, n.clock.Now()
+	e.mu.Lock()
+	var list []store.Expired
+	if len(e.list) > 0 && (last || now >= e.nextAt) {
+		list, e.list, e.nextAt = e.list, nil, now+expiryReportEvery
+	}
+	e.mu.Unlock()
+	for _, x := range list {
+		n.onExpired(x)
+	}
+}
