@@ -26,7 +26,7 @@ slowlog-max-len latency-monitor-threshold cluster-node-timeout hz watchdog-perio
 maxmemory-policy appendfsync`
 
 // These added directives are not in CONFIG GET.
-var notInConfigGet = []string{"cluster-secret", "cluster-secret-also", "sentinel-pass", "user"}
+var notInConfigGet = []string{"cluster-secret", "cluster-secret-also", "sentinel-pass", "user", "queue"}
 
 func TestMatchOrder(t *testing.T) {
 	t.Parallel()
