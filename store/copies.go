@@ -90,7 +90,7 @@ const (
 // bit is free.
 const flagAckAwaited = flagLeaseIntact
 
-// flagOutlastsTTL says of an acknowledged job that ONEXPIRE dead has extended its TTL. It is not stranded, so the bit is free.
+// flagOutlastsTTL says of an acknowledged job that its TTL was extended; see expire. It is not stranded, so the bit is free.
 const flagOutlastsTTL = flagInherited
 
 // flagHeldBack says of a job in WaitRepl that it had its copies while View.Starting was set. It has no lease either.

@@ -24,10 +24,15 @@ func (s *protocol) expire(now int64, h uint32, fx *Effects) {
 	unfinished := j.state != Acked && j.state != WaitRepl && j.flags&flagEvictable == 0
 	r := s.queues[j.queue].rules()
 	keeps := r != nil && r.KeepsExpired
+	mayOutlast := j.state == Acked && s.slots.copies(h).flags&flagOutlastsTTL == 0
 	switch {
-	case keeps && j.state == Acked && s.slots.copies(h).flags&flagOutlastsTTL == 0: // a holder that is away would keep the job
+	case mayOutlast && keeps: // a holder that is away would keep the job
 		s.slots.copies(h).flags |= flagOutlastsTTL
 		s.extendTTL(h, now+expiredKept, fx)
+		return
+	case mayOutlast && !s.pending(h).Empty():
+		s.slots.copies(h).flags |= flagOutlastsTTL
+		s.extendTTL(h, j.etime+ackGrace, fx)
 		return
 	case keeps && unfinished && s.keepExpired(now, h, fx):
 		return

@@ -251,3 +251,28 @@ func TestOrphanAckBeyondTheQuota(t *testing.T) {
 	m.pass(5000)
 	require.Zero(t, m.jobCount())
 }
+
+// A holder returns shortly after the TTL has ended elsewhere. Its own copy lives longer, because it came late.
+func TestAckOutlastsTheTTL(t *testing.T) {
+	t.Parallel()
+	for _, returns := range []bool{true, false} {
+		m := newMesh(t, 2)
+		m.extraDelay = map[[2]int]int64{{0, 1}: 5000}
+		sp := m.spec("q", "b", 2, 1, 1)
+		sp.TTL = 20
+		id, _ := m.nodes[0].add(sp)
+		m.pass(6000)
+		m.extraDelay = nil
+		m.pass(6000)
+		m.fail(1)
+		require.True(t, m.nodes[0].ack(id))
+		m.pass(9000)
+		if returns {
+			m.connect(1)
+			m.run(3000)
+		} else {
+			m.pass(ackGrace)
+		}
+		require.Zero(t, m.jobCount(), "%v", m.states(id))
+	}
+}

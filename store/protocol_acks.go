@@ -16,6 +16,9 @@ const (
 	// After so many attempts, half a minute, a holder that is not a member of the cluster is given up. Gossip would have
 	// told about it by then.
 	giveUpTries = 5
+	// ackGrace is how long an acknowledgement that a holder has not confirmed outlasts the TTL, in milliseconds. The TTL may end
+	// later at that holder, if its copy came late or a node has restarted with another clock.
+	ackGrace = 60_000
 )
 
 // collectPause returns the time until the next attempt after so many.
