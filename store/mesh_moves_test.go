@@ -108,6 +108,29 @@ func TestHolderThatMissedMovesKeepsItsCopy(t *testing.T) {
 	require.Equal(t, map[string]int{"c": 2}, m.where())
 }
 
+// The same, if the holder hears of the second move first, and takes no copy for the last queue.
+func TestHolderThatMissedMovesAndRefusesACopyKeepsItsOwn(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	a, b := m.nodes[0], m.nodes[1]
+	a.add(m.spec("a", "body", 2, 2, 300))
+	b.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("c"), PauseIn, false, &b.fx)) })
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	b.silent, a.silent = true, true
+	require.True(t, a.move("a", "b"))
+	m.pass(4000) // by now, the first move is repeated only after long pauses
+	require.True(t, a.move("b", "c"))
+	m.heal()
+	for range 300 {
+		m.pass(100)
+		require.Equal(t, 2, m.where()["a"]+m.where()["b"]+m.where()["c"])
+	}
+	require.Equal(t, map[string]int{"c": 2}, m.where())
+	require.Equal(t, 2, m.jobCount(), "the old ids are forgotten")
+}
+
 // Jobs move around while messages are delayed. None is lost, and none is in two queues.
 func TestRandomMovesBetweenQueues(t *testing.T) {
 	t.Parallel()

@@ -230,9 +230,15 @@ func (s *protocol) onGotAck(now int64, from uint16, m *wire.GotAck, fx *Effects)
 		s.noteUnknown(h)
 		if next, moved := s.Successor(&m.ID); moved {
 			fx.Moved = append(fx.Moved, Moved{Old: m.ID, New: next, To: SetOf(from), Missed: true})
+			return // TellMoved decides whether the answer counts
 		}
 	}
-	if s.confirm(h, from); s.pending(h).Empty() {
+	s.confirmAck(now, h, from, fx)
+}
+
+// confirmAck notes that a holder need not hear of an acknowledgement any more.
+func (s *protocol) confirmAck(now int64, h uint32, node uint16, fx *Effects) {
+	if s.confirm(h, node); s.pending(h).Empty() {
 		s.collect(now, h, fx)
 	}
 }

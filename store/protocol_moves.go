@@ -180,22 +180,18 @@ type Moved struct {
 	Old, New ID
 	To       Set
 
-	// Missed says that the one node in To does not know Old, which is about to be forgotten. If it has an earlier id, that will
-	// seem finished then. So it needs a whole copy first.
+	// Missed says that the one node in To has answered that it knows neither id.
 	Missed bool
 }
 
 // TellMoved tells nodes that a job was moved. from has the old id, and to the new one, which must be the latest; see
 // Successor. If the job is finished by now, it tells them only that the old id is acknowledged.
 func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
-	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
 	if m.Missed {
-		if to.lives(&m.New) && !m.New.AtMostOnce() && m.To.In(to.holders(newH)) {
-			to.slots.copies(newH).noteGiven(m.To.At(0))
-			to.sendCopy(now, newH, m.To, fx)
-		}
+		sendMissed(now, from, to, m, fx)
 		return
 	}
+	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
 	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
 		return // the timer of the old id repeats the message
 	}
@@ -218,9 +214,29 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	}
 }
 
+// sendMissed sends a whole copy to a node that knows neither id of a move. That node may still have an earlier id, which would
+// seem finished if this one were forgotten. So the old id stays, and MOVED is repeated, until the node has the new one. A node
+// of version 0.2 cannot say so, and a node that stops cannot wait.
+func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
+	node, needed := m.To.At(0), to.lives(&m.New) && !m.New.AtMostOnce()
+	if newH := to.index.Find(&m.New); needed && to.holders(newH).Has(node) {
+		to.slots.copies(newH).noteGiven(node)
+		to.sendCopy(now, newH, m.To, fx)
+	}
+	waits := needed && from.view.Current.Has(node) && !from.view.Ending
+	if !waits && from.is(&m.Old, Acked) {
+		from.confirmAck(now, from.index.Find(&m.Old), node, fx)
+	}
+}
+
 // ReceiveMoved is called when a node has moved a job. from has the old id, and to the new one. They may be the same shard.
 // If there is no place for the new id, the old one stays, and the sender repeats the message.
 func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
+	if from.index.Find(&m.OldID) == 0 && to.index.Find(&m.ID) != 0 { // it has got a whole copy
+		from.dropOrphanAck(&m.OldID)
+		from.sendGotAck(sender, &m.OldID, true, fx)
+		return
+	}
 	if from.lives(&m.OldID) && to.index.Find(&m.ID) == 0 && !planted.Is(planted.DroppedMove) {
 		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(from.index.Find(&m.OldID))
 		if moved.Job.Body = old.Body; old.Attributes != nil {
