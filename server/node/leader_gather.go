@@ -113,6 +113,9 @@ func (g *gatherer) leaveOut(node uint16) {
 	}
 }
 
+// IsGathering reports whether the node leads and collects elements. Meanwhile it hands no job of a list over.
+func (n *Node) IsGathering() bool { return n.peers.view.Load().Gathering }
+
 // workSoon makes the timers call workOnLists.
 func (n *Node) workSoon() {
 	n.lead.due.Store(1)

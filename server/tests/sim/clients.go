@@ -64,7 +64,7 @@ func (c *clients) newDelivery(p *proc, v *store.Job) delivery {
 	c.writeHistory(j, "node %d delivers it, token %d, lease until %.3f s", p.num, d.token, float64(p.simTime(d.lease))/second)
 	d.number = j.lease.number + 1
 	j.holder(p)
-	c.checkOver(p, j, "delivers")
+	c.checkOver(p, j, d.id, "delivers")
 	c.checkQueue(p, j, &d)
 	c.checkLease(j, &d)
 	c.checkToken(j, &d)

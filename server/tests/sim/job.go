@@ -68,6 +68,7 @@ type job struct {
 	formerly  []string // the queues where it was before
 	movedAt   int64
 	movedTo   store.ID
+	forked    bool // a node has moved it under an id that another one had moved already
 }
 
 // settled reports whether clients no longer expect the job: it was refused, deleted, acknowledged, or delivered once.
@@ -151,8 +152,8 @@ const longestFault = 30 * second
 
 // checkOver checks that a node does not deliver or move a job that is acknowledged or buried. Before all holders know
 // that, the job can be moved. Then it lives on, so only what clients are told after that counts.
-func (c *clients) checkOver(p *proc, j *job, does string) {
-	s, split := c.s, c.s.mayMissMove(j)
+func (c *clients) checkOver(p *proc, j *job, id store.ID, does string) {
+	s, split := c.s, c.s.mayOutlive(j, id)
 	if j.acked > j.movedAt && s.violates("undone", j, true, s.mayMissAck(j), split) {
 		s.failAfterEvent("undone", j, "node %d %s %v %d ms after it was acknowledged", p.num, does, j, s.now-j.acked)
 	}

@@ -24,7 +24,8 @@ func (c *clients) move(p *proc, step *Step) {
 	moved, err := p.node.Move(m, func(v *store.Job) {
 		old = v.ID
 		if c.newcomer = c.find(old); c.newcomer != nil {
-			c.checkOver(p, c.newcomer, "moves")
+			c.checkOver(p, c.newcomer, old, "moves")
+			c.newcomer.forked = c.newcomer.forked || c.newcomer.movedAt > 0 && old != c.newcomer.movedTo
 			c.newcomer.movedAt, c.newcomer.key = c.s.now, ""
 			c.newcomer.rename(old, to)
 		}
@@ -111,14 +112,26 @@ func (c *clients) checkMoved() {
 	})
 }
 
-// mayMissMove returns why a job that was moved may live on under two ids. As with an acknowledgement, a fault may have kept the
-// news from a holder, or destroyed it.
+const (
+	movedOnBothSides excuse = "moved on both sides of a fault"
+	droppedMeanwhile excuse = "a holder left during a fault"
+)
+
+// mayMissMove returns why a job that was moved may live on under two ids. A fault may have destroyed the news. One that only
+// holds it back is no excuse, unless two leaders have moved the job, or a holder has given its copy away meanwhile.
 func (s *sim) mayMissMove(j *job) excuse {
 	if j.movedAt == 0 {
 		return ""
 	}
+	disagree := j.agreedAt < j.movedAt+newsTime
+	separated := disagree && s.faultAtHolder(j, delaying, j.agreedAt) != ""
 	return cmp.Or(
-		disagreement.when(j.agreedAt < j.movedAt+newsTime && s.faultAtHolder(j, anyFault, j.agreedAt) != ""),
 		s.faultAtHolder(j, erasing, j.movedAt),
+		s.faultAtHolder(j, erasing, j.agreedAt).when(disagree),
+		movedOnBothSides.when(separated && j.forked),
+		droppedMeanwhile.when(separated && j.droppedAt >= j.agreedAt),
 	)
 }
+
+// mayOutlive returns why an id of a job may live on when the latest one has ended.
+func (s *sim) mayOutlive(j *job, id store.ID) excuse { return s.mayMissMove(j).when(id != j.movedTo) }

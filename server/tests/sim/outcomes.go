@@ -110,7 +110,7 @@ func (s *sim) watchJobWaiters() {
 			return true
 		}
 		if due := j.acked > w.since+newsTime && s.now > j.acked+second; w.ended || due {
-			why := cmp.Or(w.fault(anyFault|restarting|leaving|lowMemory), s.mayMissMove(j), s.mayMissAck(j).when(due), w.lacksAnswer()).when(!w.ended)
+			why := cmp.Or(w.fault(anyFault|restarting|leaving|lowMemory), s.mayOutlive(j, w.id), s.mayMissAck(j).when(due), w.lacksAnswer()).when(!w.ended)
 			if s.violates("end reported", j, !w.ended, why) {
 				s.fail("end reported", j, "WAITJOB at node %d still waits for %v, %d ms after ACKJOB", w.p.num, j, s.now-j.acked)
 			}

@@ -1,6 +1,9 @@
 package sim
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file checks that a consumer does not wait while another node has a job for it.
 
@@ -17,6 +20,11 @@ type wait struct {
 
 // watchWaits checks the waiting consumers every waitCheckTime.
 func (s *sim) watchWaits() {
+	for _, p := range s.procs {
+		if p.alive && (p.node.LeaderlessSince() != 0 || p.node.IsGathering()) {
+			p.unservedAt = s.now
+		}
+	}
 	s.clients.checkWaits()
 	s.in(waitCheckTime, s.watchWaits)
 }
@@ -65,11 +73,16 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 	return list
 }
 
-// wayOf returns the nodes on which it depends whether a job comes to a consumer. That of a list comes through the leader,
-// which may first wait for answers of all others.
+// wayOf returns the nodes on which it depends whether a job comes to a consumer. That of a list comes through the leader. Other
+// nodes matter only while a leader is elected, or waits for their elements.
 func (s *sim) wayOf(w wait) []*proc {
-	if w.has.node.IsList([]byte(w.queue)) {
+	way := []*proc{w.waits, w.has}
+	if !w.has.node.IsList([]byte(w.queue)) {
+		return way
+	}
+	way = append(way, s.leaderOf(w.waits), s.leaderOf(w.has))
+	if slices.ContainsFunc(way, func(p *proc) bool { return p.unservedAt >= s.now-longestWait }) {
 		return s.procs
 	}
-	return []*proc{w.waits, w.has}
+	return way
 }
