@@ -127,6 +127,23 @@ func (h httpBroker) ClusterQueues() (queues map[string]stats.Queue, nodes int) {
 	return h.s.Node.ClusterStats().Queues()
 }
 
+// Totals implements httpapi.Broker.
+func (h httpBroker) Totals(queue string) stats.Queue {
+	total, _, _ := h.s.Node.ClusterStats().Queue([]byte(queue))
+	return total
+}
+
+// Rules implements httpapi.Broker.
+func (h httpBroker) Rules(queue string) *node.Rules { return h.s.Node.Rules().For([]byte(queue)) }
+
+var rightQSet, _ = acl.RightFor("qset", "")
+
+// MayChangeSettings implements httpapi.Broker.
+func (h httpBroker) MayChangeSettings(who httpapi.Login) bool {
+	l := asLogin(who)
+	return cmp.Or(l.Owner(h.s.Config.Get()), acl.Nobody).May(rightQSet)
+}
+
 // Dashboard implements httpapi.Broker.
 func (h httpBroker) Dashboard() string { return h.s.Config.Get().Dashboard }
 

@@ -263,6 +263,12 @@ var requests = map[string][]struct {
 	"GET /v1/workers":                  {{"/v1/workers?cluster=true", "", 200, 200}, {"/v1/workers?queue=billing", "", 403, 403}},
 	"GET /v1/schedules:preview":        {{"/v1/schedules:preview?when=@daily", "", 200, 200}},
 	"GET /v1/schedules/{name}":         {{"/v1/schedules/invoices", "", 404, 404}},
+	"GET /v1/settings":                 {{"/v1/settings", "", 200, 200}},
+	"GET /v1/settings/{pattern}":       {{"/v1/settings/billing", "", 404, 404}},
+	"PUT /v1/settings/{pattern}":       {{"/v1/settings/billing", `{"active":1}`, 403, 403}, {"/v1/settings/*", `{"active":1}`, 403, 403}},
+	"DELETE /v1/settings/{pattern}":    {{"/v1/settings/billing", "", 403, 403}, {"/v1/settings/*", "", 403, 403}},
+	"GET /v1/queues/{queue}/settings":  {{"/v1/queues/billing/settings", "", 403, 403}},
+	"GET /v1/queues/{queue}/groups":    {{"/v1/queues/billing/groups", "", 403, 403}},
 	"POST /v1/schedules/{name}:run":    {{"/v1/schedules/invoices:run", "", 403, 403}},
 
 	"GET of operators": {{"/metrics", "", 403, 403}, {"/healthz", "", 200, 200}, {"/readyz", "", 200, 200}, {"/", "", 200, 200}},

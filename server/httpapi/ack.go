@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+
+	"github.com/disqo/disqo/server/node"
 )
 
 // jobID is the format of job IDs. The token of a delivery may follow.
@@ -58,10 +60,13 @@ func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, e
 	for _, item := range in.Nack {
 		var one nackRequest
 		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
-			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free and reason")
+			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, group and reason")
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, nil, errBadID(one.ID)
+		}
+		if one.Group && (one.Delay == nil || *one.Delay <= 0) {
+			return nil, nil, badRequest("group lets the group of %s rest for the time of delay: add a delay; nothing was done", one.ID)
 		}
 		nacks = append(nacks, one.command())
 	}
@@ -105,17 +110,15 @@ func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
 	return commands, nil
 }
 
-// resultMax is the limit of ACKJOB for a result. It is checked before any job of the request is changed.
-const resultMax = 1 << 20
-
-// result returns the bytes of the result. item is the JSON of the request.
+// result returns the bytes of the result. item is the JSON of the request. It checks the limit of ACKJOB, so that no job of
+// the request is changed if one result exceeds it.
 func (a *ackRequest) result(item json.RawMessage) ([]byte, error) {
 	if !keptText(item, *a.Result) {
 		return nil, badRequest("the result of %s is no Unicode text; send it as base64", a.ID)
 	}
 	result, err := (&body{*a.Result, a.Encoding}).bytes()
-	if len(result) > resultMax {
-		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, resultMax)}
+	if len(result) > node.MaxResult {
+		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, node.MaxResult)}
 	}
 	return result, err
 }
@@ -125,6 +128,7 @@ type nackRequest struct {
 	ID     string `json:"id"`
 	Delay  *int64 `json:"delay"`
 	Free   bool   `json:"free"`
+	Group  bool   `json:"group"`
 	Reason string `json:"reason"`
 }
 
@@ -135,6 +139,9 @@ func (f *nackRequest) command() [][]byte {
 	}
 	if f.Free {
 		cmd = append(cmd, []byte("FREE"))
+	}
+	if f.Group {
+		cmd = append(cmd, []byte("GROUP"))
 	}
 	if f.Reason != "" {
 		cmd = append(cmd, newCommand("REASON", f.Reason)...)

@@ -38,7 +38,8 @@ type broadcaster struct {
 	node        nodeFrame
 	total       tracker // of all queues together
 	queues      map[string]*tracker
-	cachedState []byte // the "state" event for the last refresh; nil: not encoded yet
+	expiries    *expiries // of all queues; the parts share it
+	cachedState []byte    // the "state" event for the last refresh; nil: not encoded yet
 }
 
 // subscriber receives events: first a "state", then "change" events.
@@ -67,7 +68,7 @@ type clusterFlow struct {
 
 func newBroadcaster(b Broker) *broadcaster {
 	return &broadcaster{broker: b, quit: make(chan struct{}), subscribers: map[*subscriber]struct{}{}, queues: map[string]*tracker{},
-		parts: map[string]*broadcaster{}}
+		parts: map[string]*broadcaster{}, expiries: &expiries{}}
 }
 
 func (b *broadcaster) run() {
@@ -194,6 +195,10 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 	} else if full := b.broker.Full(); full != "" {
 		b.node.NotReady = noJobsPrefix + full
 	}
+	if !b.scope.limited() {
+		b.expiries.read(b.broker, &f, queues, cluster, sampled)
+	}
+	b.node.Expired = b.expiries.frames(b.scope)
 	sum := sumStats(cluster)
 	if cluster != nil {
 		b.node.Cluster = newClusterFrame(sum)
@@ -231,6 +236,7 @@ func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster
 		} else {
 			t.frame.Cluster = clusterFrame{}
 		}
+		t.frame.setWaitsFor(q, total)
 		if out.Sampled {
 			t.addSample(out, t.frame.Key, t.frame.Queued, total)
 		}

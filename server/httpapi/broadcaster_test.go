@@ -51,6 +51,10 @@ func (s *fakeBroker) Scope(Login) Scope { return Scope{} }
 func (s *fakeBroker) Dashboard() string { return "ro" }
 func (s *fakeBroker) MaxJob() int64     { return 1 }
 
+func (s *fakeBroker) Totals(string) stats.Queue    { return stats.Queue{} }
+func (s *fakeBroker) Rules(string) *node.Rules     { return nil }
+func (s *fakeBroker) MayChangeSettings(Login) bool { return false }
+
 func (s *fakeBroker) Broadcasts(string) bool              { return false }
 func (s *fakeBroker) SetBroadcasts(string, bool) error    { return nil }
 func (s *fakeBroker) Check(Login, string, [][]byte) error { return nil }

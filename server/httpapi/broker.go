@@ -35,6 +35,12 @@ type Broker interface {
 	// ClusterQueues returns the totals of all queues in the cluster by name, and how many nodes they include. It
 	// returns nil if there is no other node.
 	ClusterQueues() (queues map[string]stats.Queue, nodes int)
+	// Totals returns those of one queue, or its statistics at this node if there are none.
+	Totals(queue string) stats.Queue
+	// Rules returns the settings that apply to a queue, or nil.
+	Rules(queue string) *node.Rules
+	// MayChangeSettings reports whether a user may run QSET, at least for some queues.
+	MayChangeSettings(login Login) bool
 	// Dashboard returns which pages there are: "yes", "ro" (without buttons) or "no".
 	Dashboard() string
 	// MaxJob returns the size of the largest body of a job in bytes.

@@ -11,10 +11,12 @@
 //	produce.go      add jobs
 //	consume.go      get jobs; ack.go acknowledges them
 //	jobs.go         one job; bulk.go, queues.go, schedules.go, workers.go and admin.go have the other paths
+//	settings.go     settings, quotas and groups of queues; settings_json.go has the options of QSET as JSON
 //	scan.go         lists and searches
 //	cluster.go      cluster=true, and nodes that do not answer
 //	metrics.go      the metrics for Prometheus
 //	broadcaster.go  events for the dashboard; event_frames.go has their JSON, scope.go limits them to a user's queues
+//	expiries.go     remembers for these events in which queues jobs have expired
 //	restmq.go       the protocol of RestMQ; restmq_commands.go has its JSON, restmq_readers.go its streams and WebSockets
 //
 // # Add a metric

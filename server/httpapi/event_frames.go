@@ -61,6 +61,7 @@ type nodeFrame struct {
 	Leader       string         `json:"leader"`               // its id; "" while there is none
 	TooFewCopies int            `json:"jobsWithTooFewCopies"` // that this node must copy
 	CopiedAgain  uint64         `json:"jobsCopiedAgain"`      // since the node started
+	Expired      []expiryFrame  `json:"expired,omitempty"`    // the latest first
 	Cluster      clusterFrame   `json:"cluster,omitzero"`     // all queues together
 }
 
@@ -110,6 +111,7 @@ type queueFrame struct {
 	Pause     string       `json:"pause"`
 	In        float64      `json:"in"` // jobs per second
 	Out       float64      `json:"out"`
+	WaitsFor  string       `json:"waitsFor,omitempty"` // in the cluster; missing if nothing holds the queued jobs back
 	Cluster   clusterFrame `json:"cluster,omitzero"`
 }
 
@@ -152,11 +154,21 @@ func (p *Peer) state() string {
 	return "up"
 }
 
-// set copies all fields except the rates from q.
+// set copies all fields except the rates and WaitsFor from q.
 func (f *queueFrame) set(q *node.QueueStat) {
 	jobs := &q.Counts.Jobs
 	f.Live, f.Queued, f.Active, f.Delayed, f.Dead = q.Live, jobs[node.ClassQueued], jobs[node.ClassActive], jobs[node.ClassDelayed], jobs[node.ClassDead]
 	f.Oldest, f.Consumers, f.Pause = q.Oldest/int64(time.Millisecond), q.Blocked, q.Pause.String()
+}
+
+// setWaitsFor notes why the jobs of a queue wait. total has its totals, or is nil if there is no other node.
+func (f *queueFrame) setWaitsFor(q *node.QueueStat, total *stats.Queue) {
+	if f.WaitsFor = q.Obstacle.String(); total != nil {
+		f.WaitsFor = total.WaitsFor()
+	}
+	if f.WaitsFor == "none" {
+		f.WaitsFor = ""
+	}
 }
 
 // escapeQueue returns the name of a queue as one segment of a path.

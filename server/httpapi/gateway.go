@@ -118,6 +118,8 @@ func limitSource(r *http.Request, limit int64) string {
 	switch {
 	case limit == batchBytesMax && isJSON(r.Header.Get("Content-Type")):
 		return "the fixed limit of a batch; send several"
+	case strings.HasPrefix(r.URL.Path, settingsPath):
+		return "the fixed limit of this route"
 	case strings.HasPrefix(r.URL.Path, "/v1/jobs:"):
 		return "the fixed limit of this route; send several requests"
 	case limit == formBytes(wordBytesMax):

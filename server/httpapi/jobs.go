@@ -107,12 +107,14 @@ func jobCommand(verb, id string, p map[string]string) ([][]byte, error) {
 			cmd = append(cmd, newCommand(option, value)...)
 		}
 	}
-	free, err := boolParameter(p, "free", false)
-	if err != nil {
-		return nil, err
-	}
-	if free {
-		cmd = append(cmd, []byte("FREE"))
+	for _, flag := range [...]string{"free", "group"} {
+		on, err := boolParameter(p, flag, false)
+		if err != nil {
+			return nil, err
+		}
+		if on {
+			cmd = append(cmd, []byte(flag))
+		}
 	}
 	return withCluster(cmd, p)
 }

@@ -76,7 +76,7 @@ func putName(m map[string]any, field, keyField string, raw []byte) {
 	}
 }
 
-// pairsToObject converts the reply of SHOW or QSTAT to a JSON object, with names in camelCase. It returns the body of a
+// pairsToObject converts the reply of SHOW, QSTAT or QGROUPS to a JSON object, with names in camelCase. It returns the body of a
 // job separately, and leaves out its result.
 func pairsToObject(v any) (m map[string]any, body []byte) {
 	list, ok := v.([]any)
@@ -93,6 +93,8 @@ func pairsToObject(v any) (m map[string]any, body []byte) {
 		case "result":
 		case "queue", "name":
 			putName(m, string(name), "queueKey", raw)
+		case "group", "settings":
+			putName(m, string(name), string(name)+"Key", raw)
 		default:
 			m[camelCase(string(name))] = jsonValue(list[i+1])
 		}

@@ -62,6 +62,18 @@ var metrics = []metric{
 		emit(oneIf(q.Pause&node.PauseIn != 0), "in")
 		emit(oneIf(q.Pause&node.PauseOut != 0), "out")
 	}),
+	ruledGauges("queue_waits_for", "1 if this is why the queued jobs of a queue with limits wait at this node.", []string{"reason"}, func(q *ruledQueue, emit emit) {
+		if q.Limited() {
+			for _, reason := range obstacles {
+				emit(oneIf(q.stat.Obstacle.String() == reason), reason)
+			}
+		}
+	}),
+	ruledGauge("queue_groups", "Groups of a queue that have jobs at this node; the leader has all.", func(q *ruledQueue) (int64, bool) { return int64(q.stat.Groups), q.HasGroups() }),
+	ruledGauge("queue_quota_jobs", "MAXJOBS of a queue.", func(q *ruledQueue) (int64, bool) { return q.MaxJobs, q.MaxJobs > 0 }),
+	ruledGauge("queue_quota_used_jobs", "Jobs of the whole cluster that count for MAXJOBS; do not sum over nodes.", func(q *ruledQueue) (int64, bool) { return q.used.Jobs, q.MaxJobs > 0 }),
+	ruledGauge("queue_quota_bytes", "MAXBYTES of a queue.", func(q *ruledQueue) (int64, bool) { return q.MaxBytes, q.MaxBytes > 0 }),
+	ruledGauge("queue_quota_used_bytes", "Bytes of the whole cluster that count for MAXBYTES; do not sum over nodes.", func(q *ruledQueue) (int64, bool) { return q.used.Bytes, q.MaxBytes > 0 }),
 	gauge("queues_not_listed", "Live queues that have no samples of their own, as there are too many.", func(s *scrape) float64 { return float64(max(0, s.QueueCount-len(s.queues))) }),
 
 	gauge("memory_used_bytes", "Bytes accounted to jobs and queues.", func(s *scrape) float64 { return float64(s.MemoryUsed) }),
@@ -117,6 +129,9 @@ var (
 		node.EventQueued: "queued", node.EventLeft: "left",
 	}
 )
+
+// obstacles are the labels for why the jobs of a queue wait.
+var obstacles = [...]string{"pause", "leader", "breaker", "active", "rate", "groups"}
 
 // oldestAge returns the age of the oldest queued job of a queue in seconds, or 0 if there is none.
 func oldestAge(q *node.QueueStat) float64 {

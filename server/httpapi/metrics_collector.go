@@ -42,6 +42,15 @@ type scrape struct {
 	Stats
 	queues []node.QueueStat // those that have their own samples
 	labels []string         // the label of each queue
+	ruled  []ruledQueue     // those of them that have settings
+}
+
+// ruledQueue is a queue with its settings.
+type ruledQueue struct {
+	*node.Rules
+	stat  *node.QueueStat
+	label string
+	used  quotaUse
 }
 
 // metric sends all samples of one metric to Prometheus.
@@ -99,6 +108,24 @@ func eachQueue(samples func(*node.QueueStat, emit)) func(*scrape, emit) {
 			samples(&s.queues[i], func(value float64, labels ...string) { emit(value, append([]string{s.labels[i]}, labels...)...) })
 		}
 	}
+}
+
+// ruledGauges is like queueGauges, but only for the queues that have settings.
+func ruledGauges(name, help string, labels []string, samples func(*ruledQueue, emit)) metric {
+	return gauges(name, help, append([]string{"queue"}, labels...), func(s *scrape, emit emit) {
+		for i := range s.ruled {
+			samples(&s.ruled[i], func(value float64, labels ...string) { emit(value, append([]string{s.ruled[i].label}, labels...)...) })
+		}
+	})
+}
+
+// ruledGauge returns a metric with one sample for each queue to whose settings it applies.
+func ruledGauge(name, help string, value func(*ruledQueue) (n int64, applies bool)) metric {
+	return ruledGauges(name, help, nil, func(q *ruledQueue, emit emit) {
+		if n, applies := value(q); applies {
+			emit(float64(n))
+		}
+	})
 }
 
 // peerGauge returns a metric with one sample for each of the other nodes.
@@ -165,7 +192,11 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	s := scrape{Stats: c.broker.Stats(), queues: c.counters.scrapedQueues(c.broker)}
 	for i := range s.queues {
-		s.labels = append(s.labels, label(s.queues[i].Name))
+		q := &s.queues[i]
+		s.labels = append(s.labels, label(q.Name))
+		if r := c.broker.Rules(q.Name); r != nil {
+			s.ruled = append(s.ruled, ruledQueue{r, q, s.labels[i], newQuotaUse(r, c.broker.Totals(q.Name))})
+		}
 	}
 	for _, send := range metrics {
 		send(&s, ch)

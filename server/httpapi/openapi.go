@@ -48,7 +48,7 @@ var commonStatuses = []int{http.StatusUnauthorized, http.StatusForbidden}
 // operation describes a method of a path. verb is "" if the path has no verbs.
 func (r *route) operation(path, verb string) map[string]any {
 	var params []map[string]any
-	for _, name := range []string{"queue", "id", "name"} {
+	for _, name := range []string{"queue", "id", "name", "pattern"} {
 		if strings.Contains(path, "{"+name+"}") {
 			params = append(params, map[string]any{"name": name, "in": "path", "required": true, "schema": map[string]any{"type": "string"}})
 		}
@@ -75,7 +75,11 @@ func (r *route) operation(path, verb string) map[string]any {
 		op["parameters"] = params
 	}
 	if r.contentType != "" {
-		op["requestBody"] = map[string]any{"required": true, "content": map[string]any{r.contentType: map[string]any{}}}
+		media := map[string]any{}
+		if strings.HasPrefix(path, settingsPath) {
+			media["schema"] = optionsSchema()
+		}
+		op["requestBody"] = map[string]any{"required": true, "content": map[string]any{r.contentType: media}}
 	}
 	return op
 }

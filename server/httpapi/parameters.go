@@ -61,9 +61,12 @@ func cutVerb(name string, verbs ...string) (what, verb string, ok bool) {
 
 // parameters returns the query parameters. Names are in lower case. Spaces around names and values are removed, because
 // people paste them by mistake.
-func parameters(r *http.Request) map[string]string {
-	m := exactParameters(r)
-	for name, value := range m {
+func parameters(r *http.Request) map[string]string { return trimmed(exactParameters(r)) }
+
+// trimmed returns parameters without the spaces around their values.
+func trimmed(exact map[string]string) map[string]string {
+	m := make(map[string]string, len(exact))
+	for name, value := range exact {
 		m[name] = strings.TrimSpace(value)
 	}
 	return m

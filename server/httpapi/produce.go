@@ -12,11 +12,14 @@ import (
 )
 
 // numberOptions are the options of ADDJOB with one number. They are query parameters of the same name.
-var numberOptions = []string{"replicate", "sync", "delay", "retry", "ttl", "maxlen", "priority", "maxtries", "keep"}
+var numberOptions = []string{"replicate", "sync", "delay", "retry", "ttl", "maxlen", "priority", "maxtries", "keep", "for"}
 
-// addjobOptions returns the arguments of ADDJOB after the body: the timeout and the options.
-func addjobOptions(p map[string]string) ([][]byte, error) {
-	timeout := addTimeout
+// keyOptions are the options of ADDJOB whose values are texts of users. Spaces around them count.
+var keyOptions = []string{"unique", "group"}
+
+// addjobOptions returns the arguments of ADDJOB after the body: the timeout and the options. It takes exactParameters.
+func addjobOptions(exact map[string]string) ([][]byte, error) {
+	p, timeout := trimmed(exact), addTimeout
 	if value, given := p["timeout"]; given {
 		var err error
 		if timeout, err = parseDuration(value, time.Hour); err != nil {
@@ -36,8 +39,8 @@ func addjobOptions(p map[string]string) ([][]byte, error) {
 		}
 		options = append(options, newCommand("backoff", strings.TrimSpace(first), strings.TrimSpace(last))...)
 	}
-	for _, name := range [...]string{"unique", "for"} {
-		if value, given := p[name]; given {
+	for _, name := range keyOptions {
+		if value, given := exact[name]; given {
 			options = append(options, newCommand(name, value)...)
 		}
 	}
@@ -70,7 +73,7 @@ func (g gateway) add(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	options, err := addjobOptions(parameters(r))
+	options, err := addjobOptions(exactParameters(r))
 	var v any
 	if err == nil {
 		v, err = g.callOne(r, addjobCommand(r.PathValue("queue"), raw, options))
@@ -93,7 +96,7 @@ func (g gateway) addBatch(w http.ResponseWriter, r *http.Request, raw []byte) {
 		writeError(w, badRequest("a batch has 1 to %d jobs, not %d", batchJobsMax, len(list)))
 		return
 	}
-	options, err := addjobOptions(parameters(r))
+	options, err := addjobOptions(exactParameters(r))
 	if _, unique := parameters(r)["unique"]; unique && err == nil {
 		err = badRequest("unique is for one job: send a request for each")
 	}
@@ -103,12 +106,12 @@ func (g gateway) addBatch(w http.ResponseWriter, r *http.Request, raw []byte) {
 	}
 	commands := make([][][]byte, len(list))
 	for i, item := range list {
-		b, err := batchItemBody(item)
+		b, own, err := readBatchItem(item)
 		if err != nil {
 			writeError(w, badRequest("job %d of the batch: %v", i, err))
 			return
 		}
-		commands[i] = addjobCommand(r.PathValue("queue"), b, options)
+		commands[i] = append(addjobCommand(r.PathValue("queue"), b, options), own...) // the later GROUP counts
 	}
 	a, err := g.broker.Call(r.Context(), loginOf(r), r.RemoteAddr, commands...)
 	if err != nil {
@@ -132,23 +135,31 @@ func (g gateway) addBatch(w http.ResponseWriter, r *http.Request, raw []byte) {
 	writeJSON(w, status, out)
 }
 
-// batchItemBody returns the body of one element of a batch.
-func batchItemBody(item json.RawMessage) ([]byte, error) {
+// readBatchItem returns the body of one element of a batch, and its own options of ADDJOB.
+func readBatchItem(item json.RawMessage) (raw []byte, options [][]byte, err error) {
 	var one struct {
 		Body     *string
 		Encoding string
+		Group    *string
 	}
 	var text *string
 	if json.Unmarshal(item, &text) == nil {
 		one.Body = text
 	} else if err := decodeStrictly(item, &one); err != nil {
-		return nil, fmt.Errorf("no text, and no object with body and encoding: %w", err)
+		return nil, nil, fmt.Errorf("no text, and no object with body, encoding and group: %w", err)
 	}
 	if one.Body == nil {
-		return nil, errors.New("no text, and no object with a body")
+		return nil, nil, errors.New("no text, and no object with a body")
 	}
 	if !keptText(item, *one.Body) {
-		return nil, errors.New("it is no Unicode text; send it as base64")
+		return nil, nil, errors.New("it is no Unicode text; send it as base64")
 	}
-	return (&body{*one.Body, one.Encoding}).bytes()
+	if one.Group != nil {
+		if !keptText(item, *one.Group) {
+			return nil, nil, errors.New("its group is no Unicode text; send it as the parameter group")
+		}
+		options = newCommand("GROUP", *one.Group)
+	}
+	raw, err = (&body{*one.Body, one.Encoding}).bytes()
+	return raw, options, err
 }

@@ -50,14 +50,24 @@ func (g gateway) describeQueues(r *http.Request, names []any, elsewhere bool) ([
 		delete(cluster, "name")
 		delete(cluster, "queueKey")
 		queue["cluster"] = cluster
+		g.addTotals(queue, cluster, string(commands[i][1]))
 		list = append(list, queue)
 	}
 	return list, nil
 }
 
+// addTotals adds what QSTAT CLUSTER lacks to a queue: its expired jobs, and the use of its quotas.
+func (g gateway) addTotals(queue, cluster map[string]any, name string) {
+	total := g.broker.Totals(name)
+	cluster["expired"] = total.Expired
+	if r := g.broker.Rules(name); r.HasQuota() {
+		queue["quota"] = newQuotaUse(r, total)
+	}
+}
+
 // emptyQueue returns the numbers that a queue has both at a node and in the cluster, all 0.
 func emptyQueue() map[string]any {
-	return map[string]any{"len": 0, "blocked": 0, "jobsIn": 0, "jobsOut": 0, "active": 0, "delayed": 0, "dead": 0, "oldestAge": 0}
+	return map[string]any{"len": 0, "blocked": 0, "jobsIn": 0, "jobsOut": 0, "active": 0, "delayed": 0, "dead": 0, "oldestAge": 0, "expired": 0}
 }
 
 func (g gateway) queueVerb(w http.ResponseWriter, r *http.Request) {

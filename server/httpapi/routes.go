@@ -46,6 +46,13 @@ var searchParams = []param{
 // jobFields describes the jobs in lists.
 const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first 4096 bytes of body and result. A page may be empty before the cursor is 0."
 
+// queueFields describes queues.
+const queueFields = " The field cluster has the totals of all nodes. With settings, there are also settings (their pattern), groups, waitsFor " +
+	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)."
+
+// settingFields describes the settings of a pattern.
+const settingFields = " The field options is what PUT takes. configuredAt is the id of a node, if they come from its configuration."
+
 // bulkText ends the summaries of the routes that change many jobs.
 const bulkText = `, at whatever nodes hold them: {"ids":[id]}, up to 1000. The field count says how many have changed.`
 
@@ -56,34 +63,36 @@ var addParams = []param{
 	{"backoff", "string", "first and longest wait after a failure, seconds: 1,3600", nil}, {"replicate", "integer", "nodes that hold it", nil}, {"sync", "integer", "of them before this is answered", nil},
 	{"unique", "string", "a key: if the queue has a job with it, return the id of that one", nil}, {"for", "integer", "seconds that the key stays taken, even if the job is done", nil},
 	{"keep", "integer", "seconds that it stays after it has finished, with its outcome and result", nil},
+	{"group", "string", "a key: the settings of the queue can limit or order the jobs of each group", nil},
 	{"async", "boolean", "do not wait for copies", nil}, {"timeout", "string", "most that this waits for copies: 5s", nil},
 }
 
 // routes has all paths that OpenAPI describes.
 var routes = []route{
-	{http.MethodPost, "/v1/queues/{queue}/jobs", "Add a job: the body is that of the request. With Content-Type application/json and an array, add a batch: texts, or objects with body and encoding.",
+	{http.MethodPost, "/v1/queues/{queue}/jobs", "Add a job: the body is that of the request. With Content-Type application/json and an array, add a batch: texts, or objects with body, encoding and group. The group of an object wins over the parameter.",
 		addParams, nil, "application/octet-stream", []int{201, 400, 409, 413, 415, 503}, gateway.add},
 	{http.MethodPost, "/v1/queues/{queue}/jobs:get", "Get jobs. They are delivered: acknowledge them, or they come again.",
 		[]param{{"count", "integer", "how many at most; 1 by default", nil}, {"wait", "string", "most that this waits for one: 20s, up to 5m", nil}, {"withcounters", "boolean", "with nacks and additionalDeliveries", nil},
 			{"withtoken", "boolean", "with a token that says which delivery this is", nil}, {"withtries", "boolean", "with the number of failed deliveries", nil},
 			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil}},
 		nil, "", []int{200, 204, 400, 503}, gateway.get},
-	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding"}],"nack":[id or {"id","delay","free","reason"}]}.`,
+	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding"}],"nack":[id or {"id","delay","free","group","reason"}]}.`,
 		nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.ack},
 	{http.MethodPost, "/v1/jobs:kick", "Queue dead jobs again" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.kickJobs},
 	{http.MethodPost, "/v1/jobs:run", "Queue delayed jobs now" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.runJobs},
 	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.deleteJobs},
 	{http.MethodGet, "/v1/jobs", "Search the jobs of all queues." + jobFields, append([]param{{"queue", "string", "only those of this queue", nil}}, searchParams...),
 		nil, "", []int{200, 400}, gateway.jobs},
-	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding.",
+	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding.",
 		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
 	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.", nil, nil, "", []int{204, 400, 404, 503}, gateway.remove},
 	{http.MethodPost, "/v1/jobs/{id...}", "wait: its outcome, with result or reason; nack: give it back; working: it takes longer; bury: it is dead; kick: it is not; promote: another priority.",
-		[]param{{"delay", "integer", "seconds until it is queued", []string{"nack"}}, {"free", "boolean", "this is no failure", []string{"nack"}}, {"reason", "string", "why", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
+		[]param{{"delay", "integer", "seconds until it is queued", []string{"nack"}}, {"free", "boolean", "this is no failure", []string{"nack"}}, {"group", "boolean", "its whole group rests for the time of delay", []string{"nack"}},
+			{"reason", "string", "why", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
 			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}, {"cluster", "boolean", clusterParam.description, []string{"bury", "kick", "promote"}}},
 		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 503}, gateway.jobVerb},
-	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster. The field cluster has the totals of all nodes.", []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
-	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node. The field cluster has the totals of all nodes.", nil, nil, "", []int{200, 404}, gateway.queue},
+	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster." + queueFields, []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
+	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node." + queueFields, nil, nil, "", []int{200, 404}, gateway.queue},
 	{http.MethodPost, "/v1/queues/{queue}", "pause, resume, purge, or kick its dead jobs.",
 		[]param{{"direction", "string", "in, out or all, the default", []string{"pause"}}, {"state", "string", "queued, active, delayed, wait-repl or dead", []string{"purge"}}, {"count", "integer", "how many", []string{"kick"}},
 			{"reason", "string", "only the jobs with this reason; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam},
@@ -93,6 +102,14 @@ var routes = []route{
 	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400}, gateway.jobs},
 	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by reason. Add up the counts of all pages.",
 		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.reasons},
+	{http.MethodGet, "/v1/queues/{queue}/groups", "The groups of a queue that have jobs, by key: group, len, active, jobs and waitsFor, which can also be rest or order. The field more says whether a page follows.",
+		[]param{{"after", "string", "the last group of the page before", nil}, countParam}, nil, "", []int{200, 400}, gateway.groups},
+	{http.MethodGet, "/v1/queues/{queue}/settings", "The settings that apply to a queue; pattern is null if there are none." + settingFields, nil, nil, "", []int{200}, gateway.queueSettings},
+	{http.MethodGet, "/v1/settings", "The settings of queues, by pattern. The field more says whether a page follows, and mayChange whether the user may run QSET." + settingFields,
+		[]param{{"after", "string", "the last pattern of the page before", nil}, countParam}, nil, "", []int{200, 400}, gateway.settings},
+	{http.MethodGet, settingsPath + "{pattern}", "The settings of exactly this name or glob." + settingFields, nil, nil, "", []int{200, 404}, gateway.showSettings},
+	{http.MethodPut, settingsPath + "{pattern}", "Replace all settings of a name or glob, at all nodes.", nil, nil, jsonType, []int{204, 400, 409, 413, 415, 503}, gateway.setSettings},
+	{http.MethodDelete, settingsPath + "{pattern}", "Remove the settings of a name or glob, at all nodes.", nil, nil, "", []int{204, 400, 404, 503}, gateway.unsetSettings},
 	{http.MethodGet, "/v1/workers", "The connections that ask for jobs: node, id, name, addr, queues, waiting, connectedAt, queueCount, jobCount, and the oldest 100 jobs with id, queue and since.",
 		[]param{{"queue", "string", "only those of this queue", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.workers},
 	{http.MethodGet, "/v1/schedules", "The schedules of the cluster, by name.", []param{{"after", "string", "the last name of the page before", nil}, countParam}, nil, "", []int{200}, gateway.schedules},
@@ -102,7 +119,7 @@ var routes = []route{
 	{http.MethodPost, "/v1/schedules/{name}", "Add the job of a schedule now, and return its id. This does not count as a run.", nil, []string{"run"}, "", []int{200, 400, 404, 409, 503}, gateway.runSchedule},
 	{http.MethodPut, "/v1/schedules/{name}", "Add a job at certain times. The body is that of the job.",
 		append([]param{{"when", "string", "a cron expression, @daily and the like, or @every with a duration", nil}, {"queue", "string", "where the jobs go", nil},
-			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...), nil, "application/octet-stream", []int{204, 400, 413, 503}, gateway.schedule},
+			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...), nil, "application/octet-stream", []int{204, 400, 409, 413, 503}, gateway.schedule},
 	{http.MethodDelete, "/v1/schedules/{name}", "Delete a schedule.", nil, nil, "", []int{204, 404, 503}, gateway.unschedule},
 	{http.MethodGet, "/v1/nodes", "The nodes of the cluster, as this one sees them. The field leader has the id of the one that serves lists.", nil, nil, "", []int{200}, gateway.nodes},
 	{http.MethodGet, "/v1/clients", "Who is connected to the RESP port.", nil, nil, "", []int{200}, gateway.clients},

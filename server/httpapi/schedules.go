@@ -1,9 +1,10 @@
 package httpapi
 
 import (
-	"bytes"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/disqo/disqo/server/cron"
@@ -29,7 +30,7 @@ func (g gateway) schedules(w http.ResponseWriter, r *http.Request) {
 }
 
 // scheduleObject converts a schedule of SCHEDULES to a JSON object. It has the queue, the timeout in milliseconds, the
-// options and the unique key of the job, and what put adds of its body.
+// options, the unique key and the group of the job, and what put adds of its body.
 func scheduleObject(item any, put func(map[string]any, []byte)) map[string]any {
 	out, _ := pairsToObject(item)
 	delete(out, "job")
@@ -45,9 +46,9 @@ func scheduleObject(item any, put func(map[string]any, []byte)) map[string]any {
 	out["timeout"], _ = strconv.ParseInt(string(job[2].([]byte)), 10, 64) // 0 if the schedule cannot be read
 	out["options"] = jsonValue(job[3:])
 	for i := 3; i+1 < len(job); i++ { // all other values are numbers
-		if bytes.EqualFold(job[i].([]byte), []byte("UNIQUE")) {
+		if name := strings.ToLower(string(job[i].([]byte))); slices.Contains(keyOptions, name) {
 			i++
-			putName(out, "unique", "uniqueKey", job[i].([]byte))
+			putName(out, name, name+"Key", job[i].([]byte))
 		}
 	}
 	return out
@@ -122,16 +123,12 @@ func (gateway) previewSchedule(w http.ResponseWriter, r *http.Request) {
 
 // schedule handles PUT /v1/schedules/{name}. The request has the parameters of an ADDJOB, and the body of the job.
 func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
-	p, exact := parameters(r), exactParameters(r)
-	for _, name := range [...]string{"queue", "unique"} {
-		if value, given := exact[name]; given {
-			p[name] = value
-		}
-	}
+	p := parameters(r)
+	p["queue"] = exactParameters(r)["queue"]
 	raw, err := readBody(w, r, g.broker.MaxJob())
 	var options [][]byte
 	if err == nil {
-		options, err = addjobOptions(p)
+		options, err = addjobOptions(exactParameters(r))
 	}
 	if err == nil && (p["when"] == "" || p["queue"] == "") {
 		err = badRequest("say when, and where the jobs go: ?when=@daily&queue=reports")

@@ -27,7 +27,7 @@ func (s Scope) same(other Scope) bool {
 // narrowed returns a broadcaster for a part of the queues of b, with their history. The caller holds b.mu.
 func (b *broadcaster) narrowed(scope Scope) *broadcaster {
 	part := newBroadcaster(b.broker)
-	part.scope, part.refreshedAt, part.refreshes = scope, b.refreshedAt, b.refreshes
+	part.scope, part.refreshedAt, part.refreshes, part.expiries = scope, b.refreshedAt, b.refreshes, b.expiries
 	for name, t := range b.queues {
 		if scope.Has(name) {
 			own := *t

@@ -76,7 +76,7 @@ type Histogram struct {
 }
 
 // QueuesMax is how many queues the dashboard lists. queuesScrapedMax is how many have their own samples in the
-// metrics, about 20 each.
+// metrics, about 20 each, and up to 11 more for settings.
 const (
 	QueuesMax        = 1000
 	queuesScrapedMax = 500
