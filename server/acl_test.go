@@ -42,6 +42,7 @@ var commandExamples = map[string]string{
 	"keys": "KEYS *", "scan": "SCAN 0", "dbsize": "DBSIZE",
 	"waitjob": "WAITJOB JOB 1", "schedule": "SCHEDULE s @daily mail x 0", "unschedule": "UNSCHEDULE s", "schedules": "SCHEDULES",
 	"runschedule": "RUNSCHEDULE s", "workers": "WORKERS",
+	"qset": "QSET other TTL 9", "qunset": "QUNSET other", "qget": "QGET mail", "qgroups": "QGROUPS mail",
 	"monitor": "MONITOR", "slowlog": "SLOWLOG LEN", "shutdown": "SHUTDOWN NOW NOW",
 }
 
@@ -370,7 +371,7 @@ func TestACLReplies(t *testing.T) {
 	}, servertest.Decode(t, c.Do("ACL", "GETUSER", "alice")))
 	require.Equal(t, []any{"user alice on #" + sum + " ~mail -@all +@consume +qlen", "user default on nopass ~* +@all"}, servertest.Decode(t, c.Do("ACL", "LIST")))
 	require.Equal(t, "$-1\r\n", c.Do("ACL", "GETUSER", "bob"))
-	require.Equal(t, []any{"produce", "consume", "inspect", "admin"}, servertest.Decode(t, c.Do("ACL", "CAT")))
+	require.Equal(t, []any{"produce", "consume", "inspect", "admin", "settings"}, servertest.Decode(t, c.Do("ACL", "CAT")))
 	for _, row := range [][]string{
 		{"-ERR Unknown category 'x'", "CAT", "x"}, {"-ERR unknown subcommand", "SAVE"}, {"-ERR unknown subcommand", "SETUSER"},
 		{"-ERR Error in ACL SETUSER modifier '+@x': there is no category", "SETUSER", "bob", "+@x"},

@@ -43,7 +43,7 @@ func TestErrorsSuggestWords(t *testing.T) {
 		"CONFIG SET prot 5":              "ERR Unsupported CONFIG parameter: prot",
 		"CONFIG SET loglevel 5":          "ERR Invalid argument '5' for CONFIG SET 'loglevel': must be one of: debug, verbose, notice, warning",
 		"ACL LOG RESTE":                  "ERR value is not an integer or out of range: 'RESTE', did you mean 'RESET'?",
-		"ACL CAT admim":                  "ERR Unknown category 'admim', try produce, consume, inspect, admin",
+		"ACL CAT admim":                  "ERR Unknown category 'admim', try produce, consume, inspect, admin, settings",
 		"HELLO 3 SETNAM x":               "ERR Syntax error in HELLO option 'SETNAM', did you mean 'SETNAME'?",
 		"SHUTDOWN REWRITE-AFO":           "ERR syntax error: 'REWRITE-AFO', did you mean 'REWRITE-AOF'?",
 		"SLOWLOG GTE":                    "ERR Unknown SLOWLOG subcommand or wrong # of args. Try GET, RESET, LEN. 'GTE', did you mean 'GET'?",
@@ -61,7 +61,7 @@ func TestErrorsSuggestWords(t *testing.T) {
 func TestErrorsShowUsage(t *testing.T) {
 	t.Parallel()
 	const (
-		addJob = ", try ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [ASYNC]"
+		addJob = ", try ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]"
 		getJob = ", try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]"
 		client = "ERR Syntax error, try CLIENT (LIST | KILL ip:port | GETNAME | SETNAME connection-name): "
 	)

@@ -41,6 +41,7 @@ func newLimited(t *testing.T) *limited {
 	require.Equal(t, ":1\r\n", root.Do("BURY", l.jobs["$dead"], "REASON", "secret-reason"))
 	require.Equal(t, ":1\r\n", root.Do("ACKJOB", l.jobs["$done"]))
 	require.Equal(t, ok, root.Do("SCHEDULE", "invoices", "@yearly", "billing", "secret-body", "0"))
+	require.Equal(t, ok, root.Do("QSET", "billing", "MAXJOBS", "100"))
 	eventually(t, "both nodes have the schedule", func() bool { return strings.Contains(l.root[1].Do("SCHEDULES"), "invoices") })
 	for _, n := range l.nodes {
 		watcher := n.Dial(t)
@@ -120,6 +121,8 @@ var attempts = map[string][]string{
 	"schedule":   {"SCHEDULE new @daily billing x 0", "SCHEDULE invoices @daily mail x 0"},
 	"unschedule": {"UNSCHEDULE invoices"}, "schedules": {"SCHEDULES -> *0"},
 	"runschedule": {"RUNSCHEDULE invoices"}, "workers": {"WORKERS -> *0", "WORKERS CLUSTER -> *0"},
+	"qset": {"QSET billing RATE 1 1", "QSET * RATE 1 1", "QSET mai? RATE 1 1"}, "qunset": {"QUNSET billing", "QUNSET b*"},
+	"qget": {"QGET -> *0", "QGET billing"}, "qgroups": {"QGROUPS billing"},
 
 	"lpush": {"LPUSH billing x"}, "rpush": {"RPUSH billing x"}, "lpushx": {"LPUSHX billing x"}, "rpushx": {"RPUSHX billing x"},
 	"lpop": {"LPOP billing"}, "rpop": {"RPOP billing 2"}, "blpop": {"BLPOP mail billing 1"}, "brpop": {"BRPOP billing mail 1"},
@@ -147,7 +150,7 @@ var attempts = map[string][]string{
 	"debug":   {"DEBUG FLUSHALL", "DEBUG SLEEP 0 -> +OK", "DEBUG ERROR x -> -x", "DEBUG STRUCTSIZE -> +"},
 	"config":  {"CONFIG GET *", "CONFIG SET requirepass mine", "CONFIG RESETSTAT", "CONFIG REWRITE"},
 	"acl": {"ACL SETUSER mailer ~*", "ACL GETUSER default", "ACL DELUSER other", "ACL LIST", "ACL USERS", "ACL LOG",
-		"ACL WHOAMI -> $6", "ACL CAT -> *4"},
+		"ACL WHOAMI -> $6", "ACL CAT -> *5"},
 	"cluster": {"CLUSTER MEET 127.0.0.1 0", "CLUSTER FORGET x", "CLUSTER RESET", "CLUSTER LEAVING yes",
 		"CLUSTER NODES -> $", "CLUSTER MYID -> $", "CLUSTER INFO -> $", "CLUSTER SAVECONFIG -> +OK"},
 	"client": {"CLIENT PAUSE 1", "CLIENT UNBLOCK 1 -> :0", "CLIENT LIST -> $", "CLIENT KILL TYPE normal -> :", "CLIENT INFO -> $", "CLIENT ID -> :", "CLIENT GETNAME -> $",

@@ -57,6 +57,9 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 			s.releaseQueue(q)
 			return nil, false, err
 		}
+		if q.ruled.Ordered() {
+			s.followGroup(q.gate, groupOf(spec.Attributes))
+		}
 	}
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, spec)
@@ -65,8 +68,6 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 		spec.place(j)
 	case spec.Side != 0:
 		s.placePush(now, q, j, spec.Side, fx)
-	case q.rules().Ordered():
-		s.placeInOrder(q.gate, groupOf(spec.Attributes), j)
 	}
 	if spec.Attributes != nil {
 		s.setAttributes(h, spec.Attributes)
@@ -124,6 +125,9 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 	s.makeLive(q, now)
 	if q.pause&PauseOut != 0 {
 		return 0, nil
+	}
+	if err := q.checkPop(how.Side); err != nil {
+		return 0, err
 	}
 	got := 0
 	for got < n && s.deliverable(now, q) {

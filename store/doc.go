@@ -17,6 +17,7 @@
 //	shard.go, commands.go     the life of a job: Add, Fetch, Ack, Nack, ...
 //	delivery.go, failures.go  into the queue, out to a consumer, back again
 //	timers.go                 the end of a DELAY, a lease, a TTL
+//	rules.go, gate.go         QSET: quotas and limits; groups.go, ordered.go and expiry.go are its parts
 //	PROTOCOL.md, protocol.go  what happens on other nodes; the second lists the files that follow
 //	stats.go                  which node counts a job that several nodes hold
 //	table.go                  how jobs are kept; slots.go, wheel.go and order.go are its parts
@@ -26,7 +27,7 @@
 //
 //	jobid, nodeset                     the id of a job, and sets of nodes
 //	wire                               the messages between nodes
-//	settings                           the replicated table of pauses, purges and schedules
+//	settings                           the replicated table of pauses, purges, schedules and rules
 //	arena, index, line, named, memory  data structures
 //	planted                            faults that tests can switch on
 package store

@@ -26,7 +26,7 @@ type finishedJob struct {
 }
 
 // finishedCost is what Used counts for a finished job besides its texts, in bytes.
-const finishedCost = 370
+const finishedCost = 400
 
 func (f *finishedJob) cost() (sum int64) {
 	for _, n := range f.lengths() {

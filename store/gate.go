@@ -49,9 +49,10 @@ type gates struct {
 	alarms     alarms[*gate]
 	groups     []*group // by number, from 1 on
 	freeGroups []uint32
-	rebuilding bool    // rules have changed, and not all jobs and waiting consumers have seen that
-	rebuildAt  int64   // the position where rebuildGates goes on; -1: it is done
-	built      []*gate // those that wait for it
+	places     map[keyName][]int64 // creation times that are held for claims, by queue and group; see holdPlace
+	rebuilding bool                // rules have changed, and not all jobs and waiting consumers have seen that
+	rebuildAt  int64               // the position where rebuildGates goes on; -1: it is done
+	built      []*gate             // those that wait for it
 }
 
 // Obstacle is why the queued jobs of a queue or group are not delivered now. The numbers are part of the protocol.

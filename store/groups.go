@@ -61,7 +61,7 @@ type group struct {
 }
 
 // cost returns what Used counts for a group, in bytes.
-func (grp *group) cost() int64 { return 150 + memory.StringCost(len(grp.key)) }
+func (grp *group) cost() int64 { return 196 + memory.StringCost(len(grp.key)) }
 
 // groupLine is a line that needs no memory of its own for a single job. Many groups never have more.
 type groupLine struct {
@@ -264,7 +264,7 @@ func (s *jobTable) obstacleOfGroup(grp *group) Obstacle {
 		return ByRest
 	case r.Active > 0 && grp.active >= int32(r.Active):
 		return ByActive
-	case r.Ordered && (grp.active > 0 || s.slots.standing(grp.line.end(false))&isQueued == 0):
+	case r.Ordered && s.awaitsEarlier(grp):
 		return ByOrder
 	}
 	return NoObstacle
@@ -331,18 +331,6 @@ func (g *gate) leaveRing(grp *group) {
 	grp.before, grp.after = nil, nil
 }
 
-// placeInOrder keeps a new job of an ORDERED queue behind the others of its group. An earlier leader may have had a clock that is
-// ahead.
-func (s *jobTable) placeInOrder(g *gate, key []byte, j *slot) {
-	if s.newest < j.ctime {
-		return
-	}
-	if grp, found := g.groups.Get(string(key)); found && grp.line.end(true) != 0 {
-		j.ctime = max(j.ctime, s.slots.get(grp.line.end(true)).ctime+1)
-		s.newest = max(s.newest, j.ctime)
-	}
-}
-
 // GroupStat describes a group.
 type GroupStat struct {
 	Key                  string // "": the jobs without a key
@@ -392,14 +380,6 @@ func (s *jobTable) CheckRefusal(id *ID, how *Refusal) error {
 		if r := s.queues[s.slots.get(h).queue].rules(); r == nil || !r.Groups.Fair {
 			return refusal("the groups of this queue do not take turns, so none can rest: leave out GROUP, or say QSET queue FAIR")
 		}
-	}
-	return nil
-}
-
-// CheckPriority returns an error if a job cannot get another priority.
-func (s *jobTable) CheckPriority(id *ID) error {
-	if h := s.index.Find(id); h != 0 && s.queues[s.slots.get(h).queue].rules().Ordered() {
-		return errPriorityInOrder
 	}
 	return nil
 }

@@ -83,6 +83,9 @@ func (q *queue) lineWith(g Gap) (jobs *line.Line, i int, neighbour uint32) {
 // call Spread first.
 func (s *Shard) Insert(now int64, spec *Spec, g Gap, fx *Effects) (waits, crowded bool, err error) {
 	q := s.lookup(spec.Queue)
+	if q.rules().Ordered() {
+		return false, false, errPushInOrder
+	}
 	jobs, i, neighbour := q.lineWith(g)
 	switch {
 	case i == 0:
@@ -121,6 +124,7 @@ func (s *protocol) addBeside(now int64, q *queue, h uint32, spec *Spec, fx *Effe
 		own.Priority, spec.Attributes = p, &own
 	}
 	s.fixTail(q, fx)
+	spec.Side = q.list.tail
 	_, waits, err = s.add(now, spec, fx)
 	return waits, err
 }

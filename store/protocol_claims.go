@@ -38,6 +38,7 @@ type claim struct {
 	tries   uint8
 	owner   ID       // the job that has the key, as far as known
 	sure    uint8    // how often that was the answer
+	place   int64    // the creation time that an ORDERED queue keeps for the job; 0: none
 	began   int64    // when this round began, in milliseconds
 	due     int64    // when to ask again, in milliseconds
 	next    []*claim // claims of this node for the same key, which wait for this one
@@ -46,7 +47,7 @@ type claim struct {
 
 // cost returns what Used counts for a claim.
 func (c *claim) cost() int64 {
-	return 540 + 2*memory.StringCost(len(c.name.queue)) + memory.StringCost(len(c.name.key)) + memory.StringCost(len(c.spec.Body))
+	return 580 + 2*memory.StringCost(len(c.name.queue)) + memory.StringCost(len(c.name.key)) + memory.StringCost(len(c.spec.Body))
 }
 
 // claimStage is how far a claim is.
@@ -141,6 +142,7 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 		c.spec.Attributes.Group = slices.Clone(spec.Attributes.Group)
 	}
 	s.claims.byID[spec.ID] = c
+	s.holdPlace(now, c)
 	s.account(&s.usage.Other, c.cost())
 	s.claimKey(now, c, fx)
 	return true, nil
@@ -239,6 +241,7 @@ func (s *protocol) postponeClaim(now int64, c *claim) {
 func (s *protocol) dropClaim(now int64, c *claim, fx *Effects) {
 	if s.claims.byID[c.spec.ID] == c { // not if its producer has given up
 		s.account(&s.usage.Other, -c.cost())
+		s.releasePlace(c)
 	}
 	delete(s.claims.byID, c.spec.ID)
 	if s.claims.first[c.name] != c {

@@ -42,21 +42,33 @@ func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) 
 	if q.list.expiry != nil {
 		to.beginAnew(now, q, fx)
 	}
-	source := from.queues[from.slots.get(h).queue]
-	if q.ruled != nil && q != source {
-		j := from.jobView(h)
-		if err := to.admit(q, &Spec{Body: j.Body, Retry: j.Retry, Attributes: j.Attributes}); err != nil {
+	if source := from.queues[from.slots.get(h).queue]; source.ruled != nil || q.ruled != nil {
+		if err := admitMove(now, from, to, h, q, m); err != nil {
 			to.releaseQueue(q)
 			return false, err
 		}
-	}
-	if source.gate != nil {
-		from.passGate(now, source.gate, h)
 	}
 	look(from.jobView(h))
 	relocate(now, from, to, h, q, m, func(j *slot) { to.placePush(now, q, j, m.ToSide, fx) }, fx)
 	to.serveWaiters(now, q, fx)
 	return true, nil
+}
+
+// admitMove applies the rules of both queues to a job that is about to move to q.
+func admitMove(now int64, from, to *Shard, h uint32, q *queue, m *Move) error {
+	j, source := from.jobView(h), from.queues[from.slots.get(h).queue]
+	spec := &Spec{Body: j.Body, Retry: j.Retry, Attributes: j.Attributes, Side: m.ToSide}
+	if q == source {
+		spec.Unheld = Load{-1, -int64(len(j.Body))}
+	}
+	err := source.checkPop(m.Side)
+	if err == nil && q.ruled != nil {
+		err = to.admit(q, spec)
+	}
+	if err == nil && source.gate != nil {
+		from.passGate(now, source.gate, h)
+	}
+	return err
 }
 
 // target returns the queue to which a job is about to move.

@@ -24,12 +24,13 @@ func (p Pause) String() string {
 type queue struct {
 	name       string
 	num        uint32 // its index in jobTable.queues
+	recordedIn uint32 // the log segment with its pause, or a later one; 0: none
 	refs       int    // jobs that belong to it, in whatever state
 	bytes      int64  // of the bodies of those that are not acknowledged
 	live       bool
 	unserved   bool // it may have both jobs and waiters, because Serve or ServeMover is about to be called
 	pause      Pause
-	recordedIn uint32                // the log segment with its settings, or a later one; 0: none
+	deadHere   int32                 // dead jobs that this node counts for the cluster; see countsDead
 	jobs       *order                // queued jobs in order of delivery
 	list       list                  // the queue as a list; see lists.go
 	dead       *btree.BTreeG[uint32] // dead jobs, oldest first; nil until there is one
@@ -38,7 +39,6 @@ type queue struct {
 	atime      int64  // when a job was last queued or delivered
 	counts     Counts // of Jobs only some classes, see countsOf
 	leased     int    // jobs that consumers of this node have
-	deadHere   int    // dead jobs that this node counts for the cluster; see countsDead
 	inherited  Inherited
 	imported   uint64   // jobs that other nodes gave or refused
 	imports    *imports // jobs from other nodes; nil until this queue needs some
@@ -185,7 +185,7 @@ type QueueStat struct {
 func (s *jobTable) stat(now int64, q *queue) QueueStat {
 	st := QueueStat{
 		Name: q.name, Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
-		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: q.leased, DeadHere: q.deadHere, Imported: q.imported,
+		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: q.leased, DeadHere: int(q.deadHere), Imported: q.imported,
 		Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
 	}
 	if q.rules().HasGroups() {

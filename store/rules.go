@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/disqo/disqo/store/settings"
@@ -92,8 +93,6 @@ func (e *RuleError) Error() string { return e.Text }
 
 func refusal(format string, a ...any) error { return &RuleError{Text: fmt.Sprintf(format, a...)} }
 
-var errPriorityInOrder = refusal("the queue is ORDERED, so its jobs have no PRIORITY; use another queue for urgent jobs, or see QGET")
-
 // ruled is the state of a queue with rules.
 type ruled struct {
 	*Rules
@@ -168,7 +167,7 @@ func (s *Shard) TakePeak(name []byte) (held, peak int64) {
 
 // admit returns why the rules of a queue refuse a new job, or nil. The queue must have rules.
 func (s *jobTable) admit(q *queue, spec *Spec) error {
-	if err := q.ruled.Check(spec); err != nil {
+	if err := cmp.Or(q.ruled.Check(spec), q.checkPush(spec.Side)); err != nil {
 		return err
 	}
 	return s.checkQuotas(q, groupOf(spec.Attributes), Load{1, int64(len(spec.Body))}, spec.Unheld)

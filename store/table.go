@@ -99,7 +99,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 680
+	queueFixed = 648
 	delayBytes = 4
 )
 

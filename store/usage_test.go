@@ -47,6 +47,20 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 			_, _ = r.s.Add(r.now, sp, &r.fx)
 			_, _ = r.s.AckWithResult(r.now, &sp.ID, 0, name(i, 50), &r.fx)
 		},
+		"groups": func(r *testShard, i int) {
+			if i == 0 {
+				r.setRules(&Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 3600}}})
+			}
+			id := r.addTo(string(name(i, 12)), "body")
+			r.takeAll()
+			r.s.Ack(r.now, &id, &r.fx)
+		},
+		"gates": func(r *testShard, i int) {
+			if i == 0 {
+				r.setRules(&Rules{Active: 1})
+			}
+			_, _ = r.s.Fetch(r.now, name(i, 12), Taking{}, 1, &r.fx, nil)
+		},
 		"paused queues": func(r *testShard, i int) { _ = r.s.SetPause(r.now, name(i, 12), PauseIn, false, &r.fx) },
 		"polled queues": func(r *testShard, i int) { _, _ = r.s.Fetch(r.now, name(i, 12), Taking{}, 1, &r.fx, nil) },
 	} {

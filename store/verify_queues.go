@@ -66,7 +66,7 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if q.refs != sum.refs[num] || q.bytes != int64(sum.bytes[num]) {
 			return badQueue(q, "it has %d jobs with %d bytes", sum.refs[num], sum.bytes[num])
 		}
-		if leased, dead := sum.leased[num], sum.deadHere[num]; q.leased != leased || q.deadHere != dead || dead > sum.classes[num][ClassDead] {
+		if leased, dead := sum.leased[num], sum.deadHere[num]; q.leased != leased || int(q.deadHere) != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)
 		}
 		if q.inherited != sum.inherited[num] {

@@ -131,6 +131,9 @@ func (n *Node) readRules(names []string, knownSince int64) (list []*rules.Settin
 		}
 		if list = append(list, s); s.Options != nil {
 			s.KnownSince = knownSince
+			if was, _ := n.Rules().Find(s.Pattern); was != nil && was.Limited() {
+				s.KnownSince = was.KnownSince
+			}
 		}
 	}
 	return list

@@ -77,8 +77,8 @@ func examples() []Message {
 		&OrphanAck{ID: id, Token: 28, End: &End{At: 47, Result: []byte{}}}, &Ended{ID: id, Outcome: Done, Result: []byte("result")},
 		&Finished{ID: id, Job: job, Counts: counts, Attributes: attributes, Key: "key", Holders: holders, End: End{At: 47, Left: 48, Result: []byte("result")}},
 		&Rules{Name: queue, Text: "text", At: 49}, &Rules{Name: queue, At: 49},
-		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Group: []byte("group"), WaitsElsewhere: true, RestsGroup: true}, Key: "key"}},
-		&Finished{ID: id, Job: job, Attributes: &Attributes{Keep: 45, Group: []byte("group")}, Holders: holders, End: End{At: 47, Left: 48}},
+		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Group: []byte("group"), Reason: []byte("why"), WaitsElsewhere: true, RestsGroup: true}, Key: "key"}},
+		&Finished{ID: id, Job: job, Attributes: &Attributes{Keep: 45, Reason: []byte("why"), Group: []byte("group")}, Holders: holders, End: End{At: 47, Left: 48}},
 	}
 }
 

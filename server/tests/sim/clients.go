@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
 )
 
@@ -29,8 +30,10 @@ type clients struct {
 
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
-	elements   []*element     // of the clients of lists
-	probeRuns  map[string]int // how many jobs each schedule of a probe has added
+	elements   []*element      // of the clients of lists
+	limited    *limitedQueue   // the queue with limits that is in use; may be nil
+	directives []rules.Setting // of all nodes
+	probeRuns  map[string]int  // how many jobs each schedule of a probe has added
 }
 
 func (c *clients) init(s *sim) {
@@ -112,6 +115,8 @@ func (s *sim) doStep(step *Step) {
 			c.pause(p, step)
 		case opMove:
 			c.move(p, step)
+		case opLimited:
+			c.limited.use(p, step.Arg)
 		case opList:
 			c.useList(p, step)
 		case opRead:

@@ -39,6 +39,9 @@
 //	moves.go      LMOVE
 //	sessions.go   runs real sessions for the clients of lists
 //	list_clients.go  programs that use lists during the faults
+//	limits.go     the checks of RATE, ACTIVE and ORDERED
+//	limit_clients.go the producers and workers of such queues
+//	limit_probes.go  the same while the leader changes, and turns of groups
 //	leaders.go    the checks that the nodes agree on a leader
 //	dead.go       jobs that fail: NACK, BURY, KICK
 //	purges.go     QPURGE

@@ -27,6 +27,7 @@ const (
 	opMove
 	opWait
 	opList
+	opLimited
 	opRestart
 	opFlush
 	opRewrite
@@ -61,6 +62,7 @@ const (
 
 var opNames = [numOps]string{
 	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
+	"limited worker",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
@@ -234,6 +236,9 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 	}
 	if r.IntN(2) == 0 {
 		every(20, opList, 1)
+	}
+	if r.IntN(2) == 0 {
+		every(30, opLimited, 1)
 	}
 	slices.SortStableFunc(plan, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return plan

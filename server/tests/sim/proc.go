@@ -132,6 +132,7 @@ func (p *proc) start() {
 	if p.logged && !p.openLog() {
 		return
 	}
+	p.declareLimits()
 	s.clients.writeEvent("node %d starts", p.num)
 	p.faults.begin(restarting) // also at its first start
 	for _, f := range []fault{nodeDown, frozen, restarting} {
@@ -197,6 +198,9 @@ func (p *proc) on(life int, do func()) {
 // checkAfterEvent checks a process after each event, and schedules its timers.
 func (p *proc) checkAfterEvent() {
 	s := p.s
+	if q := s.clients.limited; q != nil {
+		q.watch(p)
+	}
 	if s.failure != nil {
 		panic(stop{})
 	}

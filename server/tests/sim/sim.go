@@ -122,6 +122,7 @@ func newSim(o Options) *sim {
 	s.net.init(s)
 	s.clients.init(s)
 	s.faults.init(s)
+	s.clients.planLimits()
 	s.result = Result{Seed: o.Seed, Nodes: o.Nodes, Steps: len(s.plan), Checks: Checks{}}
 	return s
 }
@@ -192,6 +193,9 @@ func (s *sim) run() {
 	s.faults.heal()
 	s.checkQueued()
 	s.checkElements()
+	if q := s.clients.limited; q != nil {
+		q.finish()
+	}
 	s.restartAll()
 	s.loseZone()
 	s.replaceAll()
@@ -203,6 +207,7 @@ func (s *sim) run() {
 	s.checkTakeover()
 	s.checkPause()
 	s.probeLists()
+	s.probeLimits()
 	s.checkMemory()
 	s.checkNobodyWaits()
 }

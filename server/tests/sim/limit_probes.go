@@ -1,0 +1,113 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/server/node"
+)
+
+// These probes check queues with limits when the cluster has recovered. They restart all nodes, or kill the leader. The only
+// excuse is for the last deliveries of that leader.
+
+func (s *sim) probeLimits() {
+	loss := s.profile.loss
+	s.profile.loss = 0 // the probes have limits for times
+	s.probeTurns()
+	if chance(50, s.o.Seed, 96) {
+		s.probeLeaders()
+	}
+	s.profile.loss = loss
+}
+
+func (s *sim) drawNode() *proc { return s.procs[s.rng.IntN(len(s.procs))] }
+
+// commandAt sends a command to a node, and waits for its reply. That must be no error.
+func (s *sim) commandAt(p *proc, check, command string) {
+	c, reply := p.call(), ""
+	c.ask(command, func(text string) { reply = text })
+	if s.waitUntil(patience+2*second, func() bool { return reply != "" }); isError(reply) {
+		s.fail(check, nil, "node %d answers %s with %s", c.p.num, command, reply)
+	}
+	c.hangUp()
+}
+
+// setLimits gives a queue its settings. A real QSET waits for the other nodes, which a simulation cannot.
+func (s *sim) setLimits(q *limitedQueue) {
+	p := s.drawNode()
+	p.on(p.boot, func() {
+		if err := p.node.SetRules(q.name, q.options, &node.LogPos{}); err != nil {
+			s.fail("slots", nil, "node %d refuses QSET: %v", p.num, err)
+		}
+	})
+	s.advance(s.now + newsTime)
+}
+
+// probeTurns checks that a small group does not wait for a large one, and that each end of a lease frees its slot at once.
+func (s *sim) probeTurns() {
+	const large = 12
+	q := s.newLimitedQueue("turns", "FAIR ACTIVE 1")
+	for i := range large + 2 { // before the settings, so that the jobs are at all nodes
+		s.commandAt(s.drawNode(), "turns", fmt.Sprintf("ADDJOB turns %d 0 TTL 60 RETRY 20 GROUP %t", i, i < large))
+	}
+	s.setLimits(q)
+	var bodies, held []string
+	var holder *proc
+	for i := range 5 {
+		waiting, reply := s.drawNode().call(), ""
+		waiting.ask("GETJOB FROM turns", func(text string) { reply = text })
+		if s.advance(s.now + 100); held != nil {
+			if s.violates("active", nil, reply != "") {
+				s.fail("active", nil, "%v: a worker has job %s, and another one gets %s", q, held[2], reply)
+			}
+			ends := []string{"ACKJOB ID", "NACK ID DELAY 30", "BURY ID", "FASTACK ID"}
+			s.commandAt(holder, "slots", strings.Replace(ends[(i+int(s.o.Seed%4))%4], "ID", held[1], 1))
+		}
+		if s.violates("slots", nil, !s.waitUntil(second, func() bool { return reply != "" })) {
+			s.fail("slots", nil, "%v: no worker has a job, but a waiting one gets none: %s", q, q.describe(nil))
+		}
+		if waiting.hangUp(); len(wordsIn(reply)) != 3 {
+			return // the check is switched off
+		}
+		held, holder = wordsIn(reply), waiting.p
+		bodies = append(bodies, held[2])
+	}
+	if s.violates("turns", nil, !slices.Contains(bodies, fmt.Sprint(large)) || !slices.Contains(bodies, fmt.Sprint(large+1))) {
+		s.fail("turns", nil, "%v: the jobs %d and %d are a group of their own, but workers get %v", q, large, large+1, bodies)
+	}
+}
+
+// probeLeaders lets a producer and workers use a queue while its leader changes.
+func (s *sim) probeLeaders() {
+	q := s.watchLimits("probed", mix(s.o.Seed, 97))
+	s.setLimits(q)
+	dismiss, producing := q.hire(5), true
+	var produce func()
+	produce = func() {
+		if p := s.drawNode(); producing && p.alive && !p.stopping {
+			c := p.call()
+			q.add(c, 3, s.rng.Uint64(), c.hangUp)
+		}
+		if producing {
+			s.in(400, produce)
+		}
+	}
+	produce()
+	s.advance(s.now + 3*second)
+	for range min(3, len(s.procs)) {
+		leader := s.checkOneLeader(s.procs, takeoverTime)
+		s.faults.stop(leader, s.rng.Int64N(second), leader.start)
+		s.waitForLinks()
+	}
+	if len(s.procs) > 2 {
+		s.advance(s.now + 2*second) // the jobs from the time of a restart get their copies
+		leader := s.checkOneLeader(s.procs, takeoverTime)
+		q.crashAt = s.now
+		s.faults.kill(leader, takeoverTime)
+		s.waitForLinks()
+	}
+	producing = false
+	dismiss()
+	q.finish()
+}

@@ -1,0 +1,255 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/store"
+)
+
+// This file checks the limits of a queue: RATE, ACTIVE, those of its groups, and ORDERED. limit_clients.go has its clients.
+//
+// The limits must hold among the deliveries of one leader, whatever happens to other nodes. They must also hold from one leader to
+// the next, unless there was a fault.
+
+const (
+	faultyQueue = "limited" // it is used while faults happen
+	limitRetry  = 3 * second
+	clockSlack  = 10 // milliseconds by which the clock of a node may run ahead during a lease or a window
+)
+
+// limitedQueue is what clients know about a queue with limits.
+type limitedQueue struct {
+	s       *sim
+	name    string
+	options *rules.Options
+	jobs    []*limitedJob
+	log     []*limitedDelivery // in their order
+	seen    map[*proc]*seenDeliveries
+
+	// A probe kills the leader at this time. Then only the deliveries of its last moments are excused. 0: there was none.
+	crashAt      int64
+	misdelivered bool // the network loses and repeats messages
+	settled      bool // workers acknowledge each job
+}
+
+type limitedJob struct {
+	element
+	body, group string
+	addedBy     tenure // zero if the leader has changed meanwhile
+	answeredAt  int64  // 0: its producer has no id
+	ended       bool   // a worker has sent ACKJOB or BURY
+	commands    int    // of workers, that are not answered yet
+	changedAt   int64  // until then, such a command may have ended its lease
+}
+
+// tenure is the time in which a process leads, or serves its own queues.
+type tenure struct {
+	p     *proc
+	boot  int
+	epoch uint64
+}
+
+func (p *proc) tenure() tenure { return tenure{p, p.boot, p.node.Epoch()} }
+
+type limitedDelivery struct {
+	job      *limitedJob
+	at       int64
+	by       tenure
+	received bool
+}
+
+// seenDeliveries says which deliveries of a process are in the log.
+type seenDeliveries struct {
+	boot           int
+	count, created int64 // of the queue
+	jobs           map[store.ID]seenJob
+}
+
+type seenJob struct {
+	seq   uint8
+	lease int64
+}
+
+func (s *sim) newLimitedQueue(name, settings string) *limitedQueue {
+	options, _ := rules.Parse(strings.Fields(settings)) // they are valid
+	return &limitedQueue{s: s, name: name, options: options, seen: map[*proc]*seenDeliveries{}}
+}
+
+// watchLimits draws the settings of a queue, and checks its deliveries until it is finished.
+func (s *sim) watchLimits(name string, arg uint64) *limitedQueue {
+	kinds := []string{
+		"ORDERED", "ORDERED ACTIVE 2", "ACTIVE 2", "ACTIVE 3 GROUPACTIVE 2", "RATE 4 1", "RATE 8 2 BURST 3 GROUPACTIVE 1", "GROUPRATE 3 2",
+		"ORDERED GROUPRATE 2 1 RATE 5 1", "FAIR ACTIVE 2 BREAKER 3 1",
+	}
+	s.clients.limited = s.newLimitedQueue(name, kinds[arg%uint64(len(kinds))])
+	return s.clients.limited
+}
+
+func (q *limitedQueue) String() string {
+	return q.name + " (" + strings.Join(q.options.Words(), " ") + ")"
+}
+
+// jobOf returns the job with a body.
+func (q *limitedQueue) jobOf(body string) *limitedJob {
+	var number int
+	_, _ = fmt.Sscanf(body, q.name+"-%d", &number) // add has written it
+	return q.jobs[number]
+}
+
+// watch is called after each event of a process. It checks the deliveries that the event has begun.
+func (q *limitedQueue) watch(p *proc) {
+	seen := q.seen[p]
+	if seen == nil || seen.boot != p.boot {
+		seen = &seenDeliveries{boot: p.boot, jobs: map[store.ID]seenJob{}}
+		q.seen[p] = seen
+	}
+	st, _ := p.node.QueueStat([]byte(q.name))
+	count := int64(st.Counts.Events[store.EventDelivered])
+	if count == seen.count && st.Created == seen.created {
+		return
+	}
+	seen.count, seen.created = count, st.Created
+	var fresh []*limitedJob
+	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		if v.Queue != q.name || v.State == store.Acked {
+			return true
+		}
+		// The number begins anew if the node has lost its copy and got another one.
+		last, justLeased := seen.jobs[v.ID], v.State == store.Active && v.NextQueue == p.clock()+limitRetry
+		if v.DeliverySeq == (last.seq+1)%16 || v.DeliverySeq == 1 && justLeased && v.NextQueue != last.lease {
+			fresh = append(fresh, q.jobOf(string(v.Body)))
+		}
+		seen.jobs[v.ID] = seenJob{v.DeliverySeq, v.NextQueue}
+		return true
+	})
+	for _, j := range fresh {
+		d := &limitedDelivery{job: j, at: q.s.now, by: p.tenure()}
+		q.s.writeAll("node %d delivers %s of group %s", p.num, j.body, j.group)
+		q.log = append(q.log, d)
+		q.checkRate("rate", d, q.options.Rate, q.options.Burst, false)
+		q.checkRate("group rate", d, q.options.Groups.Rate, 0, true)
+		q.checkOrder(d)
+	}
+}
+
+// mayExceed returns why a delivery need not respect what has happened at a time, in some tenure.
+func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse {
+	const lastMoments, noSettings excuse = "last deliveries of a crashed leader", "settings lost"
+	s, p := q.s, d.by.p
+	switch {
+	case q.crashAt != 0:
+		return lastMoments.when(by != d.by && at <= q.crashAt && at > q.crashAt-newsTime)
+	case q.name != faultyQueue:
+		return ""
+	case by == d.by:
+		flushed := p.faults.since(dataLoss, 0) != "" && p.node.Rules() == nil
+		return cmp.Or(noSettings.when(flushed), p.faults.since(dataLoss, at))
+	}
+	return cmp.Or(faultNames[misdelivery.index()].when(q.misdelivered), s.faultAmong(s.procs, anyFault, at))
+}
+
+// checkRate checks that no window that ends with a delivery has too many.
+func (q *limitedQueue) checkRate(check string, d *limitedDelivery, rate store.Rate, burst uint32, ofGroup bool) {
+	if rate.Count == 0 {
+		return
+	}
+	count, why := uint32(0), excuse("")
+	for _, o := range slices.Backward(q.log) {
+		if o.at <= d.at-int64(rate.Seconds)*second+clockSlack {
+			break
+		}
+		if !ofGroup || o.job.group == d.job.group {
+			count++
+			if q.crashAt == 0 { // a new leader needs no news to keep a rate
+				why = cmp.Or(why, q.mayExceed(d, o.at, o.by))
+			}
+		}
+	}
+	if q.s.violates(check, nil, count > rate.Count+burst, why) {
+		q.s.failAfterEvent(check, nil, "%v: with %s at node %d, %d deliveries have begun in %d s", q, d.job.body, d.by.p.num, count, rate.Seconds)
+	}
+}
+
+// checkOrder checks that the jobs of a group that were added before a delivered one have ended.
+func (q *limitedQueue) checkOrder(d *limitedDelivery) {
+	if !q.options.Ordered() {
+		return
+	}
+	for _, j := range q.jobs {
+		if j.group != d.job.group || j.answeredAt == 0 || j.answeredAt >= d.job.pushedAt || j.ended {
+			continue
+		}
+		why := excuse("")
+		if q.crashAt == 0 {
+			why = cmp.Or(q.mayExceed(d, j.pushedAt, j.addedBy), q.mayExceed(d, j.pushedAt, d.job.addedBy))
+		}
+		if q.s.violates("in order", nil, true, why) {
+			q.s.failAfterEvent("in order", nil, "%v: node %d delivers %s before %s has ended; %s", q, d.by.p.num, d.job.body, j.body, q.describe(j))
+		}
+		return
+	}
+	q.s.violates("in order", nil, false)
+}
+
+// receive is called when a worker has got a job. It checks that not too many others have one.
+func (q *limitedQueue) receive(j *limitedJob) *limitedDelivery {
+	at := len(q.log) - 1
+	for at >= 0 && (q.log[at].job != j || q.log[at].received) {
+		at--
+	}
+	if at < 0 {
+		q.s.failAfterEvent("active", nil, "%v: a worker gets %s, which no node has delivered", q, j.body)
+		return &limitedDelivery{job: j}
+	}
+	d, o := q.log[at], q.options
+	if d.received = true; q.isHeld(d) {
+		q.checkActive("active", d, o.Active, false)
+		if o.Ordered() {
+			q.checkActive("group active", d, 1, true)
+		}
+		q.checkActive("group active", d, o.Groups.Active, true)
+	}
+	return d
+}
+
+// isHeld reports whether a worker certainly has the lease of a delivery.
+func (q *limitedQueue) isHeld(d *limitedDelivery) bool {
+	return d.received && q.s.now < d.at+limitRetry-clockSlack && d.job.commands == 0 && d.job.changedAt < d.at
+}
+
+func (q *limitedQueue) checkActive(check string, d *limitedDelivery, limit uint32, ofGroup bool) {
+	if limit == 0 {
+		return
+	}
+	var held []string
+	var why excuse
+	for _, o := range slices.Backward(q.log) {
+		if o.at < q.s.now-limitRetry {
+			break
+		}
+		if q.isHeld(o) && (!ofGroup || o.job.group == d.job.group) {
+			held = append(held, fmt.Sprintf("%s from node %d since %d ms", o.job.body, o.by.p.num, q.s.now-o.at))
+			why = cmp.Or(why, q.mayExceed(d, o.at, o.by), q.mayExceed(o, d.at, d.by))
+		}
+	}
+	if q.s.violates(check, nil, len(held) > int(limit), why) {
+		q.s.failAfterEvent(check, nil, "%v: workers have %q; %s", q, held, q.s.describeLeaders())
+	}
+}
+
+// describe returns what the nodes know about a job, or with nil about all unfinished ones.
+func (q *limitedQueue) describe(j *limitedJob) (text string) {
+	for _, p := range q.s.procs {
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+			if p.alive && v.Queue == q.name && v.State != store.Acked && (j == nil || string(v.Body) == j.body) && len(text) < 2000 {
+				text += fmt.Sprintf("node %d: %s %v for %d ms, holders %.8s; ", p.num, v.Body, v.State, v.NextQueue-p.clock(), p.node.Names(v.Holders))
+			}
+			return true
+		})
+	}
+	return text + q.s.describeLeaders()
+}
