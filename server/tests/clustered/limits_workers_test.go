@@ -1,0 +1,293 @@
+package clustered
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// The workers note when they certainly had a job: from its arrival until they began to end it, or until its lease ended. Rates are
+// judged by the tokens, which are the broker's times. So a slow machine can hide a fault, but cannot feign one.
+
+const (
+	workerCount  = 9
+	workerGroups = 4
+	workerLease  = 1000 // the RETRY of all jobs, in milliseconds
+	clockSlack   = 5    // by so many milliseconds, the clocks of two processes may differ
+)
+
+// limitedQueue is a queue of the workers, and what its settings promise. 0 means no limit.
+type limitedQueue struct {
+	name, settings      string
+	active, groupActive int
+	rate, groupRate     int // in a second
+	ordered             bool
+}
+
+var limitedQueues = []limitedQueue{
+	{name: "active", settings: "ACTIVE 3", active: 3},
+	{name: "shares", settings: "ACTIVE 5 GROUPACTIVE 2", active: 5, groupActive: 2},
+	{name: "ordered", settings: "ORDERED", groupActive: 1, ordered: true},
+	{name: "rate", settings: "RATE 20 1 GROUPRATE 8 1", rate: 20, groupRate: 8},
+}
+
+// numberedJob is the nth job of a group.
+type numberedJob struct {
+	queue    string
+	group, n int
+}
+
+// delivery says that a job was with a worker at least from one Unix millisecond until just before another.
+type delivery struct {
+	numberedJob
+	token       int64
+	from, until int64
+	fate        fate
+}
+
+// fate is what a worker does with a job.
+type fate string
+
+const (
+	acked      fate = "ACKJOB"
+	nacked     fate = "NACK FREE"
+	backedOff  fate = "NACK"
+	killed     fate = "killed"
+	killedHeld fate = "killed with HELD"
+	abandoned  fate = "lease expires"
+)
+
+// fateOf lets some jobs fail at their first delivery. A fate that takes a second is rare.
+func fateOf(j numberedJob, held, first bool) fate {
+	switch turn := (j.n*workerGroups + j.group) % 41; {
+	case !first:
+	case turn == 5:
+		return backedOff
+	case turn == 14:
+		return abandoned
+	case turn%7 == 0 && held:
+		return killedHeld
+	case turn == 7 || turn == 28:
+		return killed
+	case turn%5 == 1:
+		return nacked
+	}
+	return acked
+}
+
+// crew is the workers, and their notes.
+type crew struct {
+	mu         sync.Mutex
+	deliveries []delivery
+	tried      map[numberedJob]bool
+	done       map[numberedJob]bool // a worker has begun to acknowledge it
+	faults     []string
+}
+
+// workerLink is a connection that may break.
+type workerLink struct {
+	net.Conn
+	r *bufio.Reader
+}
+
+func (l workerLink) do(words ...string) (any, error) {
+	if err := l.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
+		return nil, err
+	}
+	if _, err := l.Write(servertest.Command(words...)); err != nil {
+		return nil, err
+	}
+	v, err := resp.ReadReply(l.r, resp.DefaultReplyLimits())
+	return resp.Plain(v), err
+}
+
+// work is a worker that starts again whenever it has died or lost its node.
+func (c *crew) work(ctx context.Context, addr string, held bool) {
+	again := time.NewTicker(10 * time.Millisecond)
+	defer again.Stop()
+	for ; ctx.Err() == nil; <-again.C {
+		if nc, err := net.DialTimeout("tcp", addr, waitTimeout); err == nil {
+			for l := (workerLink{nc, bufio.NewReader(nc)}); ctx.Err() == nil && c.workOnce(l, held); {
+			}
+			_ = nc.Close()
+		}
+	}
+}
+
+// workOnce fetches some jobs and ends them. It reports whether the worker lives on.
+func (c *crew) workOnce(l workerLink, held bool) (alive bool) {
+	words := strings.Fields("GETJOB TIMEOUT 100 COUNT 3 WITHTOKEN")
+	if held {
+		words = append(words, "HELD")
+	}
+	words = append(words, "FROM")
+	for _, i := range rand.Perm(len(limitedQueues))[:2] {
+		words = append(words, limitedQueues[i].name)
+	}
+	reply, err := l.do(words...)
+	if _, refused := reply.(servertest.Failure); err != nil || refused {
+		return false
+	}
+	jobs, _ := reply.([]any)
+	var list []delivery
+	for _, j := range jobs {
+		f := j.([]any)
+		list = append(list, c.begin(f[0].(string), f[2].(string), f[4].(int64), held))
+	}
+	alive = true
+	for i, d := range list {
+		alive = c.end(l, d, fmt.Sprint(jobs[i].([]any)[1], ":", d.token), held) && alive
+	}
+	return alive
+}
+
+// begin checks the order of a delivery, and decides its fate.
+func (c *crew) begin(queue, body string, token int64, held bool) delivery {
+	d := delivery{numberedJob: numberedJob{queue: queue}, token: token, from: time.Now().UnixMilli(), until: token + workerLease - clockSlack}
+	group, n, _ := strings.Cut(body, "/")
+	d.group, _ = strconv.Atoi(group) // the test has written both
+	d.n, _ = strconv.Atoi(n)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if queue == "ordered" && d.n > 0 && !c.done[numberedJob{queue, d.group, d.n - 1}] {
+		c.faults = append(c.faults, fmt.Sprintf("%+v has overtaken its predecessor", d))
+	}
+	d.fate = fateOf(d.numberedJob, held, !c.tried[d.numberedJob])
+	c.tried[d.numberedJob] = true
+	return d
+}
+
+// end gives a job its fate, and reports whether the worker lives on.
+func (c *crew) end(l workerLink, d delivery, id string, held bool) (alive bool) {
+	_, err := l.do("WORKING", "D-00000000-000000000000000000000000-0000") // work that takes a round through the cluster
+	command := map[fate][]string{acked: {"ACKJOB", id}, nacked: {"NACK", id, "FREE"}, backedOff: {"NACK", id}}[d.fate]
+	if command != nil || held { // with HELD, the lease ends with the connection
+		d.until = min(d.until, time.Now().UnixMilli())
+	}
+	c.mu.Lock()
+	c.deliveries = append(c.deliveries, d)
+	if d.fate == acked {
+		c.done[d.numberedJob] = true
+	}
+	c.mu.Unlock()
+	if err == nil && command != nil {
+		_, err = l.do(command...)
+	}
+	return err == nil && d.fate != killed && d.fate != killedHeld
+}
+
+func (c *crew) countDone() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.done)
+}
+
+// requireAtMost checks that no more than limit deliveries overlap.
+func requireAtMost(t *testing.T, limit int, list []delivery, span func(delivery) (from, until int64), what string) {
+	t.Helper()
+	if limit == 0 {
+		return
+	}
+	for _, d := range list {
+		at, _ := span(d)
+		out := slices.DeleteFunc(slices.Clone(list), func(o delivery) bool {
+			from, until := span(o)
+			return at < from || at >= until
+		})
+		require.LessOrEqual(t, len(out), limit, "%s: %+v", what, out)
+	}
+}
+
+// check compares the notes with the settings. The workers must have ended.
+func (c *crew) check(t *testing.T) {
+	t.Helper()
+	require.Empty(t, c.faults)
+	lease := func(d delivery) (from, until int64) { return d.from, d.until }
+	window := func(d delivery) (from, until int64) { return d.token, d.token + 1000 }
+	for _, q := range limitedQueues {
+		all := slices.DeleteFunc(slices.Clone(c.deliveries), func(d delivery) bool { return d.queue != q.name })
+		requireAtMost(t, q.active, all, lease, "ACTIVE")
+		requireAtMost(t, q.rate, all, window, "RATE")
+		for group := range workerGroups {
+			own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool { return d.group != group })
+			requireAtMost(t, q.groupActive, own, lease, "GROUPACTIVE")
+			requireAtMost(t, q.groupRate, own, window, "GROUPRATE")
+			if q.ordered {
+				for _, d := range own {
+					overtook := slices.ContainsFunc(own, func(o delivery) bool { return o.n > d.n && o.token < d.token-clockSlack })
+					require.False(t, overtook, "%+v came after a later job: %+v", d, own)
+				}
+			}
+		}
+	}
+}
+
+// addRound adds some jobs to each group, at all nodes in turn, and returns how many.
+func addRound(s *testCluster, round int) (added int) {
+	const each = 4
+	for n := round * each; n < (round+1)*each; n++ {
+		for _, q := range limitedQueues {
+			for group := range workerGroups {
+				s.c[(n+group)%len(s.c)].Job(q.name, fmt.Sprint(group, "/", n), "GROUP", strconv.Itoa(group), "REPLICATE", "2")
+				added++
+			}
+		}
+	}
+	return added
+}
+
+// Workers at all nodes fail in every way, while each node is restarted. They never exceed a limit, and finish each job.
+func TestLimitsHoldForWorkersAtAllNodes(t *testing.T) {
+	t.Parallel()
+	for _, setup := range []struct {
+		name       string
+		size       int
+		appendOnly string
+	}{{"three nodes", 3, "no"}, {"three nodes with logs", 3, "yes"}, {"five nodes", 5, "no"}} {
+		t.Run(setup.name, func(t *testing.T) {
+			t.Parallel()
+			directives := []string{"--appendonly", setup.appendOnly, "--aof-segment-size", "1mb"}
+			list := startProcesses(t, setup.size, directives...)
+			s := dialAll(t, list)
+			for _, q := range limitedQueues {
+				requireReplies(t, s.c[1], "OK", "QSET "+q.name+" RETRY 1 BACKOFF 1 1 "+q.settings)
+			}
+			c := &crew{tried: map[numberedJob]bool{}, done: map[numberedJob]bool{}}
+			ctx, cancel := context.WithCancel(t.Context())
+			var workers sync.WaitGroup
+			stop := func() { cancel(); workers.Wait() }
+			defer stop()
+			for i := range workerCount {
+				addr := list[i%len(list)].Addr
+				workers.Go(func() { c.work(ctx, addr, i%2 == 0) })
+			}
+			added := addRound(s, 0)
+			for i, p := range list {
+				before := added
+				added += addRound(s, i+1)
+				s.eventually("the workers go on", func() bool { return c.countDone() > before*3/4 })
+				require.Zero(t, p.Terminate(t))
+				list[i] = restartProcess(t, p, directives...)
+				s = dialAll(t, list)
+				servertest.Whole(t, s.c...)
+			}
+			servertest.Until(t, "all jobs are done", emptyTimeout, func() bool { return c.countDone() == added })
+			s.waitEmpty()
+			stop()
+			c.check(t)
+		})
+	}
+}

@@ -1,0 +1,85 @@
+//go:build integration
+
+package released
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// A node of 0.2 would ignore the settings of queues.
+func TestLimitsNeedTheUpgrade(t *testing.T) {
+	t.Parallel()
+	today := servertest.Binary(t)
+	nodes := startCluster(t, withoutLog, today, today, releasedBinary(t, latest))
+	for _, c := range nodes[:2].dial(t) {
+		for _, setting := range []string{"ACTIVE", "MAXJOBS", "TTL"} {
+			require.Contains(t, c.Do("QSET", "q", setting, "5"), "upgrade all nodes first")
+		}
+		require.Equal(t, "*0\r\n", c.Do("QGET"))
+	}
+	nodes[2].restart(t, today)
+	nodes.awaitLinks(t)
+	for _, c := range nodes.dial(t) {
+		awaitReply(t, c, "+OK\r\n", "QSET", "q", "ACTIVE", "5")
+	}
+}
+
+// Jobs with a group, and expired ones that were kept, survive the way to 0.2 and back. Finished ones do not return.
+func TestLimitsDowngradeKeepsJobs(t *testing.T) {
+	t.Parallel()
+	for name, directives := range map[string][]string{"with a log": withLog, "without a log": withoutLog} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			old, today := releasedBinary(t, latest), servertest.Binary(t)
+			nodes := startCluster(t, directives, today, today, today)
+			clients := nodes.dial(t)
+			require.Equal(t, "+OK\r\n", clients[0].Do("QSET", "grouped", "ORDERED"))
+			require.Equal(t, "+OK\r\n", clients[0].Do("QSET", "expired", "TTL", "1", "RETRY", "300", "ONEXPIRE", "dead"))
+			left := map[string]bool{}
+			var expired []string
+			for i := range 18 {
+				left[clients[i%3].Job("grouped", "job", "GROUP", fmt.Sprint(i%2))] = true
+			}
+			for i := range 9 {
+				expired = append(expired, clients[i%3].Job("expired", "job"))
+			}
+			for _, id := range expired {
+				for _, c := range clients {
+					awaitField(t, c, id, "state", "dead")
+				}
+			}
+			finishOne := func(c *servertest.Client, queue string) {
+				t.Helper()
+				id, _ := fetch(t, c, queue)
+				require.True(t, left[id], "the finished job %s has returned", id)
+				require.Equal(t, one, c.Do("ACKJOB", id))
+				delete(left, id)
+			}
+			for _, program := range []string{old, today} {
+				for _, n := range nodes {
+					finishOne(n.dial(t), "grouped")
+					n.restart(t, program)
+					nodes.awaitLinks(t)
+					finishOne(n.dial(t), "grouped")
+					n.dial(t).Do("ACKJOB", expired[0])
+					expired = expired[1:]
+				}
+			}
+			clients = nodes.dial(t)
+			for len(left) > 0 {
+				finishOne(clients[len(left)%3], "grouped")
+			}
+			for _, id := range expired {
+				left[id] = true
+				require.Equal(t, one, clients[0].Do("KICKJOB", id, "CLUSTER"))
+				finishOne(clients[1], "expired")
+			}
+			awaitEmpty(t, clients, "grouped", "expired")
+		})
+	}
+}
