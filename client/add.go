@@ -16,7 +16,7 @@ import (
 // Errors of Add. The broker did not add the job.
 var (
 	ErrPaused = errors.New("disqo: the queue is paused")
-	ErrMaxLen = errors.New("disqo: the queue has as many jobs as MaxLen allows")
+	ErrMaxLen = errors.New("disqo: the queue has as many jobs as MaxLen or its quota allows")
 	ErrMemory = errors.New("disqo: the broker has no memory left")
 	ErrCopies = errors.New("disqo: not enough nodes have a copy of the job")
 )
@@ -44,8 +44,8 @@ func Delay(d time.Duration) Option { return func(a *addition) { a.delay = max(0,
 // Retry is how long a worker may be silent before another one gets the job. 0: the job is delivered at most once.
 func Retry(d time.Duration) Option { return number("RETRY", whole(d)) }
 
-// TTL is how long the job exists, even if nobody has done it. The default is a day more than the job waits for its
-// Delay and Backoff.
+// TTL is how long the job exists, even if nobody has done it. The default is the TTL of the queue (QSET) or a day,
+// plus the time that the job waits for its Delay and Backoff.
 func TTL(d time.Duration) Option {
 	return func(a *addition) { a.hasTTL, a.words = true, append(a.words, "TTL", whole(d)) }
 }
@@ -84,6 +84,10 @@ func Unique(key string, stays time.Duration) Option {
 	}
 }
 
+// Group puts the job into a group of its queue, for example that of one customer. QSET says whether groups take turns, keep
+// their order, or have limits. A key has 1 to 512 bytes.
+func Group(key string) Option { return func(a *addition) { a.words = append(a.words, "GROUP", key) } }
+
 // Replicate is how many nodes hold the job.
 func Replicate(n int) Option { return number("REPLICATE", int64(n)) }
 
@@ -112,7 +116,7 @@ const (
 	batchMax       = 1000           // jobs in one round trip, which has one time limit
 )
 
-func newAddition(options []Option) *addition {
+func (c *Client) newAddition(ctx context.Context, queue string, options []Option) *addition {
 	a := &addition{timeout: defaultTimeout}
 	for _, o := range options {
 		o(a)
@@ -121,7 +125,7 @@ func newAddition(options []Option) *addition {
 		a.words = append(a.words, "DELAY", a.delay)
 	}
 	if waits := a.delay + a.backoffs(); waits > 0 && !a.hasTTL {
-		a.words = append(a.words, "TTL", min(waits+whole(usualTTL), math.MaxUint32))
+		a.words = append(a.words, "TTL", min(waits+c.defaultTTL(ctx, queue), math.MaxUint32))
 	}
 	return a
 }
@@ -154,7 +158,7 @@ func (c *Client) Add(ctx context.Context, queue string, body []byte, options ...
 // AddBatch adds several jobs, a thousand in each round trip. If some were not added, their ids are "", and the error says
 // why the first of them was not. If it is ErrUnanswered, those may have been added.
 func (c *Client) AddBatch(ctx context.Context, queue string, bodies [][]byte, options ...Option) (ids []string, err error) {
-	a := newAddition(options)
+	a := c.newAddition(ctx, queue, options)
 	ids = make([]string, len(bodies))
 	if a.unique && len(bodies) > 1 {
 		return ids, errOneKey

@@ -17,6 +17,7 @@ type Client struct {
 	Log *slog.Logger
 
 	nodes      nodes
+	ttls       queueTTLs
 	answerTime time.Duration // for a reply, after what the broker may wait
 	invalid    error         // why the options cannot be used
 	warn       func()        // names the options without effect, once

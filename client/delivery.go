@@ -90,8 +90,27 @@ func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *
 	return a, err
 }
 
-// show returns the fields of SHOW FULL that are numbers.
-func (c *Client) show(ctx context.Context, j *Job) (fields map[string]int64, err error) {
+// fields are those of a reply to SHOW or QGET that the client needs.
+type fields struct {
+	numbers map[string]int64
+	group   string
+}
+
+func parseFields(reply []any) fields {
+	f := fields{numbers: map[string]int64{}}
+	for ; len(reply) >= 2; reply = reply[2:] {
+		name, _ := reply[0].(string)
+		if value, ok := reply[1].(int64); ok {
+			f.numbers[name] = value
+		} else if name == "group" {
+			f.group, _ = reply[1].(string)
+		}
+	}
+	return f
+}
+
+// show returns the fields of SHOW FULL.
+func (c *Client) show(ctx context.Context, j *Job) (shown fields, err error) {
 	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
 		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL").Slice()
 		if errors.Is(err, redis.Nil) {
@@ -99,14 +118,8 @@ func (c *Client) show(ctx context.Context, j *Job) (fields map[string]int64, err
 		} else if err != nil {
 			return passing(err)
 		}
-		fields = map[string]int64{}
-		for ; len(reply) >= 2; reply = reply[2:] {
-			name, _ := reply[0].(string)
-			if value, ok := reply[1].(int64); ok {
-				fields[name] = value
-			}
-		}
+		shown = parseFields(reply)
 		return nil
 	})
-	return fields, err
+	return shown, err
 }

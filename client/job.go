@@ -17,11 +17,21 @@ type Job struct {
 	Tries int   // earlier deliveries that failed or whose lease ran out; it may be too low after a fault, but never too high
 	Token int64 // grows with each delivery of the job, so a database can refuse what a late worker writes
 
-	got  time.Time
-	node *node       // that delivered it
-	conn *redis.Conn // a held job ends with it; nil: it does not
+	client *Client
+	got    time.Time
+	node   *node       // that delivered it
+	conn   *redis.Conn // a held job ends with it; nil: it does not
 
 	result []byte // nil: none
+}
+
+// Group returns the key of the job's group, "" if it has none. It asks the broker, so call it while the handler runs.
+func (j *Job) Group(ctx context.Context) (string, error) {
+	if j.client == nil { // a test has made the job
+		return "", nil
+	}
+	shown, err := j.client.show(ctx, j)
+	return shown.group, err
 }
 
 // release lets other commands use the connection of a held job.
@@ -98,8 +108,15 @@ func (b *buried) Unwrap() error { return b.error }
 // Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries. Each handler can
 // postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, a new job with another id
 // replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
-func Postpone(d time.Duration) error { return postponed(d) }
+func Postpone(d time.Duration) error { return postponed{wait: d} }
 
-type postponed time.Duration
+// PostponeGroup is like [Postpone], but no job of the same [Group] is delivered meanwhile, as after HTTP 429. The time is at least
+// a second. The queue must have FAIR, ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
+func PostponeGroup(d time.Duration) error { return postponed{wait: max(d, time.Second), group: true} }
 
-func (p postponed) Error() string { return "postponed for " + time.Duration(p).String() }
+type postponed struct {
+	wait  time.Duration
+	group bool
+}
+
+func (p postponed) Error() string { return "postponed for " + p.wait.String() }

@@ -58,8 +58,8 @@ func (l *lease) beat() {
 	a, err := l.c.tell(ctx, l.node, min(l.c.answerTime, max(l.retry/beatParts, time.Second)), l.job, "WORKING")
 	if hasCode(err, "TOOLATE") && l.until.Equal(l.job.got.Add(usualLease)) {
 		// A node of version 0.2 renews no lease after half of the TTL, so only SHOW says when this one ends.
-		if fields, err := l.c.show(ctx, l.job); err == nil {
-			l.until = l.job.got.Add(time.Duration(fields["retry"]) * time.Second)
+		if shown, err := l.c.show(ctx, l.job); err == nil {
+			l.until = l.job.got.Add(time.Duration(shown.numbers["retry"]) * time.Second)
 		}
 	}
 	switch left := time.Until(l.until); {

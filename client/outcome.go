@@ -15,6 +15,8 @@ const (
 
 	reasonMax = 512 // bytes of a REASON
 
+	restGroup = "GROUP" // comes first among the options of NACK, so that tell can leave it out
+
 	// elsewhereTime is how long a handler waits for a node that has its job while other nodes work, and may have jobs for it.
 	elsewhereTime = 5 * time.Second
 )
@@ -29,11 +31,11 @@ func (h *handler) outcome(ctx context.Context, j *Job, err error) (command strin
 		return "NACK", []any{"FREE"}
 	}
 	if later, ok := errors.AsType[postponed](err); ok {
-		if later <= 0 && time.Since(h.postponedAt) >= time.Second { // more often, the job would spin
+		if later.wait <= 0 && time.Since(h.postponedAt) >= time.Second { // more often, the job would spin
 			h.postponedAt = time.Now()
 			return "NACK", []any{"FREE"}
 		}
-		return h.postpone(ctx, j, max(time.Duration(later), time.Second))
+		return h.postpone(ctx, j, max(later.wait, time.Second), later.group)
 	}
 	return h.fail(ctx, j, err)
 }
@@ -49,18 +51,19 @@ func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, 
 	if j.Tries == 0 {
 		return "NACK", options
 	}
-	if fields, known := h.show(ctx, j); !known {
+	if shown, known := h.show(ctx, j); !known {
 		pause(ctx, firstBackoff) // a DELAY could cut the job's own back-off short
-	} else if fields["backoff-base"] == 0 {
+	} else if shown.numbers["backoff-base"] == 0 {
 		options = append(options, "DELAY", whole(min(firstBackoff<<min(j.Tries-1, 16), longestBackoff)))
 	}
 	return "NACK", options
 }
 
 // postpone is the outcome of a job that shall come again later. No command extends a TTL, so a job that would expire
-// first is replaced by a new one.
-func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration) (command string, options []any) {
-	fields, known := h.show(ctx, j)
+// first is replaced by a new one. Then its group does not rest: that takes a job that waits after a NACK.
+func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration, group bool) (command string, options []any) {
+	shown, known := h.show(ctx, j)
+	fields := shown.numbers
 	if !known {
 		fields = map[string]int64{"ttl": whole(j.ttl())}
 	}
@@ -71,9 +74,12 @@ func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration) (comman
 	case limited && known && fields["ttl"] <= wait:
 		return h.fail(ctx, j, Bury(errors.New("postponed beyond its TTL")))
 	case limited, fields["ttl"] > wait+fields["retry"], errors.Is(context.Cause(ctx), ErrLeaseLost):
+		if group {
+			return "NACK", []any{restGroup, "DELAY", wait, "FREE"}
+		}
 		return "NACK", []any{"DELAY", wait, "FREE"}
 	}
-	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.Body, append(sameOptions(fields), Delay(d), Repeat())...)
+	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.Body, append(sameOptions(shown), Delay(d), Repeat())...)
 	if err != nil {
 		return h.fail(ctx, j, fmt.Errorf("postponed beyond its TTL, but no new job can replace it: %w", err))
 	}
@@ -82,7 +88,11 @@ func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration) (comman
 }
 
 // sameOptions returns the options that make a job like the one with these fields of SHOW, with the tries that it has left.
-func sameOptions(fields map[string]int64) (options []Option) {
+func sameOptions(shown fields) (options []Option) {
+	if shown.group != "" {
+		options = append(options, Group(shown.group))
+	}
+	fields := shown.numbers
 	for field, word := range map[string]string{"retry": "RETRY", "priority": "PRIORITY", "repl": "REPLICATE"} {
 		if n, ok := fields[field]; ok {
 			options = append(options, number(word, n))
@@ -101,15 +111,15 @@ func sameOptions(fields map[string]int64) (options []Option) {
 }
 
 // show returns what the broker knows about a job. A user without the right to ask is warned once.
-func (h *handler) show(ctx context.Context, j *Job) (fields map[string]int64, known bool) {
-	fields, err := h.w.Client.show(ctx, j)
+func (h *handler) show(ctx context.Context, j *Job) (shown fields, known bool) {
+	shown, err := h.w.Client.show(ctx, j)
 	if isRefusal(err) {
 		h.warnShow.Do(func() {
 			h.log.Warn("disqo: the user needs +show. Without it, a job that fails holds up its handler for a second, "+
 				"and a postponed one can expire", "error", err)
 		})
 	}
-	return fields, err == nil
+	return shown, err == nil
 }
 
 // tell sends the end of a job to one node after another. If none takes it, tell repeats that until the lease is over or
@@ -133,6 +143,9 @@ func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time
 	if err != nil && withResult {
 		h.dropResult(j, err)
 		h.tell(ctx, j, first, until, command)
+	} else if isRefusal(err) && len(options) > 0 && options[0] == restGroup {
+		h.log.Error("disqo: a job is postponed without its group", "id", j.ID, "queue", j.Queue, "error", err)
+		h.tell(ctx, j, first, until, command, options[1:]...)
 	} else if err != nil {
 		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
 	} else if changed.value == 0 && j.retries() {

@@ -6,7 +6,7 @@ import "context"
 // with a time zone "CRON_TZ=Europe/Berlin 30 3 * * *"), "@daily" and the like, or "@every 90s". A schedule with the same
 // name is replaced, so a program can set its schedules each time it starts.
 func (c *Client) Schedule(ctx context.Context, name, when, queue string, body []byte, options ...Option) error {
-	words := newAddition(options).command(queue, body)
+	words := c.newAddition(ctx, queue, options).command(queue, body)
 	words = append([]any{"SCHEDULE", name, when}, words[1:]...)
 	_, err := c.Do(ctx, words...)
 	return err

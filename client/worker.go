@@ -134,6 +134,7 @@ var errGoexit = errors.New("the handler called runtime.Goexit")
 // do calls the function for a job, and tells the broker how it ended, also if the function does not return.
 func (h *handler) do(ctx context.Context, j *Job) {
 	defer j.release()
+	j.client = h.w.Client
 	l := keepLease(ctx, h.w.Client, j)
 	err := errGoexit
 	defer func() {
