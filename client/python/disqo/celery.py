@@ -17,22 +17,21 @@ from urllib.parse import urlsplit
 from uuid import uuid4
 
 import redis
-from kombu.exceptions import OperationalError
 from kombu.transport import virtual
 from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
-from . import celery_worker
-from .client import Client
+from . import celery_retries, celery_tasks, celery_worker
+from .client import SECONDS_MAX, Client
 from .consume import Fetcher, Subscription
 from .errors import DisqoError
 from .held import Held
 from .inbox import Inbox
 from .leases import Leases
-from .message import decode, options, priority
+from .message import decode, is_reply, options, priority
 from .node import ANSWER_TIME
 from .nodes import DEFAULT_PORT
-from .options import of_client, warn_of_ignored
+from .options import of_client, warn_of_ignored, warn_once
 from .routing import Routing
 from .turns import Turns
 from .worker import Job, jobs_of
@@ -54,7 +53,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         "priority_steps", "queue_order_strategy", "retry_on_timeout", "socket_timeout", "visibility_timeout")
 
     retry = 60
-    """After how many seconds of silence the task of a worker goes to another one."""
+    """After how many seconds of silence the task of a worker goes to another one. Unless it is given, the RETRY of
+    the queue (QSET) comes first."""
 
     highest_first = False
     """Whether priority 0 is the least urgent one, as with AMQP, not the most, as with Redis."""
@@ -81,6 +81,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if self.visibility_timeout and "retry" not in given:
             # Long timeouts are set for the sake of long tasks and etas, which do not need them here.
             self.retry = min(self.retry, math.ceil(float(self.visibility_timeout)))
+        self._retry_is_given = "retry" in given or self.retry != type(self).retry
         warn_of_ignored(given, self.from_transport_options, self.retry)
         self._inbox: Inbox = connection.inbox
         self._fetch_time = float(connection.polling_interval or 1)
@@ -104,19 +105,38 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         """
         properties = message["properties"]
         key = properties.pop(_KEY, None) or uuid4().hex
+        celery_tasks.set_group(message)
         try:
             if self._is_undeclared_fanout(exchange):
                 self._inplace_augment_message(message, exchange, routing_key)
                 return self._put_fanout(exchange, message, routing_key)
             return super().basic_publish(message, exchange, routing_key, key=key, **kwargs)
         except redis.ResponseError as e:
-            raise OperationalError(str(e)) from e  # a refusal, for example because of a PAUSE
+            raise celery_retries.refusal(e) from e
         except Exception:
             properties[_KEY] = key
             raise
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        words = options(message, self.retry, self._priority(message), key, self.keep)
+        if not celery_retries.withhold(self, queue, message, functools.partial(self._add_retry, queue, message, key)):
+            self._add(queue, message, key)
+
+    def _add_retry(self, queue: str, message: Dict[str, Any], key: str) -> None:
+        """Add the retry of a task. Celery would drop it if an ORDERED queue refused its delay."""
+        try:
+            self._add(queue, message, key)
+        except redis.ResponseError as e:
+            if "ORDERED" not in str(e):
+                raise
+            warn_once(f"a retry of {message['headers']['task']} goes to the end of its group in the queue {queue}")
+            self._add(queue, message, key, delayed=False)
+
+    def _add(self, queue: str, message: Dict[str, Any], key: str, delayed: bool = True) -> None:
+        settings = {} if is_reply(message) else self._client.settings(self._prefix + queue)
+        # RETRY 0 would lose the prefetched tasks of a worker that stops.
+        retry = self.retry if self._retry_is_given else settings.get("retry") or self.retry
+        ttl = settings.get("ttl", SECONDS_MAX)
+        words = options(message, retry, self._priority(message), key, self.keep, ttl, delayed)
         reply = self._client.pipeline(
             [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)],
             limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=bool(self.retry_on_timeout))[0]
@@ -164,6 +184,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             return None
         message["properties"]["delivery_tag"] = job.delivery
         message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
+        if celery_tasks.is_task(message):
+            celery_retries.prepare(message, queue, job.tries, self._client.settings(job.queue))
         return message
 
     def basic_get(self, queue: str, no_ack: bool = False, **kwargs: Any) -> Any:

@@ -12,6 +12,7 @@ from uuid import uuid4
 
 import redis
 
+from . import celery_retries
 from .client import Client, fields
 from .errors import DisqoError
 from .message import decode
@@ -32,10 +33,11 @@ def extend() -> None:
     """Add to the commands of the worker, if this process is one."""
     control = sys.modules.get("celery.worker.control")
     if control and control.Panel.data["scheduled"] is control.scheduled:
-        from celery.signals import worker_ready
+        from celery.signals import task_received, worker_ready
 
         control.inspect_command(name="scheduled", alias="dump_schedule")(_scheduled)
         worker_ready.connect(_on_ready)
+        task_received.connect(celery_retries.on_received)
 
 
 def _on_ready(sender: Any, **_: Any) -> None:

@@ -12,6 +12,7 @@ from .node import ANSWER_TIME, Command, Node, Release
 from .nodes import Nodes
 from .pauses import pauses
 from .results import Outcome, outcome_of
+from .settings import Settings
 
 log = logging.getLogger("disqo")
 
@@ -39,6 +40,7 @@ class Client:
     def __init__(self, *addresses: str, **options: Any) -> None:
         self._nodes = Nodes(addresses or ("127.0.0.1",), options)
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
+        self._settings = Settings(lambda queue: fields(self.execute("QGET", queue) or []))
 
     def close(self) -> None:
         """End all connections."""
@@ -67,12 +69,14 @@ class Client:
         timeout: float = 5,
         repeat: bool = False,
         keep: Optional[float] = None,
+        group: Optional[Text] = None,
     ) -> str:
         """Add a job, and return its id. The options are those of add_many."""
         ids = self.add_many(
             queue, [body], delay=delay, retry=retry, ttl=ttl, priority=priority,
             maxtries=maxtries, backoff=backoff, maxlen=maxlen, unique=unique, unique_for=unique_for,
-            replicate=replicate, sync=sync, asynchronous=asynchronous, timeout=timeout, repeat=repeat, keep=keep)
+            replicate=replicate, sync=sync, asynchronous=asynchronous, timeout=timeout, repeat=repeat, keep=keep,
+            group=group)
         return ids[0]
 
     def add_many(
@@ -92,6 +96,7 @@ class Client:
         timeout: float = 5,
         repeat: bool = False,
         keep: Optional[float] = None,
+        group: Optional[Text] = None,
     ) -> List[str]:
         """Add several jobs in one round trip, and return their ids.
 
@@ -99,7 +104,8 @@ class Client:
 
         delay: queue the jobs after this time.
         retry: how long a worker may be silent before another one gets its job; 0: never.
-        ttl: how long a job exists, even if nobody has done it. The default is a day after the delay.
+        ttl: how long a job exists, even if nobody has done it. The default is the delay, plus the
+            TTL of the queue (QSET) or a day.
         priority: 0 for the most urgent jobs. The default is 1024.
         maxtries: after how many failures a job is dead. The default is never.
         backoff: the pause after the first failure, which doubles with each, and the longest one.
@@ -112,12 +118,14 @@ class Client:
         timeout: how long the broker tries to get the copies.
         repeat: try another node if the first one does not answer. So jobs may be added twice.
         keep: how long the broker keeps a job after its end, with its outcome and result, for wait.
+        group: a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a
+            queue take turns, keep their order, or have limits.
 
         If jobs are refused, the error is an AddError. If the reply is lost, it is Unanswered, and
         the jobs may have been added.
         """
         if delay and ttl is None:
-            ttl = min(delay + USUAL_TTL, SECONDS_MAX)
+            ttl = min(delay + self.settings(queue).get("ttl", USUAL_TTL), SECONDS_MAX)
         words: List[Union[str, bytes, int]] = []
         for name, seconds in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl), ("KEEP", keep)):
             if seconds is not None:
@@ -138,6 +146,8 @@ class Client:
                 words += ["FOR", math.ceil(unique_for)]
         elif unique_for is not None:
             raise ValueError("unique_for needs a key: unique")
+        if group is not None:
+            words += ["GROUP", group]
         if asynchronous:
             words.append("ASYNC")
         ms = math.ceil(timeout * 1000)
@@ -152,6 +162,17 @@ class Client:
             ids = [None if isinstance(r, Exception) else r.decode() for r in replies]
             raise refusal(refused[0], ids) from refused[0]
         return [r.decode() for r in replies]
+
+    def settings(self, queue: Text) -> Dict[str, Any]:
+        """Return what QSET has set for a queue, by the names of QGET. It may be five seconds old."""
+        return self._settings.of(queue)
+
+    def show(self, job: str) -> Optional[Dict[str, Any]]:
+        """Return the fields of SHOW FULL for the job with this id, or None if no node has it."""
+        reply = self.tell("SHOW", [job], "FULL")[0]
+        if isinstance(reply, Exception):
+            raise DisqoError(f"cannot show job {job}: {reply}") from reply
+        return fields(reply) if reply else None
 
     def wait(self, job: str, timeout: Optional[float] = None) -> Outcome:
         """Wait until the job with this id has ended, and return its outcome.

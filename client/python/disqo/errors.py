@@ -33,7 +33,7 @@ class QueuePaused(AddError):
 
 
 class QueueFull(AddError):
-    """The queue has as many jobs as maxlen allows."""
+    """The queue has as many jobs as maxlen or its quota allows."""
 
 
 class OutOfMemory(AddError):

@@ -5,7 +5,7 @@ from typing import Any, Dict, Optional
 
 import redis
 
-from .client import SECONDS_MAX, USUAL_TTL, Client, fields
+from .client import SECONDS_MAX, USUAL_TTL, Client
 from .errors import DisqoError
 from .leases import Leases
 
@@ -26,21 +26,21 @@ def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str)
     job = _show(client, delivery) if seconds else None
     has_backoff = job and job["backoff-base"]
     delay = ["DELAY", str(seconds)] if seconds and not has_backoff else []
-    leases.finish(delivery, "NACK", *delay, "REASON", _shorten(reason))
+    leases.finish(delivery, "NACK", *delay, "REASON", shorten(reason))
 
 
 def bury(leases: Leases, delivery: str, reason: str) -> None:
     """Make a job dead."""
-    leases.finish(delivery, "BURY", "REASON", _shorten(reason))
+    leases.finish(delivery, "BURY", "REASON", shorten(reason))
 
 
-def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int) -> None:
-    """Let a job come again later without using up a try.
+def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool) -> None:
+    """Let a job come again later without using up a try. With group, its whole group waits.
 
     No command extends a TTL. So a job that would expire meanwhile is replaced by a new one, unless
-    its producer has set a deadline of less than the default TTL.
+    its producer has set a deadline of less than the default TTL. Then its group does not wait.
     """
-    seconds = min(seconds, SECONDS_MAX - 1)
+    seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
     job = _show(client, delivery) if seconds else None
     if job and job["ttl"] <= seconds + job["retry"] and not _has_deadline(job["id"]):
         try:
@@ -54,7 +54,7 @@ def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds:
         log.error("job %s was postponed beyond its TTL, so it is dead", delivery)
         bury(leases, delivery, "postponed beyond its TTL")
     else:
-        leases.finish(delivery, "NACK", "DELAY", seconds, "FREE")
+        leases.finish(delivery, "NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
 
 
 def _has_deadline(job: bytes) -> bool:
@@ -67,15 +67,18 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
         job["queue"], job["body"], delay=seconds, retry=job["retry"], priority=job["priority"], replicate=job["repl"],
         maxtries=max(1, job["max-tries"] - tries) if job["max-tries"] else None,
         backoff=(job["backoff-base"], job["backoff-max"]) if job["backoff-base"] else None,
-        keep=job.get("keep") or None)
+        keep=job.get("keep") or None, group=job.get("group"))
 
 
 def _show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
     """Return the fields of a job, or None if no node shows them."""
-    reply = client.tell("SHOW", [delivery.partition(":")[0]], "FULL")[0]
-    job = fields(reply) if isinstance(reply, list) else None
+    try:
+        job = client.show(delivery.partition(":")[0])
+    except DisqoError:
+        return None
     return job if job and job["state"] != b"acked" else None
 
 
-def _shorten(reason: str) -> bytes:
+def shorten(reason: str) -> bytes:
+    """Return as much of a REASON as the broker takes."""
     return reason.encode(errors="backslashreplace")[:_REASON_BYTES_MAX]

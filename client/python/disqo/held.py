@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Dict, Optional
 
 from . import celery_worker
-from .failures import bury, pause
+from .failures import bury, pause, shorten
 from .inbox import Inbox
 from .leases import Leases
 
@@ -97,8 +97,13 @@ class Held:
         elif entry:
             self._leases.finish(tag, "ACKJOB")
 
+    def retry(self, tag: str, seconds: int, reason: str) -> None:
+        """End a try. The job keeps its place, and comes again after this time."""
+        if self._forget(tag):
+            self._leases.finish(tag, "NACK", "DELAY", seconds, "REASON", shorten(reason))
+
     def bury(self, tag: str, reason: str) -> None:
-        """Make a job dead that no consumer could read."""
+        """Make a job dead."""
         entry = self._forget(tag)
         if entry:
             log.error("job %s of %s is dead: %s", tag, entry.queue, reason)

@@ -117,6 +117,10 @@ class Leases:
                 drop_result(job, reply)
                 words = ()
                 continue
+            if words[:1] == ("GROUP",) and not temporary(reply):
+                log.error("job %s is postponed without its group: %s", job, reply)
+                words = words[1:]
+                continue
             if final:
                 log.error("the broker did not hear %s for job %s, so it comes again: %s",
                           command, job, reply)

@@ -10,16 +10,18 @@ from kombu.utils.json import loads
 from .client import SECONDS_MAX, USUAL_TTL
 
 USUAL_PRIORITY = 1024
+GROUP = "MessageGroupId"  # the property with the group of a message, as in kombu's transport for SQS
 _STEP_MAX = 9  # kombu's Redis transport treats higher priorities as this one
 _TRANSIENT = 1  # AMQP's delivery_mode
 _REPEAT_TIME = 60  # seconds in which a message may be published again without being added twice
 
 
 def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
-            keep: Optional[float] = None) -> List[Union[str, int]]:
+            keep: Optional[float] = None, ttl: int = SECONDS_MAX, delayed: bool = True) -> List[Union[str, bytes, int]]:
     """Return the options of ADDJOB for a message.
 
-    The job is queued in the last second before its eta. The worker of Celery waits for the rest.
+    The job is queued in the last second before its eta, and its ttl counts from then. The worker of
+    Celery waits for the rest, or for the whole time if the job is not delayed.
 
     Its expiration is not the job's TTL: a worker must get an expired task to mark it as revoked,
     and a task that has begun must stay with its worker. Only replies end by their TTL, since the
@@ -28,10 +30,10 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
     Messages with the same key are added once. Replies do not need that: it does no harm if they
     come twice. Nor are they kept after their end.
     """
-    reply = _is_reply(message)
-    words: List[Union[str, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else SECONDS_MAX]
-    delay = 0 if reply else int(_seconds_until(message["headers"].get("eta")))
-    if delay > 0:
+    reply = is_reply(message)
+    delay = 0 if reply else max(0, int(seconds_until(message["headers"].get("eta"))))
+    words: List[Union[str, bytes, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else min(delay + ttl, SECONDS_MAX)]
+    if delay > 0 and delayed:
         words += ["DELAY", min(delay, SECONDS_MAX - 1)]
     if priority != USUAL_PRIORITY:
         words += ["PRIORITY", priority]
@@ -39,6 +41,9 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
         words += ["UNIQUE", key, "FOR", _REPEAT_TIME]
     if keep and not reply:
         words += ["KEEP", math.ceil(float(keep))]
+    group = message["properties"].get(GROUP)
+    if group not in (None, ""):
+        words += ["GROUP", group if isinstance(group, bytes) else str(group)]
     return words
 
 
@@ -69,7 +74,7 @@ def decode(body: bytes) -> Dict[str, Any]:
     return message
 
 
-def _is_reply(message: Dict[str, Any]) -> bool:
+def is_reply(message: Dict[str, Any]) -> bool:
     """Whether it is the reply to a control command, or a transient result of rpc://."""
     properties = message["properties"]
     if is_reply_exchange(properties["delivery_info"].get("exchange") or ""):
@@ -78,9 +83,10 @@ def _is_reply(message: Dict[str, Any]) -> bool:
     return not is_task and "correlation_id" in properties and properties.get("delivery_mode") == _TRANSIENT
 
 
-def _seconds_until(eta: Any) -> float:
+def seconds_until(eta: Any) -> float:
+    """Return the seconds until a datetime or its text in ISO format, and 0 for other values."""
     try:
-        time = datetime.fromisoformat(eta.replace("Z", "+00:00"))
+        time = eta if isinstance(eta, datetime) else datetime.fromisoformat(eta.replace("Z", "+00:00"))
     except (AttributeError, TypeError, ValueError):
         return 0  # there is none, or it is left to the worker
     if time.tzinfo is None:

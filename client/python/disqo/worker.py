@@ -38,6 +38,12 @@ class Job:
     cancelled: threading.Event = field(default_factory=threading.Event)
     """Is set when another worker may have the job, or the time to stop is over."""
     _result: object = field(default=None, init=False, repr=False)
+    _client: Optional[Client] = field(default=None, init=False, repr=False)
+
+    def group(self) -> Optional[str]:
+        """Return the key of the job's group, or None. It asks the broker, so call it while the handler runs."""
+        shown = self._client.show(self.id) if self._client else None
+        return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
 
     def set_result(self, result: object) -> None:
         """Set what Client.wait returns if the handler raises no error. What the handler returns is not sent.
@@ -55,13 +61,18 @@ class Job:
 
 
 class Postpone(Exception):
-    """Raise it in a handler to get the job again later. That is no failure."""
+    """Raise it in a handler to get the job again later. That is no failure.
 
-    def __init__(self, seconds: float) -> None:
+    With group=True, no job of the same group is delivered meanwhile, as after HTTP 429. The queue must have FAIR,
+    ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
+    """
+
+    def __init__(self, seconds: float, *, group: bool = False) -> None:
         super().__init__(f"postponed for {seconds} s")
         if not math.isfinite(seconds):
             raise ValueError(f"a job cannot be postponed for {seconds} s")
         self.seconds = seconds
+        self.group = group
 
 
 class Bury(Exception):
@@ -190,6 +201,7 @@ class Worker:
         if self._stopping:  # it came when the worker was about to stop
             self._leases.give_back([job.delivery])
             return
+        job._client = self._client
         with self._changed:
             self._running.add(job)
         self._leases.keep(job.delivery, job.cancelled.set)
@@ -224,7 +236,8 @@ class Worker:
         elif job in self._late:
             self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):
-            postpone(self._client, self._leases, job.delivery, job.tries, max(0, math.ceil(error.seconds)))
+            seconds = max(0, math.ceil(error.seconds))
+            postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group)
         else:
             reason = _describe(error)
             if isinstance(error, Bury):
