@@ -9,4 +9,7 @@ end
 
 # `config.active_job.queue_adapter = :disqo` looks for this name. Rails loads Active Job before the gems. Other programs
 # can require the file themselves.
-defined?(ActiveJob) && ActiveJob::QueueAdapters.autoload(:DisqoAdapter, "active_job/queue_adapters/disqo_adapter")
+if defined?(ActiveJob)
+  ActiveJob::QueueAdapters.autoload(:DisqoAdapter, "active_job/queue_adapters/disqo_adapter")
+  require_relative "disqo/message_group" # jobs declare their group also where they have another adapter, as in tests
+end

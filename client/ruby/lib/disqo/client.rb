@@ -4,6 +4,7 @@ require "logger"
 require_relative "job"
 require_relative "nodes"
 require_relative "outcome"
+require_relative "settings"
 
 module Disqo
   # Client adds jobs, and runs other commands. It connects when it is first used, changes to another node of the cluster
@@ -21,6 +22,7 @@ module Disqo
       @url = url
       @nodes = Nodes.new(url, redis)
       @logger = logger
+      @settings = Settings.new(self)
     end
 
     # Adds a job, and returns its id. The options are those of ADDJOB, with times in seconds:
@@ -29,8 +31,11 @@ module Disqo
     #
     # The others are maxlen, replicate, sync, and async: true. The timeout is how long the broker tries to get copies.
     #
-    # Without a ttl, the job exists for a day after its delay. With keep, the broker keeps it for so long after its end,
-    # with its outcome and result, for wait.
+    # Without a ttl, the job exists after its delay for the TTL of its queue (QSET), or a day. With keep, the broker
+    # keeps it for so long after its end, with its outcome and result, for wait.
+    #
+    # A group is a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a queue take turns,
+    # keep their order, or have limits.
     #
     # With unique: key, nothing is added while the queue has a job with this key, and the id is that of this job. The
     # key stays taken for the time unique_for, even if the job is done by then.
@@ -80,6 +85,9 @@ module Disqo
     # Runs any command that does not wait. If a node does not reply, the next one is asked, so it may run twice.
     def call(*words) = value(run([words], limit: ANSWER_LIMIT, repeat: true).first)
 
+    # Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
+    def settings(queue) = @settings.of(queue.to_s)
+
     # Waits for a job of one of the queues, the first ones first. Returns nil if there is none within the timeout.
     #
     # A held job returns to its queue when its connection ends. So nothing else uses that connection until release.
@@ -87,7 +95,7 @@ module Disqo
       job = nil
       words = ["GETJOB", "WITHTRIES", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", *("HELD" if held)]
       replies = run([[*words, "FROM", *queues]], limit: timeout + ANSWER_LIMIT, repeat: true) do |(rows), connection|
-        job = Job.new(connection, *rows.first) if rows.is_a?(Array)
+        job = Job.new(connection, *rows.first).tap { |got| got.client = self } if rows.is_a?(Array)
         held && job
       end
       value(replies.first) && job
@@ -130,16 +138,19 @@ module Disqo
 
     private
 
-    def addjob(queue, body, timeout, unique: nil, unique_for: nil, **options)
+    def addjob(queue, body, timeout, unique: nil, unique_for: nil, group: nil, **options)
       raise ArgumentError, "no name of a queue: #{queue.inspect}" if queue.to_s.empty?
       unless body.is_a?(String)
         raise ArgumentError, "a body is a String, not #{body.inspect}: use JSON.generate or the like"
       end
 
-      options[:ttl] ||= [options[:delay] + Timing::USUAL_TTL, Timing::TTL_MAX].min if options[:delay]
+      options[:ttl] ||= default_ttl(queue, options[:delay]) if options[:delay]
       words = options.flat_map { |name, value| option(name, value) }
+      words.push("GROUP", group.to_s) if group
       ["ADDJOB", queue.to_s, body, (timeout * 1000).ceil, *words, *key(unique, unique_for)]
     end
+
+    def default_ttl(queue, delay) = [delay + settings(queue).fetch("ttl", Timing::USUAL_TTL), Timing::TTL_MAX].min
 
     # Returns the reply to WAITJOB of the first node that can give one, or an Error that may pass.
     def waitjob(id, over)

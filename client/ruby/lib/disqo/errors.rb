@@ -10,6 +10,7 @@ module Disqo
   class Unanswered < Error; end
 
   # The broker answered with an error. The code is its first word, for example PAUSED, MAXLEN, OOM or NOREPL.
+  # MAXLEN says that the queue is full, also if a quota is used up.
   class Refused < Error
     # After Client#add_all: the ids of the jobs, with nil for those that were refused.
     attr_accessor :ids
@@ -34,13 +35,29 @@ module Disqo
   class Bury < StandardError; end
 
   # A handler raises Postpone to get its job again after so many seconds. That is no failure.
+  #
+  # With group: true, no job of the same group is delivered meanwhile, as after HTTP 429. The queue must have FAIR,
+  # ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
   class Postpone < StandardError
     attr_reader :seconds
 
-    def initialize(seconds)
+    def initialize(seconds, group: false)
       raise ArgumentError, "no number of seconds: #{seconds.inspect}" unless seconds.is_a?(Numeric) && seconds.finite?
 
       super("postponed for #{seconds} s")
+      @seconds = seconds
+      @group = group
+    end
+
+    def group? = @group
+  end
+
+  # The adapter for Active Job raises Retry to fail a job, and get it again after so many seconds.
+  class Retry < StandardError
+    attr_reader :seconds
+
+    def initialize(seconds)
+      super("Active Job retries it in #{seconds} s")
       @seconds = seconds
     end
   end

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "errors"
 require_relative "timing"
 
 module Disqo
@@ -16,6 +17,9 @@ module Disqo
 
     # The worker that runs the job.
     attr_writer :worker
+
+    # The client that has got the job.
+    attr_writer :client
 
     # When the lease ends unless it is renewed, by the clock of Timing.
     attr_writer :lease_ends
@@ -34,10 +38,20 @@ module Disqo
       @reported_lost = false
       @lease_ends = Float::INFINITY
       @worker = nil
+      @client = nil
       @result = nil
     end
 
     def node = connection.node
+
+    # The key of the job's group, or nil. It asks the broker, so call it while the handler runs.
+    def group
+      fields = @client.show(self) or raise Error, "no node shows job #{id}: it has ended, or the user lacks +show"
+      fields["group"]&.force_encoding(Encoding::UTF_8)
+    end
+
+    # What QSET has set for the job's queue.
+    def settings = @client.settings(queue)
 
     # How commands name this delivery.
     def delivery = "#{id}:#{token}"

@@ -47,14 +47,17 @@ module Disqo
       tell("NACK", *(["DELAY", delay] unless own_backoff), "REASON", reason)
     end
 
+    # Fails a job with a delay of the caller's choice.
+    def retry_in(seconds, reason) = tell("NACK", "DELAY", seconds, "REASON", reason)
+
     # Returns a job that was not done. It uses up no try.
     def give_back = tell("NACK", "FREE")
 
     # Returns the job after a delay. No command extends a TTL, so a job that would expire meanwhile is replaced, unless
-    # its producer chose a short TTL as a deadline.
-    def postpone(seconds)
+    # its producer chose a short TTL as a deadline. With group, the whole group waits, unless the job is replaced.
+    def postpone(seconds, group: false)
       return if @job.taken?
-      return give_back unless seconds.positive?
+      return give_back unless seconds.positive? || group
 
       delay = seconds.ceil.clamp(1, Timing::TTL_MAX - Timing::USUAL_TTL)
       fields = @client.show(@job) if @job.retries?
@@ -64,11 +67,20 @@ module Disqo
         @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is dead: it was postponed beyond its TTL")
         bury("postponed beyond its TTL")
       else
-        tell("NACK", "DELAY", delay, "FREE")
+        group ? rest_group(delay) : tell("NACK", "DELAY", delay, "FREE")
       end
     end
 
     private
+
+    def rest_group(delay)
+      persist("NACK", "DELAY", delay, "FREE", "GROUP") do |error|
+        Timing.now < @lease_ends && !(error.is_a?(Refused) && error.permanent?)
+      end
+    rescue Error => e
+      @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is postponed without its group: #{e.message}")
+      tell("NACK", "DELAY", delay, "FREE")
+    end
 
     # Returns nil if the job has no result that the broker can take.
     def encoded_result
@@ -96,7 +108,7 @@ module Disqo
       maxtries = [fields["max-tries"] - @job.tries, 1].max if fields["max-tries"].positive?
       @client.add(@job.queue, @job.body, delay: delay, retry: fields["retry"], priority: fields["priority"],
                                          replicate: fields["repl"], backoff: backoff, maxtries: maxtries,
-                                         keep: fields["keep"]&.nonzero?)
+                                         keep: fields["keep"]&.nonzero?, group: fields["group"])
       acknowledge
     rescue Error => e
       @logger.error("disqo: job #{@job.id} of queue #{@job.queue} cannot be postponed beyond its TTL: #{e.message}")

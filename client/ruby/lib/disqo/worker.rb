@@ -171,7 +171,9 @@ module Disqo
       if error.nil?
         job.reported_lost? ? settlement.postpone(0) : settlement.complete
       elsif error.is_a?(Postpone)
-        settlement.postpone(error.seconds)
+        settlement.postpone(error.seconds, group: error.group?)
+      elsif error.is_a?(Retry)
+        settlement.retry_in(error.seconds, error.message)
       elsif cut_off? && stopped?(error)
         @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
         settlement.give_back

@@ -4,7 +4,9 @@ require "active_job"
 require "concurrent/map"
 require "json"
 require "disqo/client"
+require "disqo/message_group"
 require "disqo/priority"
+require "disqo/run"
 
 module ActiveJob
   module QueueAdapters
@@ -23,27 +25,26 @@ module ActiveJob
       KEPT = 30 * 24 * 3600 # seconds for which even the job with the longest delay exists after it is due
       TTL_MAX = Disqo::Timing::TTL_MAX
       BATCH = 1000 # jobs in one round trip
-      REQUEUE_PAUSE = 5 # seconds that a job waits at least, if its retry could not be added
 
-      # A job that runs in this process. If it has failed to add its own retry, postpone is the delay of that.
-      Run = Struct.new(:job, :postpone)
-      RUNS = Concurrent::Map.new # by thread
-      private_constant :BATCH, :REQUEUE_PAUSE, :Run, :RUNS
+      RUNS = Concurrent::Map.new # the jobs that run in this process, by thread
+      private_constant :BATCH, :RUNS
 
       # Does a job that a Disqo::Worker has got. Active Job decides about retries. So an error that it does not handle
       # makes the job dead, whatever its class, and KICK brings it back.
       def self.perform(job)
-        run = RUNS[Thread.current] = Run.new(job)
+        run = RUNS[Thread.current] = Disqo::Run.new(job)
         begin
-          result = Base.execute(JSON.parse(job.body).merge("provider_job_id" => job.id))
+          data = run.data
+          result = Base.execute(data) if data
         rescue Disqo::Stopped
           raise
         rescue Exception => e # rubocop:disable Lint/RescueException
-          raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.postpone
+          raise if e.is_a?(Disqo::Postpone) && e.group?
+          raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.ending
         end
         raise Disqo::Stopped, "the worker stops" if job.cut_off? # discard_on or rescue_from has swallowed it
 
-        run.postpone ? raise(Disqo::Postpone, run.postpone) : result
+        run.ending ? raise(run.ending) : result
       ensure
         RUNS.delete(Thread.current)
       end
@@ -51,19 +52,24 @@ module ActiveJob
       attr_reader :client
 
       # The options are those of Disqo::Client#add. A ttl counts from when the job is due, a delay is the shortest one,
-      # and a priority is that of jobs without their own.
+      # and a priority is that of jobs without their own. They come before the defaults of a queue (QSET).
       def initialize(client = Disqo::Client.new, **options)
         super()
         @client = client
         @sending = { repeat: options.key?(:unique), **options.slice(:timeout, :repeat) }
-        @options = { retry: RETRY, **options.except(:timeout, :repeat) }
-        @options = { maxtries: MAXTRIES, **@options } unless @options[:retry]&.zero?
+        @options = options.except(:timeout, :repeat)
         client.logger.warn("disqo: with unique:, a queue takes no job or retry while it has one") if options[:unique]
       end
 
-      def enqueue(job) = add([[job, nil]])
+      def enqueue(job) = enqueue_at(job, nil)
 
-      def enqueue_at(job, timestamp) = add([[job, timestamp]])
+      def enqueue_at(job, timestamp)
+        run = run_of(job)
+        return add([[job, timestamp]]) unless run&.keep_place(JSON.generate(job.serialize), delay_until(timestamp))
+
+        note_result(job, nil)
+        1
+      end
 
       # Returns the number of jobs. If some were not added, it raises the first error, and each job says how it fared.
       def enqueue_all(jobs) = add(jobs.map { |job| [job, job.scheduled_at&.to_f] })
@@ -78,7 +84,7 @@ module ActiveJob
 
       # Raises a Disqo::Error, and no EnqueueError: Active Job would swallow that, and few callers look at the result.
       def add(jobs_and_times)
-        entries = jobs_and_times.map { |job, time| [job.queue_name, JSON.generate(job.serialize), options(job, time)] }
+        entries = jobs_and_times.map { |job, time| entry(job, time) }
         results = add_batches(entries)
         jobs_and_times.zip(entries, results) { |(job, _), (_, _, options), result| note(job, options[:delay], result) }
         error = results.grep(Disqo::Error).first
@@ -93,32 +99,53 @@ module ActiveJob
         end
       end
 
-      # Jobs of other backends do not expire, so ours get the longest TTL.
-      def options(job, time)
-        wait = time ? time - Time.now.to_f : 0
-        delay = [wait, @options[:delay].to_f].max.clamp(0, TTL_MAX - KEPT).ceil
-        ttl = [delay + (@options[:ttl] || TTL_MAX), TTL_MAX].min
-        @options.merge(delay: delay, ttl: ttl, priority: Disqo::Priority.of(job.priority || @options[:priority]))
+      # Returns queue, body and options. An ORDERED queue would refuse a delayed retry that differs from its job.
+      def entry(job, time)
+        data = job.serialize
+        settings = @client.settings(job.queue_name)
+        options = options(job, delay_until(time), settings)
+        options[:group] = data[Disqo::MessageGroup::KEY] || options[:group]
+        if settings.key?("ordered") && run_of(job)
+          @client.logger.warn("disqo: a retry of #{job.class} differs from its job, so it goes to the end of its group")
+          data = data.merge(Disqo::Run::DUE => Time.now.to_f + options[:delay])
+          options[:delay] = 0
+        end
+        [job.queue_name, JSON.generate(data), options]
+      end
+
+      def delay_until(time) = [time ? time - Time.now.to_f : 0, @options[:delay].to_f].max.clamp(0, TTL_MAX - KEPT).ceil
+
+      # Jobs of other backends do not expire, so ours get the longest TTL unless their queue has one. RETRY 0 of a queue
+      # is not followed: it would lose the jobs of a worker that stops.
+      def options(job, delay, settings)
+        ttl = [delay + (@options[:ttl] || settings["ttl"] || TTL_MAX), TTL_MAX].min
+        { retry: settings["retry"]&.nonzero? || RETRY, maxtries: maxtries(settings), **@options,
+          delay: delay, ttl: ttl, priority: Disqo::Priority.of(job.priority || @options[:priority]) }
+      end
+
+      # Where each retry is a try of the same job, MAXTRIES would cut the attempts of retry_on short.
+      def maxtries(settings)
+        MAXTRIES unless @options[:retry]&.zero? || settings.key?("maxtries") || Disqo::Run.in_place?(settings)
       end
 
       def note(job, delay, result)
         error = result if result.is_a?(Disqo::Error)
-        note_retry(job, delay, error)
+        run_of(job)&.added(delay, error)
         job.provider_job_id = result unless error
+        note_result(job, error)
+      end
+
+      def note_result(job, error)
         return unless job.respond_to?(:successfully_enqueued=) # since Rails 7
 
         job.successfully_enqueued = error.nil?
         job.enqueue_error = error
       end
 
-      # retry_on and continuations add the running job again. If the broker cannot take it now, that is no fault of the
-      # job. Then the delivery is postponed, and takes the place of the retry.
-      def note_retry(job, delay, error)
+      # Returns the run of this thread if the job is its retry. retry_on and continuations add the running job again.
+      def run_of(job)
         run = RUNS[Thread.current]
-        return unless run && run.job.id == job.provider_job_id
-
-        temporary = error.is_a?(Disqo::Refused) ? !error.permanent? : !error.nil?
-        run.postpone = ([delay, REQUEUE_PAUSE].max if temporary)
+        run if run&.retry?(job)
       end
     end
   end

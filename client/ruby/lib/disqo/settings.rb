@@ -1,0 +1,52 @@
+# frozen_string_literal: true
+
+require_relative "errors"
+require_relative "timing"
+
+module Disqo
+  # Settings caches what QSET has set for queues. Threads can share it: at worst, two of them ask at once.
+  class Settings
+    FRESH = 5    # seconds for which a reply is used
+    REFUSED = 60 # seconds for which QGET is not repeated after a refusal
+    QUEUES_MAX = 1000
+
+    def initialize(client)
+      @client = client
+      @known = {}
+      @warned = false
+      @mutex = Mutex.new
+    end
+
+    # If QGET fails, the settings are the last known ones, or none: a job must not be refused because the user lacks
+    # +qget, or the broker is older.
+    def of(queue)
+      fresh_until, last = @mutex.synchronize { @known.fetch(queue, [-Float::INFINITY, {}.freeze]) }
+      return last if Timing.now < fresh_until
+
+      remember(queue, FRESH, Array(@client.call("QGET", queue)).each_slice(2).to_h.freeze)
+    rescue Refused => e
+      warn_once(e) if e.code == "NOPERM"
+      remember(queue, e.permanent? ? REFUSED : FRESH, last)
+    rescue Error
+      remember(queue, FRESH, last)
+    end
+
+    private
+
+    def remember(queue, seconds, settings)
+      @mutex.synchronize do
+        @known.clear if @known.size >= QUEUES_MAX
+        @known[queue] = [Timing.now + seconds, settings]
+      end
+      settings
+    end
+
+    def warn_once(error)
+      return if @warned
+
+      @warned = true
+      @client.logger.warn("disqo: the user needs +qget; without it, this client overrides the defaults of queues, " \
+                          "and cannot keep the order of retries: #{error.message}")
+    end
+  end
+end
