@@ -32,6 +32,7 @@ final class Client
 
     private readonly Nodes $nodes;
     private readonly Log $log;
+    private readonly Settings $queueSettings;
 
     /**
      * @param list<string> $nodes host:port of one node or more
@@ -51,6 +52,7 @@ final class Client
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
         }
         $this->log = new Log($log);
+        $this->queueSettings = new Settings($this->log);
         $create = fn (string $address): Node => new Node($address, $user, $password, $tls, $connectTimeout);
         $this->nodes = new Nodes($nodes, $create);
     }
@@ -69,6 +71,16 @@ final class Client
             'tls' => $this->tls,
             'connectTimeout' => $this->connectTimeout,
         ];
+    }
+
+    /**
+     * Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
+     *
+     * @return array<string, mixed>
+     */
+    public function queueSettings(string $queue): array
+    {
+        return $this->queueSettings->of($this, $queue);
     }
 
     /** Whether the broker is known to be a single node. It is not before the first command. */
@@ -98,6 +110,7 @@ final class Client
         ?string $unique = null,
         int|float|null $uniqueFor = null,
         int|float|null $keep = null,
+        ?string $group = null,
     ): string {
         $options = array_slice(func_get_args(), 2);
         return $this->addMany($queue, [$body], ...$options)[0];
@@ -114,7 +127,7 @@ final class Client
      * @param int|float|null $retry how long a worker may be silent before another one gets the job; 0: no other one
      *     gets it
      * @param int|float|null $ttl how long a job exists, even if nobody has done it. It includes the delay.
-     *     The default is the delay and a day
+     *     The default is the delay, plus the TTL of the queue (QSET) or a day
      * @param ?int $priority 0 for the most urgent jobs; the default is 1024
      * @param ?int $maxTries after how many failures a job is dead; the default is never
      * @param ?array{int, int} $backoff the pause after the first failure, which doubles each time, and the longest one
@@ -128,6 +141,8 @@ final class Client
      *     reply is lost, another node is asked
      * @param int|float|null $uniqueFor how long the key stays taken, even if the job is done by then
      * @param int|float|null $keep how long the broker keeps a job after its end, with its outcome, for wait()
+     * @param ?string $group a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a queue
+     *     take turns, keep their order, or have limits
      * @return list<string>
      */
     public function addMany(
@@ -148,11 +163,12 @@ final class Client
         ?string $unique = null,
         int|float|null $uniqueFor = null,
         int|float|null $keep = null,
+        ?string $group = null,
     ): array {
         if ($ttl === null && $delay > 0) {
-            $ttl = min($delay + self::USUAL_TTL, self::LONGEST_TTL);
+            $ttl = min($delay + ($this->queueSettings($queue)['ttl'] ?? self::USUAL_TTL), self::LONGEST_TTL);
         }
-        $options = $async ? ['ASYNC'] : [];
+        $options = [...($async ? ['ASYNC'] : []), ...($group === null ? [] : ['GROUP', $group])];
         $values = [
             'DELAY' => $delay, 'RETRY' => $retry, 'TTL' => $ttl, 'PRIORITY' => $priority, 'MAXTRIES' => $maxTries,
             'BACKOFF' => $backoff, 'MAXLEN' => $maxLen, 'REPLICATE' => $replicate, 'SYNC' => $sync, 'KEEP' => $keep,

@@ -52,7 +52,7 @@ final class Consumer
         [$queue, $id, $body] = $reply[0];
         $counters = Client::fields(array_slice($reply[0], 3));
         $tries = $counters['tries'] ?? $counters['nacks']; // a node of version 0.2 does not count tries
-        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease);
+        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease, $this->client);
         $this->lease->hold($job->delivery(), $tries);
         return $job;
     }
@@ -71,7 +71,8 @@ final class Consumer
 
     /**
      * Sends the command that ends a job to one node after another until one answers, or the lease is over. A result
-     * that no node takes is left out, so that the job does not run again because of it.
+     * that no node takes is left out, so that the job does not run again because of it. So is a first option GROUP
+     * that the broker refuses.
      *
      * @param string|int ...$options what follows the id
      */
@@ -89,6 +90,12 @@ final class Consumer
                 if ($command === 'ACKJOB' && $options !== [] && ($last || $full)) {
                     $this->dropResult($job, $e);
                     $options = [];
+                    continue;
+                }
+                if ($final && ($options[0] ?? null) === 'GROUP') {
+                    $context = ['error' => $e->getMessage()] + $job->context();
+                    $this->log->error('a job is postponed without its group', $context);
+                    array_shift($options);
                     continue;
                 }
                 if ($last) {

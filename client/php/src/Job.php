@@ -20,7 +20,16 @@ final class Job
         public readonly int $tries,
         public readonly int $token,
         private readonly Lease $lease,
+        private readonly ?Client $client = null,
     ) {
+    }
+
+    /** Returns the key of the job's group, or null. It asks the broker, so call it while the handler runs. */
+    public function group(): ?string
+    {
+        $fields = $this->client?->show($this->id)
+            ?? throw new Unreachable("no node shows job $this->id: it has ended, or the user lacks +show");
+        return $fields['group'] ?? null;
     }
 
     /** Returns how commands name this delivery of the job. */

@@ -139,7 +139,7 @@ final class Worker
         match (true) {
             $error === null => $this->consumer->complete($job),
             $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
-            $error instanceof Postpone => $this->postpone($job, $error->seconds),
+            $error instanceof Postpone => $this->postpone($job, $error->seconds, $error->group),
             default => $this->fail($job, $error),
         };
         if ($this->done !== null) {
@@ -160,10 +160,13 @@ final class Worker
         }
     }
 
-    /** No command extends a TTL, so a job that would expire meanwhile is replaced, unless its TTL is a deadline. */
-    private function postpone(Job $job, int $seconds): void
+    /**
+     * No command extends a TTL, so a job that would expire meanwhile is replaced, unless its TTL is a deadline. With
+     * $group, the whole group waits, unless the job is replaced.
+     */
+    private function postpone(Job $job, int $seconds, bool $group): void
     {
-        $seconds = max(0, min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL));
+        $seconds = max($group ? 1 : 0, min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL));
         $shown = $seconds === 0 ? null : $this->client->show($job->id);
         $expires = $shown !== null && $shown['ttl'] <= $seconds + $shown['retry'];
         $hasDeadline = hexdec(substr($job->id, -4)) * 60 < Client::USUAL_TTL; // the id ends with the TTL in minutes
@@ -172,7 +175,7 @@ final class Worker
         } elseif ($expires && $shown['ttl'] <= $seconds) {
             $this->fail($job, new Bury('postponed beyond its TTL'));
         } else {
-            $this->consumer->finish($job, 'NACK', 'DELAY', $seconds, 'FREE');
+            $this->consumer->finish($job, 'NACK', ...($group ? ['GROUP'] : []), ...['DELAY', $seconds, 'FREE']);
         }
     }
 
@@ -189,6 +192,7 @@ final class Worker
                 'maxTries' => $shown['max-tries'] > 0 ? max(1, $shown['max-tries'] - $job->tries) : null,
                 'backoff' => $shown['backoff-base'] > 0 ? [$shown['backoff-base'], $shown['backoff-max']] : null,
                 'keep' => ($shown['keep'] ?? 0) ?: null,
+                'group' => $shown['group'] ?? null,
             ]);
         } catch (DisqoException $e) {
             $this->fail($job, $e);

@@ -6,6 +6,7 @@ namespace Disqo\Laravel;
 
 use DateInterval;
 use DateTimeInterface;
+use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\Job as Delivery;
 use Illuminate\Container\Container;
@@ -80,6 +81,29 @@ final class DisqoJob extends Job implements JobContract
         } else {
             $this->consumer->finish($this->delivery, 'ACKJOB');
         }
+    }
+
+    /** Returns the key of the job's group, or null. */
+    public function messageGroup(): ?string
+    {
+        return Groups::ofPayload($this->delivery->body);
+    }
+
+    /**
+     * Releases the job, and lets its whole group wait with it, as after HTTP 429. That uses up no attempt. The queue
+     * must have FAIR, ORDERED or a limit for groups; otherwise only the job waits, and an error is logged.
+     *
+     * @param DateTimeInterface|DateInterval|int $delay
+     */
+    public function releaseGroup($delay): void
+    {
+        if ($this->isDeletedOrReleased()) {
+            $this->release($delay);
+            return;
+        }
+        parent::release($delay);
+        $seconds = max(1, min((int) $this->secondsUntil($delay), Client::LONGEST_TTL));
+        $this->consumer->finish($this->delivery, 'NACK', 'GROUP', 'DELAY', $seconds, 'FREE');
     }
 
     /** @param DateTimeInterface|DateInterval|int $delay */

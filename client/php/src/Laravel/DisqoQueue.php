@@ -26,26 +26,29 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     private readonly Releaser $releaser;
     private readonly Inspector $inspector;
 
+    /** The group of the job that runs. Jobs that it dispatches get it, so that a chain stays in its group. */
+    private ?string $runningGroup = null;
+
     /**
-     * @param int $retryAfter seconds until another worker gets a job if its worker was lost
+     * @param ?int $retryAfter seconds until another worker gets a job if its worker was lost; null: see Terms
      * @param float $blockFor seconds that pop() waits for a job of the first queue; 0: not at all
-     * @param int $ttl seconds that a job is kept after it was due
+     * @param ?int $ttl seconds that a job is kept after it was due; null: see Terms
      * @param string $prefix comes before the name of each queue in the broker
-     * @param int $keep seconds that the broker keeps a job after its end; 0: not at all
+     * @param int $keep seconds that the broker keeps a job after its end; 0: as the queue says
      */
     public function __construct(
         private readonly Client $client,
         Log $log,
         private readonly string $default,
-        int $retryAfter,
+        ?int $retryAfter,
         float $blockFor,
-        int $ttl,
+        ?int $ttl,
         bool $afterCommit,
         private readonly string $prefix = '',
         int $keep = 0,
     ) {
         $this->dispatchAfterCommit = $afterCommit;
-        $this->terms = new Terms($retryAfter, $ttl, $keep);
+        $this->terms = new Terms($client, $retryAfter, $ttl, $keep);
         $this->consumer = new Consumer($client, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor);
         $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log);
@@ -78,7 +81,8 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     public function pushRaw($payload, $queue = null, array $options = []): string
     {
         $delay = (int) $this->secondsUntil($options['delay'] ?? 0);
-        return $this->client->add($this->getQueue($queue), $payload, ...$this->terms->of($payload, $delay));
+        $name = $this->getQueue($queue);
+        return $this->client->add($name, $payload, ...$this->terms->of($name, $payload, $delay));
     }
 
     /**
@@ -89,6 +93,7 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     public function pop($queue = null, $index = null): ?DisqoJob
     {
         $job = $this->poller->next($this->getQueue($queue), $index);
+        $this->runningGroup = Groups::ofPayload($job->body ?? '');
         if ($job === null) {
             return null;
         }
@@ -175,6 +180,13 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
             $name = $routes->forwardedQueue($name, $this->connectionName);
         }
         return $this->prefix . $name;
+    }
+
+    /** @return array<string, mixed> */
+    protected function createPayloadArray($job, $queue, $data = ''): array
+    {
+        $group = Groups::ofJob($job) ?? $this->runningGroup ?? '';
+        return parent::createPayloadArray($job, $queue, $data) + ($group === '' ? [] : [Groups::FIELD => $group]);
     }
 
     /** Returns the name of a queue in the application. */

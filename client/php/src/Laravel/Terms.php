@@ -6,41 +6,61 @@ namespace Disqo\Laravel;
 
 use Disqo\Client;
 
-/** The delay, lease, TTL and KEEP with which a connection adds jobs. */
+/** The options with which a connection adds jobs. Its own settings come first, then those of the queue (QSET). */
 final class Terms
 {
+    /** Seconds, if neither the connection nor the queue has a value. */
+    private const RETRY = 60;
+
     /**
-     * @param int $retryAfter seconds until another worker gets a job if its worker was lost
-     * @param int $ttl seconds that a job is kept after it was due, or after its retryUntil
-     * @param int $keep seconds that the broker keeps a job after its end; 0: not at all
+     * @param ?int $retryAfter seconds until another worker gets a job if its worker was lost
+     * @param ?int $ttl seconds that a job is kept after it was due, or after its retryUntil
+     * @param int $keep seconds that the broker keeps a job after its end; 0: as the queue says
      */
     public function __construct(
-        private readonly int $retryAfter,
-        private readonly int $ttl,
+        private readonly Client $client,
+        private readonly ?int $retryAfter,
+        private readonly ?int $ttl,
         private readonly int $keep = 0,
     ) {
     }
 
-    /** @return array{delay: int, retry: int, ttl: int, keep: ?int} options of Client::add() */
-    public function of(string $payload, int $delay): array
+    /** @return array<string, int|string|null> options of Client::add() */
+    public function of(string $queue, string $payload, int $delay): array
     {
         $delay = max(0, min($delay, Client::LONGEST_TTL - Client::USUAL_TTL));
-        $ttl = $this->ttl;
+        $ttl = $this->ttl($queue);
         if ($ttl < Client::LONGEST_TTL) {
             $retryUntil = (int) (json_decode($payload, true)['retryUntil'] ?? 0);
             $ttl += max($delay, $retryUntil - time());
         }
+        $settings = $this->client->queueSettings($queue);
+        $retry = $this->retryAfter ?? (($settings['retry'] ?? 0) ?: self::RETRY);
         return [
             'delay' => $delay,
-            'retry' => max(1, $this->retryAfter), // 0 would mean at most once, which loses a dying worker's job
+            'retry' => max(1, $retry), // 0 would mean at most once, which loses a released job
             'ttl' => (int) min($ttl, Client::LONGEST_TTL),
             'keep' => $this->keep ?: null,
+            'maxTries' => isset($settings['maxtries']) && self::limitsItsTries($payload) ? 0 : null,
+            'group' => Groups::ofPayload($payload),
         ];
     }
 
     /** Whether a job whose TTL has $left seconds would leave a worker too little time after a delay. */
-    public function expiresEarly(int $left, int $delay): bool
+    public function expiresEarly(string $queue, int $left, int $delay): bool
     {
-        return $left - $delay < min($this->ttl, Client::USUAL_TTL);
+        return $left - $delay < min($this->ttl($queue), Client::USUAL_TTL);
+    }
+
+    /** Whether a job has $tries or retryUntil(), which the MAXTRIES of its queue must not cut short. */
+    private static function limitsItsTries(string $payload): bool
+    {
+        $fields = json_decode($payload, true);
+        return isset($fields['maxTries']) || isset($fields['retryUntil']);
+    }
+
+    private function ttl(string $queue): int
+    {
+        return $this->ttl ?? $this->client->queueSettings($queue)['ttl'] ?? Client::LONGEST_TTL;
     }
 }

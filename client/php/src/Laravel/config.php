@@ -13,9 +13,9 @@ return [
     'queue' => env('DISQO_QUEUE', 'default'),
     'prefix' => env('DISQO_PREFIX'), // put before the name of each queue, for applications that share a broker
     'database' => env('DISQO_DB'), // the same with a number: the queue mail of database 3 is db3:mail
-    'retry_after' => 60, // seconds until another worker gets a job if its worker was lost; long jobs do not need more
+    'retry_after' => null, // seconds until another worker gets the job of a lost one; null: the queue's RETRY, or 60
     'block_for' => null, // seconds that a worker waits for a job of its first queue, before it looks at the others
-    'ttl' => null, // seconds that a job is kept after it was due, or after its retryUntil; null: no limit
-    'keep' => env('DISQO_KEEP'), // seconds that the broker keeps a job after its end, as history; null: not at all
+    'ttl' => null, // seconds that a job is kept after it was due or its retryUntil; null: the queue's TTL, or no limit
+    'keep' => env('DISQO_KEEP'), // seconds that the broker keeps a finished job, as history; null: the queue's KEEP
     'after_commit' => false,
 ];

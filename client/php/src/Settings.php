@@ -1,0 +1,63 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo;
+
+/** Caches what QSET has set for queues. */
+final class Settings
+{
+    /** Seconds for which a reply is used, and for which QGET is not repeated after a refusal. */
+    private const FRESH = 5.0;
+    private const REFUSED = 60.0;
+
+    /** So many queues are remembered. */
+    private const QUEUES_MAX = 1000;
+
+    /** @var array<string, array{float, array<string, mixed>}> by queue: until when they are used, and its settings */
+    private array $known = [];
+
+    private bool $warned = false;
+
+    public function __construct(private readonly Log $log)
+    {
+    }
+
+    /**
+     * If QGET fails, the settings are the last known ones, or none: a job must not be refused because the user lacks
+     * +qget, or the broker is older.
+     *
+     * @return array<string, mixed>
+     */
+    public function of(Client $client, string $queue): array
+    {
+        [$until, $settings] = $this->known[$queue] ?? [-INF, []];
+        if (Clock::now() < $until) {
+            return $settings;
+        }
+        try {
+            $settings = Client::fields($client->call(['QGET', $queue]));
+            $seconds = self::FRESH;
+        } catch (Refused $e) {
+            $seconds = $e->isTransient() ? self::FRESH : self::REFUSED;
+            $this->warnOnce($e);
+        } catch (Unanswered | Unreachable) { // the client has logged it
+            $seconds = self::FRESH;
+        }
+        if (count($this->known) >= self::QUEUES_MAX) {
+            $this->known = [];
+        }
+        $this->known[$queue] = [Clock::now() + $seconds, $settings];
+        return $settings;
+    }
+
+    /** Web requests do not warn: each has its own client. */
+    private function warnOnce(Refused $e): void
+    {
+        if ($e->class() === 'NOPERM' && !$this->warned && PHP_SAPI === 'cli') {
+            $this->warned = true;
+            $text = 'the user needs +qget; without it, this client overrides the defaults of queues';
+            $this->log->warning($text, ['error' => $e->getMessage()]);
+        }
+    }
+}

@@ -1,0 +1,121 @@
+<?php
+
+declare(strict_types=1);
+
+use Disqo\Client;
+use Disqo\Job;
+use Disqo\Laravel\DisqoQueue;
+use Disqo\Postpone;
+use Disqo\Refused;
+use Disqo\Tests\Broker;
+use Disqo\Tests\Check;
+use Disqo\Tests\Process;
+use Disqo\Tests\Record;
+use Disqo\Tests\Step;
+use Disqo\Worker;
+use Psr\Log\NullLogger;
+
+$app = require __DIR__ . '/laravel.php';
+$connect = fn (Broker $broker, array $more = []): DisqoQueue =>
+    $app(['nodes' => $broker->address] + $more)->make('queue')->connection();
+$start = fn (Broker $broker): Process =>
+    Process::php('laravel-worker.php', "$broker->folder/workers", "{\"nodes\": \"$broker->address\"}", 'default');
+$with = function (string|int ...$settings): Broker {
+    [$broker] = Broker::cluster(1);
+    $broker->do('QSET', 'default', ...$settings);
+    return $broker;
+};
+$doOne = function (Client $client, string $queue, Closure $handle): void {
+    $stop = function () use (&$worker): void {
+        $worker->stop();
+    };
+    $worker = new Worker($client, [$queue], $handle, log: new NullLogger(), done: $stop);
+    $worker->run();
+};
+$steps = fn (Record $record, string $group): string =>
+    implode(' ', preg_filter("/^$group /", '', $record->lines()));
+
+return [
+    'groups and quotas' => function () use ($with, $doOne): void {
+        $broker = $with('MAXJOBS', 3, 'TTL', 600);
+        $client = new Client([$broker->address]);
+        $client->addMany('default', ['1', '2'], group: 'ann');
+        Check::same(true, abs($broker->show($client->add('default', '3', delay: 3600), 'ttl') - 4200) < 60);
+        Check::same('MAXLEN', Check::throws(Refused::class, fn () => $client->add('default', '4'))->class());
+        $doOne($client, 'default', function (Job $job) use (&$group): void {
+            $group = $job->group();
+        });
+        Check::same('ann', $group);
+    },
+
+    'a group rests, or else the job' => function () use ($with, $doOne): void {
+        $broker = $with('FAIR');
+        $client = new Client([$broker->address]);
+        foreach (['default' => ['bob'], 'plain' => ['ann', 'bob']] as $queue => $others) {
+            foreach (['ann', 'ann', 'bob'] as $group) {
+                $ids[$queue][] = $client->add($queue, $group, group: $group);
+            }
+            $doOne($client, $queue, fn () => throw new Postpone(60, group: true));
+            Check::same($others, array_column($broker->do('GETJOB', 'NOHANG', 'COUNT', 9, 'FROM', $queue), 2));
+            Check::same(1, $broker->show($ids[$queue][0], 'backing-off'));
+        }
+    },
+
+    'a successor keeps the group' => function () use ($with, $doOne): void {
+        $broker = $with('FAIR');
+        $client = new Client([$broker->address]);
+        $first = $client->add('default', 'x', group: 'ann');
+        $doOne($client, 'default', fn () => throw new Postpone(2 * Client::USUAL_TTL));
+        [$successor] = $broker->do('JSCAN', 0, 'BUSYLOOP', 'STATE', 'active')[1];
+        Check::same([false, 'ann'], [$successor === $first, $broker->show($successor, 'group')]);
+    },
+
+    'Laravel sets the group' => function () use ($with, $connect): void {
+        $broker = $with('ORDERED');
+        [$queue, $step] = [$connect($broker), fn (?string $account): Step => new Step('', 'a', account: $account)];
+        Check::same('ann', $broker->show($queue->push($step('ann')), 'group'));
+        Check::same('7', $broker->show($queue->push($step('ann')->onGroup(7)), 'group'));
+        Check::same(null, $broker->show($queue->push($step(null)), 'group'));
+        Check::throws(InvalidArgumentException::class, fn () => $queue->push($step(null)->onGroup([])));
+        Check::throws(Refused::class, fn () => $queue->later(60, $step('ann')));
+    },
+
+    'Laravel keeps the group in releases, chains and queue:retry' => function () use ($with, $connect): void {
+        $broker = $with('FAIR');
+        $queue = $connect($broker);
+        $queue->push(new Step('', 'a', account: 'ann'));
+        $queue->pop()->release(0);
+        $job = $queue->pop();
+        Check::same('ann', $broker->show($queue->push(new Step('', 'next')), 'group'));
+        Check::same('ann', $broker->show($connect($broker)->pushRaw($job->getRawBody()), 'group'));
+        $job->releaseGroup(60);
+        Check::same(null, $queue->pop());
+        Check::same(null, $broker->show($queue->push(new Step('', 'other')), 'group'));
+    },
+
+    'Laravel follows the defaults of the queue' => function () use ($with, $connect): void {
+        $broker = $with('TTL', 600, 'RETRY', 7, 'MAXTRIES', 2, 'BACKOFF', 30, 60);
+        $queue = $connect($broker);
+        $id = $queue->push('a');
+        Check::same([7, 2], [$broker->show($id, 'retry'), $broker->show($id, 'max-tries')]);
+        Check::same(true, $broker->show($id, 'ttl') <= 600);
+        $queue->pop()->release(0);
+        Check::same(1, $broker->show($id, 'backing-off'));
+        $id = $connect($broker, ['retry_after' => 20])->push(new Step('', 'with tries'));
+        Check::same([20, 0], [$broker->show($id, 'retry'), $broker->show($id, 'max-tries')]);
+    },
+
+    'Laravel keeps the order through failures' => function () use ($connect, $start, $steps): void {
+        $nodes = Broker::cluster(3);
+        $nodes[0]->do('QSET', 'default', 'ORDERED');
+        [$queue, $record, $workers] = [$connect($nodes[0]), new Record(), array_map($start, $nodes)];
+        foreach (['a' => 0, 'b' => 2, 'c' => 9, 'd' => 0] as $name => $failures) {
+            $queue->push(new Step($record->file, $name, $failures, 'ann'));
+            $queue->push(new Step($record->file, $name, $failures, 'bob'));
+        }
+        foreach (['ann', 'bob'] as $group) {
+            Check::until('the last job has run', fn (): bool => $record->has("$group d1"), 30);
+            Check::same('a1 b1 b2 b3 c1 c2 c3 d1', $steps($record, $group));
+        }
+    },
+];
