@@ -1,0 +1,60 @@
+package clustered
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A job with UNIQUE waits for the other nodes. Later jobs of the same pipeline do not overtake it.
+func TestLimitsOrderInAPipeline(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	s.leader()
+	requireReplies(t, s.c[0], "OK", "QSET q ORDERED")
+	for node, c := range s.c {
+		var commands []string
+		for i := range 20 {
+			options := []string{"", fmt.Sprint("UNIQUE ", node, "/", i), "REPLICATE 1", "ASYNC"}[i%4]
+			commands = append(commands, fmt.Sprint("ADDJOB q ", i, " 0 GROUP g ", options))
+		}
+		do(t, c, commands...)
+		for i := range commands {
+			j := getOne(t, c, "q")
+			require.Equal(t, strconv.Itoa(i), j.body)
+			requireReplies(t, c, "1", "ACKJOB "+j.id)
+		}
+	}
+}
+
+// The next leader knows the leases, and the groups that rest.
+func TestLimitsOutlastAKilledLeader(t *testing.T) {
+	t.Parallel()
+	list := startProcesses(t, 3)
+	s := dialAll(t, list)
+	requireReplies(t, s.c[0], "OK", "QSET q ORDERED")
+	ids := map[string]string{}
+	for _, body := range []string{"a1", "b1", "a2", "b2"} {
+		ids[body] = s.c[1].Job("q", body, "GROUP", body[:1])
+	}
+	require.ElementsMatch(t, []string{"a1", "b1"}, []string{getOne(t, s.c[1], "q").body, getOne(t, s.c[1], "q").body})
+	requireReplies(t, s.c[1], "1", "NACK "+ids["b1"]+" FREE DELAY 3600 GROUP")
+	var leader int
+	s.eventually("a node leads", func() bool {
+		leader = slices.Index(s.ids, s.c[1].Info("cluster", "cluster_leader"))
+		return leader >= 0
+	})
+	others := slices.Delete(slices.Clone(s.c), leader, leader+1)
+	// Holders hear of a delivery within 150 ms. The leader's timers and a round through its links take longer.
+	s.c[leader].Job("timer", "", "DELAY", "1", "REPLICATE", "1")
+	getOne(t, s.c[leader], "timer")
+	s.c[leader].Job("round", "", "REPLICATE", "3")
+	list[leader].Kill(t)
+	awaitReplies(t, others[0], "[[group a len 1 active 1 jobs 2 waits-for order] [group b len 1 active 0 jobs 2 waits-for rest]]", "QGROUPS q")
+	getNone(t, others[1], "q")
+	requireReplies(t, others[0], "1", "ACKJOB "+ids["a1"])
+	require.Equal(t, "a2", getOne(t, others[1], "q").body)
+}
