@@ -52,6 +52,25 @@ func TestQueuesOfTheCluster(t *testing.T) {
 	require.Contains(t, shown(sampleOf(t, nodes[0].Addr)), "incomplete: no answer from "+silent[:8]+"\n")
 }
 
+func TestWhyAQueueWaits(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2)
+	c := nodes[0].Dial(t)
+	c.Job("plain", "x")
+	require.NotContains(t, shown(sampleOf(t, nodes[0].Addr)), "WAITS")
+	require.Equal(t, "+OK\r\n", c.Do("QSET", "limited", "ACTIVE", "1"))
+	c.Job("limited", "x")
+	c.Job("limited", "x")
+	c.Do("GETJOB", "FROM", "limited")
+	for _, n := range nodes {
+		servertest.Until(t, "the reason is shown", 30*time.Second, func() bool { return strings.Contains(shown(sampleOf(t, n.Addr)), " - active\nplain ") })
+	}
+	var p display
+	p.setSample(sampleOf(t, nodes[0].Addr))
+	require.Len(t, p.columnsFor(80), len(columns)+1)
+	require.Len(t, p.columnsFor(70), len(columns))
+}
+
 // A broker of version 0.2 refuses QSCAN ... CLUSTER.
 func TestClusterOfAnOlderVersion(t *testing.T) {
 	t.Parallel()

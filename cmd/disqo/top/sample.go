@@ -38,7 +38,9 @@ type queue struct {
 	length, in, out            int64
 	active, delayed, dead, age int64 // age is that of the oldest queued job, in seconds
 	pause                      string
-	inPerSec, outPerSec        int64 // only of QSTAT CLUSTER
+	hasSettings                bool
+	waitsFor                   string // the limit that holds the queued jobs back; "": none
+	inPerSec, outPerSec        int64  // only of QSTAT CLUSTER
 }
 
 var errShape = errors.New("a reply has not the form that was expected: is it a disqo?")
@@ -153,8 +155,12 @@ func parseQueue(name string, list []any) queue {
 	}
 	number := func(key string) int64 { n, _ := m[key].(int64); return n }
 	pause, _ := m["pause"].(string)
+	waitsFor, hasSettings := m["waits-for"].(string)
+	if waitsFor == "none" || waitsFor == "pause" { // a pause has its own column
+		waitsFor = ""
+	}
 	return queue{
-		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), pause: pause,
+		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), pause: pause, hasSettings: hasSettings, waitsFor: waitsFor,
 		active: number("active"), delayed: number("delayed"), dead: number("dead"), age: number("oldest-age"),
 		inPerSec: number("in-rate"), outPerSec: number("out-rate"),
 	}

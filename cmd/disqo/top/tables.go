@@ -1,6 +1,7 @@
 package top
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -32,13 +33,16 @@ func (p *display) nodes(most int) []line {
 	return list
 }
 
-// columns are the columns of the table of queues, except the name.
-var columns = []struct {
+// column is a column of the table of queues.
+type column struct {
 	title string
 	width int
 	by    order // the order that sorts by this column; 0 if none
 	text  func(r *row) string
-}{
+}
+
+// columns are those that the table always has, except the name.
+var columns = []column{
 	{"LENGTH", 8, byLength, func(r *row) string { return formatCount(r.length) }},
 	{"IN/S", 7, byIn, func(r *row) string { return formatRate(r.inRate) }},
 	{"OUT/S", 7, byOut, func(r *row) string { return formatRate(r.outRate) }},
@@ -59,14 +63,29 @@ var columns = []struct {
 	}},
 }
 
+// waitsColumn says which limit holds the jobs of a queue back.
+var waitsColumn = column{"WAITS", 8, 0, func(r *row) string { return cmp.Or(printable(r.waitsFor), "-") }}
+
+// columnsFor returns the columns for a width. waitsColumn is among them if it fits, and if some queue has settings.
+func (p *display) columnsFor(width int) []column {
+	all := append(slices.Clone(columns), waitsColumn)
+	for _, c := range all {
+		width -= c.width
+	}
+	if width < nameMin || !slices.ContainsFunc(p.rows, func(r row) bool { return r.hasSettings }) {
+		return columns
+	}
+	return all
+}
+
 // nameMin is the least width of the column for the name, in characters.
 const nameMin = 12
 
 // queues draws a blank line, a header and at most `most` queues.
 func (p *display) queues(width, most int) []line {
-	space := width
+	space, shown := width, p.columnsFor(width)
 	title := line{}
-	for _, c := range columns {
+	for _, c := range shown {
 		space -= c.width
 		style := header
 		if c.by == p.by {
@@ -83,7 +102,7 @@ func (p *display) queues(width, most int) []line {
 	p.by.sort(sorted)
 	for _, r := range sorted[:min(most, len(sorted))] {
 		l := line{{plain, alignLeft(name(r.name), space)}}
-		for _, c := range columns {
+		for _, c := range shown {
 			l = append(l, span{p.styleOf(c.by, &r), alignRight(c.text(&r), c.width)})
 		}
 		list = append(list, l)
