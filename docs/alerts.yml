@@ -42,7 +42,7 @@ groups:
           description: "If it does not come back, the others replace its copies. Then CLUSTER FORGET it."
       # Consumers may be connected to any node, so deliveries of all nodes count. One that was
       # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
-      # The bindings of Celery are jobs that stay queued.
+      # The bindings of Celery are jobs that stay queued, and a slow RATE is no fault.
       - alert: DisqoBacklogWithoutConsumers
         expr: |
           disqo_queue_oldest_job_age_seconds{queue!~".*_kombu[.]binding[.].*"} > 600
@@ -52,6 +52,7 @@ groups:
             or
             -1.25 * increase(disqo_queue_job_events_total{event="returned"}[10m])
           ) > 0
+          unless on (job, queue) disqo_queue_waits_for{reason="rate"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -63,3 +64,40 @@ groups:
         annotations:
           summary: "Jobs used up their MAXTRIES, or were buried, at {{ $labels.instance }}"
           description: "JSCAN STATE dead lists them, SHOW id FULL has the reason; KICK puts them back."
+      # The counter of the node decides, because it is always there. Those of the queues only
+      # supply the name: one may be new, and so have no increase, or it may be gone again.
+      - alert: DisqoJobsExpire
+        expr: |
+          sum by (job, queue) (
+            (
+              increase(disqo_queue_job_events_total{event="expired"}[15m]) > 0
+              or
+              max_over_time(disqo_queue_job_events_total{event="expired"}[15m]) > 0
+              unless disqo_queue_job_events_total{event="expired"} offset 15m
+            )
+            and on (job, instance) increase(disqo_job_events_total{event="expired"}[15m]) > 0
+          )
+          or on (job)
+          sum by (job) (increase(disqo_job_events_total{event="expired"}[15m]) > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: 'Jobs of {{ or $labels.queue "a queue that the log names" }} expired before they were done'
+          description: "They are lost, unless the queue has ONEXPIRE dead. Add consumers, or raise the TTL with QSET."
+      # A breaker does not show while all jobs back off, so one sample in five minutes is enough.
+      - alert: DisqoBreakerOpen
+        expr: max by (job, queue) (max_over_time(disqo_queue_waits_for{reason="breaker"}[5m])) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The breaker of queue {{ $labels.queue }} keeps stopping its deliveries"
+          description: "Its jobs fail one after another. Repair what its consumers depend on; one success ends the rest."
+      - alert: DisqoQuotaNearlyUsed
+        expr: |
+          max by (job, queue) (disqo_queue_quota_used_jobs / disqo_queue_quota_jobs) >= 0.9
+          or
+          max by (job, queue) (disqo_queue_quota_used_bytes / disqo_queue_quota_bytes) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "At 100 %, new jobs are refused. Add consumers, remove dead jobs, or raise MAXJOBS or MAXBYTES with QSET."

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -95,6 +96,14 @@ func (p *prometheus) pass(span time.Duration) {
 	p.passed += intervals
 }
 
+// await waits until some broker has a sample.
+func (p *prometheus) await(line string) {
+	p.t.Helper()
+	servertest.Until(p.t, line, patience, func() bool {
+		return slices.ContainsFunc(p.nodes, func(n target) bool { return strings.Contains(n.scrape(p.t), line+"\n") })
+	})
+}
+
 func number(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
 
 // add adds samples to a series, which may have been away.
@@ -116,6 +125,12 @@ func (p *prometheus) fires(alerts ...string) {
 		samples[i] = object{"labels": fmt.Sprintf("{alertname=%q}", name), "value": 1}
 	}
 	p.value(`group by (alertname) (ALERTS{alertstate="firing"})`, samples...)
+}
+
+// firesFor says that there is one alert now, and about which queue; "" is none.
+func (p *prometheus) firesFor(alert, queue string) {
+	labels := strings.Replace(fmt.Sprintf("{alertname=%q,queue=%q}", alert, queue), `,queue=""`, "", 1)
+	p.value(`group by (alertname, queue) (ALERTS{alertstate="firing"})`, object{"labels": labels, "value": 1})
 }
 
 // value says what an expression is now.
@@ -221,6 +236,15 @@ func TestBacklogAlert(t *testing.T) {
 		p.fires(backlog)
 		p.check()
 	})
+	t.Run("the rate is slow", func(t *testing.T) {
+		t.Parallel()
+		_, c, p := start(t, 2, "x")
+		require.Equal(t, "+OK\r\n", c.Do("QSET", "mail", "RATE", "1", "3600"))
+		take(t, c, "mail")
+		p.pass(30 * time.Minute)
+		p.fires()
+		p.check()
+	})
 	t.Run("consumers are at another node", func(t *testing.T) {
 		t.Parallel()
 		nodes := servertest.Cluster(t, 2, "--http-port", "0")
@@ -264,6 +288,85 @@ func TestAlerts(t *testing.T) {
 	p.check()
 }
 
+// The alert about expired jobs fires also if their queue is new, gone, or was never scraped.
+func TestExpiryAlert(t *testing.T) {
+	t.Parallel()
+	const alert = "DisqoJobsExpire"
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	p, expired := watch(t, c), 0
+	expire := func(queue string) {
+		c.Job(queue, "x", "TTL", "1", "REPLICATE", "1")
+		expired++
+		p.await(`disqo_job_events_total{event="expired"} ` + strconv.Itoa(expired))
+	}
+	ends := func() {
+		p.pass(16 * time.Minute)
+		p.fires()
+	}
+	ends()
+	for range 2 { // first the queue is new, then it is not
+		expire("mail")
+		p.pass(time.Minute)
+		p.firesFor(alert, "mail")
+		ends()
+	}
+	expire("brief")
+	p.pass(scrapeEvery)
+	require.Equal(t, "+OK\r\n", c.Do("DEBUG", "FLUSHALL"))
+	p.pass(10 * time.Minute)
+	p.firesFor(alert, "brief")
+	ends()
+	expire("unseen")
+	require.Equal(t, "+OK\r\n", c.Do("DEBUG", "FLUSHALL"))
+	p.pass(time.Minute)
+	p.firesFor(alert, "")
+	ends()
+	p.check()
+}
+
+func TestAlertsOfSettings(t *testing.T) {
+	t.Parallel()
+	start := func(t *testing.T, settings ...string) (*servertest.Client, *prometheus) {
+		c := servertest.Start(t, "--http-port", "0").Dial(t)
+		require.Equal(t, "+OK\r\n", c.Do(append([]string{"QSET", "mail"}, settings...)...))
+		return c, watch(t, c)
+	}
+	for _, quota := range []string{"MAXJOBS", "MAXBYTES"} {
+		t.Run(quota, func(t *testing.T) {
+			t.Parallel()
+			c, p := start(t, quota, "10")
+			for range 8 {
+				c.Job("mail", "x", "DELAY", "10000")
+			}
+			p.pass(10 * time.Minute)
+			p.fires()
+			id := c.Job("mail", "x", "DELAY", "10000")
+			p.pass(6 * time.Minute)
+			p.firesFor("DisqoQuotaNearlyUsed", "mail")
+			require.Equal(t, ":1\r\n", c.Do("DELJOB", id))
+			p.pass(time.Minute)
+			p.fires()
+			p.check()
+		})
+	}
+	t.Run("BREAKER", func(t *testing.T) {
+		t.Parallel()
+		c, p := start(t, "BREAKER", "1", "3600")
+		id := c.Job("mail", "x")
+		require.Contains(t, c.Do("GETJOB", "FROM", "mail"), id)
+		require.Equal(t, ":1\r\n", c.Do("NACK", id))
+		p.pass(9 * time.Minute)
+		p.fires()
+		p.pass(2 * time.Minute)
+		p.firesFor("DisqoBreakerOpen", "mail")
+		require.Equal(t, ":1\r\n", c.Do("QUNSET", "mail"))
+		take(t, c, "mail")
+		p.pass(6 * time.Minute)
+		p.fires()
+		p.check()
+	})
+}
+
 // Each expression of the Grafana dashboard finds something, when there is something.
 func TestPanels(t *testing.T) {
 	t.Parallel()
@@ -276,6 +379,12 @@ func TestPanels(t *testing.T) {
 		take(t, c, "mail")
 	}
 	p := watch(t, c, nodes[1].Dial(t))
+	require.Equal(t, "+OK\r\n", c.Do("QSET", "limited", "ACTIVE", "1", "MAXJOBS", "10", "MAXBYTES", "1kb"))
+	c.Job("limited", "x")
+	c.Job("limited", "x")
+	c.Do("GETJOB", "FROM", "limited")
+	p.await(`disqo_queue_waits_for{queue="limited",reason="active"} 1`)
+	p.await(`disqo_queue_quota_used_bytes{queue="limited"} 2`)
 	work() // a command has series from its first call on
 	p.pass(10 * time.Minute)
 	work()
@@ -292,7 +401,7 @@ func TestPanels(t *testing.T) {
 		}
 	}
 	require.NoError(t, json.Unmarshal(text, &dashboard))
-	require.Len(t, dashboard.Panels, 10)
+	require.Len(t, dashboard.Panels, 12)
 	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", (4 * scrapeEvery).String())
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
