@@ -1,13 +1,16 @@
 // This file has the form for new jobs, and the fields for the options of ADDJOB, which schedules have too.
 
 import { act } from './api.js'
-import { h } from './dom.js'
+import { attr, h } from './dom.js'
 
 // The options that have a field, by the names of their query parameters: [label, placeholder].
 export const jobOptions = {
   priority: ['Priority', '1024'], delay: ['Delay, s', '0'], retry: ['Retry, s', '300'], ttl: ['TTL, s', '86400'], maxtries: ['Tries', 'no limit'],
-  backoff: ['Back-off, s', 'such as 1,3600'], keep: ['Keep, s', 'not kept'], unique: ['Unique key', 'none'],
+  backoff: ['Back-off, s', 'such as 1,3600'], keep: ['Keep, s', 'not kept'], unique: ['Unique key', 'none'], group: ['Group', 'none'],
 }
+
+// typedIn returns the text in the field of an option. Spaces count only around keys.
+export const typedIn = (field) => (['unique', 'group'].includes(field.name) ? field.value : field.value.trim())
 
 // labelled returns a control with its label.
 export const labelled = (label, control) => h('p', null, h('label', { for: control.id }, label), control)
@@ -27,7 +30,7 @@ export function addForm(k, done) {
 
   async function submit(e) {
     e.preventDefault()
-    const query = new URLSearchParams(Object.keys(jobOptions).map((name) => [name, form.elements[name].value.trim()]).filter(([, value]) => value !== ''))
+    const query = new URLSearchParams(Object.keys(jobOptions).map((name) => [name, typedIn(form.elements[name])]).filter(([, value]) => value !== ''))
     if (!await act('POST', `/v1/queues/${k}/jobs?${query}`, (a) => `Added ${a.id}.`, new Blob([body.value]))) return
     body.value = ''
     drafts.delete(k)
@@ -37,5 +40,13 @@ export function addForm(k, done) {
 
   const draft = drafts.get(k)
   for (const [name, value] of draft ?? []) form.elements[name].value = value
-  return h('details', { open: draft !== undefined }, h('summary', null, 'Add a job'), form)
+  return {
+    el: h('details', { open: draft !== undefined }, h('summary', null, 'Add a job'), form),
+
+    // setDefaults shows the defaults among the settings of the queue in the empty fields.
+    setDefaults({ ttl, retry, maxTries, backoff, keep }) {
+      const defaults = { ttl, retry, keep, maxtries: maxTries || undefined, backoff: backoff && `${backoff.base},${backoff.max}` }
+      for (const [name, value] of Object.entries(defaults)) attr(form.elements[name], 'placeholder', value ?? jobOptions[name][1])
+    },
+  }
 }

@@ -34,6 +34,11 @@ export async function request(method, path, body, signal) {
 
 export const get = (path, signal) => request('GET', path, undefined, signal)
 
+// refuseExisting throws an error with a message if there is something at a path, which a PUT would replace.
+export async function refuseExisting(path, message) {
+  if (await get(path).then(() => true, (error) => (error.status === 404 ? false : Promise.reject(error)))) throw new Error(message)
+}
+
 export const jobPath = (id) => `/v1/jobs/${encodeURIComponent(id)}`
 
 // incomplete returns a warning that names the nodes that did not answer, or '' if there are none.

@@ -13,7 +13,7 @@ const seconds = (v) => `${count(v)} s`
 
 // The fields of SHOW, in the order in which they are shown: [label, format].
 const fields = {
-  queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], reason: ['Reason'], unique: ['Key'],
+  queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], reason: ['Reason'], unique: ['Key'], group: ['Group'],
   ctime: ['Added', (v) => time(v / 1e6)], diedAt: ['Died', time], endedAt: ['Ended', time], priority: ['Priority'], tries: ['Failed tries'],
   maxTries: ['Tries allowed', (v) => (v === 0 ? 'no limit' : count(v))], nacks: ['Nacks'], additionalDeliveries: ['Redeliveries'],
   retry: ['Retry', (v) => (v === 0 ? '0 s: at most once' : seconds(v))], ttl: ['TTL left', seconds], delay: ['Delay', seconds], keep: ['Keep', seconds],

@@ -7,12 +7,13 @@ import { job } from './job.js'
 import { aof, clients, config, slowlog } from './lists.js'
 import { schedules } from './schedules.js'
 import { search, searchLink } from './search.js'
+import { settings } from './settings.js'
 import { workers } from './workers.js'
 
 // A view is a function of the parts of its URL, and of a signal that aborts when the user leaves it. It returns
 // {el, title, update, focus, query}: update is called after each event, focus is the ID of the element that gets the
 // focus, and query is the text for the search box.
-const views = { '': overview, queue, job, search, workers, schedules, clients, slowlog, aof, config }
+const views = { '': overview, queue, job, search, workers, schedules, settings, clients, slowlog, aof, config }
 const main = document.getElementById('main')
 const nav = document.getElementById('nav')
 const status = document.getElementById('live')

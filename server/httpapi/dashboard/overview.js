@@ -1,7 +1,9 @@
 import { attr, badge, button, fill, h, keyed, row, say, table, text } from './dom.js'
 import { bytes, client, count, latency, rate, short, shortNode, span } from './format.js'
 import { backlog, flow, meter, queueTiles, spark, stateTiles, tiles } from './chart.js'
+import { expiryWarning } from './expired.js'
 import { OUT, live, now, series, totals } from './live.js'
+import { obstacleName } from './options.js'
 import { searchLink } from './search.js'
 
 const page = 100 // how many rows "Show more" adds
@@ -23,7 +25,9 @@ function hasNoConsumers(q) {
 // badgesOf returns the badges of a queue.
 function badgesOf(q) {
   const { refuses, holds } = pauses(q.pause)
-  return [holds && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), !holds && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')].filter(Boolean)
+  const limited = !holds && q.waitsFor && badge(obstacleName(q.waitsFor), q.waitsFor === 'breaker' ? 'bad' : 'busy')
+  const unserved = !holds && !limited && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')
+  return [holds && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
 }
 
 // updateBadges replaces the badges of a queue if they have changed.
@@ -135,6 +139,7 @@ export function overview() {
   const figures = tiles([...linkedStates(), ['in', 'In /s'], ['out', 'Out /s'],
     ['clients', 'Clients'], ['memory', 'Memory']])
   const partial = h('p', { class: 'problem warn', hidden: true })
+  const expired = expiryWarning()
   const clusterSection = h('section', { class: 'top-most' }, clusterTitle, clusterFigures.el)
   const here = h('p', { class: 'muted' })
   const memory = meter('memory used')
@@ -191,6 +196,7 @@ export function overview() {
     text(here, `${jobsHere(jobs)}; ${rate(node.in)} in /s, ${rate(node.out)} out /s; ${count(node.clients)} clients, ${count(node.blocked)} waiting.`)
     clusterFigures.update(all)
     say(partial, partialTotals())
+    expired.update()
     const [taking, known] = [node.cluster?.nodes ?? 1, node.peers.length + 1]
     text(clusterTitle, taking === known ? `All ${count(known)} nodes` : `${count(taking)} of ${count(known)} nodes`)
     charts[0].update(all.in, all.out)
@@ -214,7 +220,7 @@ export function overview() {
 
   const el = h('div', null,
     h('h1', { class: 'hidden' }, 'Overview'),
-    partial, clusterSection, figures.el, h('div', { class: 'charts' }, charts.map((c) => c.el)),
+    partial, expired.el, clusterSection, figures.el, h('div', { class: 'charts' }, charts.map((c) => c.el)),
     h('section', null,
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
       rest, h('div', { class: 'card' }, queues.el, empty), more),

@@ -2,16 +2,22 @@ import { addForm } from './addjob.js'
 import { get, mayAct, poll } from './api.js'
 import { backlog, flow, queueTiles } from './chart.js'
 import { h, say, text } from './dom.js'
+import { expiryWarning } from './expired.js'
 import { count, decoded, sameKey, short } from './format.js'
+import { groupList } from './groups.js'
 import { jobList } from './joblist.js'
 import { live, now, totals } from './live.js'
+import { hasGroups } from './options.js'
 import { jobsHere, partialTotals, updateBadges } from './overview.js'
 import { queueActions } from './queueactions.js'
+import { queueSettings } from './queuesettings.js'
 import { reasons } from './reasons.js'
 
-// Each tab lists the jobs in the state of its name. "next" has the queued jobs that are delivered first.
+// Each tab lists the jobs in the state of its name. "next" has the queued jobs that are delivered first. "groups" lists no jobs,
+// and is there only if the queue tells its groups apart.
 const tabs = [
   { name: 'next', label: 'Next', none: 'No job is queued.' },
+  { name: 'groups', label: 'Groups' },
   { name: 'queued', label: 'Queued', none: 'No job is queued.' },
   { name: 'active', label: 'Active', none: 'No job is active.' },
   { name: 'delayed', label: 'Delayed', none: 'No job is delayed.' },
@@ -36,12 +42,16 @@ function tabList(k, current) {
     const by = { ArrowRight: 1, ArrowLeft: -1 }[e.key]
     if (!by) return
     tabChosenByKey = true
-    location.hash = el.children[(tabs.indexOf(current) + by + tabs.length) % tabs.length].getAttribute('href')
+    const shown = [...el.children].filter((a) => !a.hidden)
+    location.hash = shown[(shown.indexOf(tabOf(current.name)) + by + shown.length) % shown.length].getAttribute('href')
   })
+  const tabOf = (name) => counts[name].parentNode
+  tabOf('groups').hidden = current.name !== 'groups'
   return {
     el,
-    update(all) {
-      for (const n of ['queued', 'active', 'delayed', 'dead']) text(counts[n], all[n] > 0 ? ` ${short(all[n])}` : '')
+    update(all, grouped) {
+      tabOf('groups').hidden = !grouped && current.name !== 'groups'
+      for (const n of ['groups', 'queued', 'active', 'delayed', 'dead']) text(counts[n], all[n] > 0 ? ` ${short(all[n])}` : '')
     },
   }
 }
@@ -63,11 +73,11 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const current = tabs.find((t) => t.name === wanted) ?? tabs[0]
   const reason = current.name === 'dead' && typedReason !== undefined ? sameKey(typedReason) : undefined
   const isNext = current.name === 'next'
-  const groups = current.name === 'dead' ? reasons(k, reason, reload, leaving) : null
-  const jobs = jobList({
+  const byReason = current.name === 'dead' ? reasons(k, reason, reload, leaving) : null
+  const list = current.name === 'groups' ? groupList(k, leaving) : jobList({
     paths: [`${path}/jobs?cluster=true&state=${isNext ? 'queued' : current.name}${reason === undefined ? '' : `&reason=${reason}`}`],
     peek: isNext && `${path}/jobs:peek?cluster=true&count=50`,
-    state: current.name, none: reason === undefined ? current.none : 'No job is dead for this reason.', repeats: true, onChange: () => groups?.reload(), leaving,
+    state: current.name, none: reason === undefined ? current.none : 'No job is dead for this reason.', repeats: true, onChange: () => byReason?.reload(), leaving,
   })
   const badges = h('span', { class: 'badges' })
   const actions = queueActions(k, title, reload)
@@ -79,24 +89,31 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const graphs = h('div', { class: 'charts' }, charts.map((c) => c.el))
   const states = tabList(k, current)
   const form = addForm(k, reload)
+  const expired = expiryWarning(k)
+  const settings = queueSettings(k, title, render, leaving)
+  let described = null // the last answer about the queue
   let unlisted = { key: k, ...emptyQueue }
 
   // isKnown reports whether the node may have the queue, even if it is not in the events.
   const isKnown = () => live.queues.get(k)?.live ?? (live.node.cluster?.queues ?? live.node.queueCount) > live.queues.size
 
+  // hasTotals reports whether some node has jobs of the queue. They count for its quota, even if none is queued here.
+  const hasTotals = () => ['queued', 'active', 'delayed', 'dead'].some((state) => totals(live.queues.get(k) ?? emptyQueue)[state] > 0)
+
   // details reads the counters, which are not in the events. If the queue is not in them, it reads the other numbers too.
   // The list of jobs shows the errors that both get.
   const details = poll(2000, async () => {
-    const q = isKnown() ? await get(path, leaving).catch(() => null) : null
+    const q = isKnown() || (hasTotals() && Object.keys(settings.options()).length > 0) ? await get(path, leaving).catch(() => null) : null
+    described = q
     const counted = counters.filter(([n]) => q?.[n] > 0).map(([n, label]) => `${count(q[n])} ${label}`).join(' · ')
     say(events, counted && `Counted by this node: ${counted}`)
-    unlisted = { key: k, ...emptyQueue, ...(q && { ...numbersOf(q), pause: q.pause, cluster: numbersOf(q.cluster) }) }
+    unlisted = { key: k, ...emptyQueue, ...(q && { ...numbersOf(q), pause: q.pause, waitsFor: q.cluster.waitsFor !== 'none' && q.cluster.waitsFor, cluster: numbersOf(q.cluster) }) }
     render()
   })
 
   function reload() {
-    jobs.reload()
-    groups?.reload()
+    list.reload()
+    byReason?.reload()
     details(true)
   }
 
@@ -104,7 +121,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
     const q = live.queues.get(k) ?? unlisted
     const all = totals(q)
     figures.update({ ...all, listed: q.listed })
-    states.update(all)
+    states.update({ ...all, groups: described?.cluster.groups }, hasGroups(settings.options()))
     graphs.hidden = q.listed === false
     charts[0].update(all.queued)
     charts[1].update(all.in, all.out)
@@ -112,22 +129,26 @@ export function queue([typed, wanted, , typedReason], leaving) {
     say(here, live.node.cluster ? `${jobsHere(q)}.` : '')
     updateBadges(badges, q)
     actions.update(q.pause, all.dead)
-    form.hidden = !mayAct()
+    form.el.hidden = !mayAct()
+    form.setDefaults(settings.options())
+    expired.update()
+    settings.update(q.waitsFor, described?.quota)
   }
 
   const focus = tabChosenByKey && `tab-${current.name}`
   tabChosenByKey = false
   return {
     el: h('div', { class: 'queue' },
-      h('div', { class: 'head' }, h('h1', null, title, ' ', badges), actions.el), partial, figures.el, graphs,
-      h('section', { class: 'close' }, states.el, h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${current.name}` }, groups?.el, jobs.el)),
-      form, here, events),
+      h('div', { class: 'head' }, h('h1', null, title, ' ', badges), actions.el), partial, expired.el, figures.el, settings.el, graphs,
+      h('section', { class: 'close' }, states.el, h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${current.name}` }, byReason?.el, list.el)),
+      form.el, here, events),
     title,
     focus,
     update() {
       render()
-      jobs.update()
-      groups?.update()
+      list.update()
+      byReason?.update()
+      settings.load()
       details()
     },
   }

@@ -1,8 +1,9 @@
 // This file has the dialog that adds or changes a schedule.
 
-import { jobOptions, labelled, optionFields, textField } from './addjob.js'
-import { get, notice, request } from './api.js'
-import { button, fill, h, say } from './dom.js'
+import { jobOptions, labelled, optionFields, textField, typedIn } from './addjob.js'
+import { get, notice, refuseExisting, request } from './api.js'
+import { button, fill, h } from './dom.js'
+import { checkbox, formDialog } from './form.js'
 import { bytesOf, key, queueKey, time } from './format.js'
 
 const previewCount = 5
@@ -23,10 +24,9 @@ function parametersOf(schedule) {
     parameters[name] = name === 'async' || words.splice(0, name === 'backoff' ? 2 : 1).join(',')
   }
   if (schedule.uniqueKey) parameters.unique = schedule.unique // among the options, it is in base64
+  if (schedule.groupKey) parameters.group = schedule.group
   return parameters
 }
-
-const checkbox = (name, label) => h('p', null, h('input', { type: 'checkbox', id: `schedule-${name}`, name }), h('label', { for: `schedule-${name}` }, label))
 
 // describe returns what an expression means, and whether something is wrong with it.
 async function describe(when) {
@@ -64,8 +64,8 @@ function newForm(title, cancel) {
     field('when', 'When', { placeholder: '30 3 * * *', 'aria-describedby': 'preview' }),
     h('p', { id: 'preview', class: 'muted', role: 'status' }),
     labelled('Body', h('textarea', { id: 'schedule-body', name: 'body', rows: 4, spellcheck: 'false' })),
-    checkbox('base64', 'The body is given in base64'),
-    h('details', null, h('summary', null, 'Options'), optionFields('schedule', options), Object.entries(flags).map(([name, label]) => checkbox(name, label))),
+    checkbox('schedule', 'base64', 'The body is given in base64'),
+    h('details', null, h('summary', null, 'Options'), optionFields('schedule', options), Object.entries(flags).map(([name, label]) => checkbox('schedule', name, label))),
     h('p', { class: 'problem', role: 'alert', hidden: true }),
     h('p', { class: 'buttons' }, button('Cancel', cancel), h('button', { class: 'primary' }, 'Save')))
 }
@@ -76,7 +76,7 @@ function newForm(title, cancel) {
 function fillIn(form, schedule) {
   const stored = new Map()
   const values = { ...parametersOf(schedule), name: schedule.name, queue: schedule.queue, when: schedule.when, body: schedule.body, base64: schedule.encoding === 'base64' }
-  const escaped = { name: schedule.nameKey, queue: queueKey(schedule), unique: schedule.uniqueKey }
+  const escaped = { name: schedule.nameKey, queue: queueKey(schedule), unique: schedule.uniqueKey, group: schedule.groupKey }
   for (const [name, value] of Object.entries(values)) {
     const field = form.elements.namedItem(name)
     if (field) field[field.type === 'checkbox' ? 'checked' : 'value'] = value
@@ -101,42 +101,23 @@ async function save(form, schedule, stored) {
   function valueOf(name) {
     const field = form.elements.namedItem(name)
     if (field?.type === 'checkbox') return field.checked ? 'true' : ''
-    return stored.has(name) && stored.get(name).shown === field?.value ? stored.get(name).escaped : key(field.value.trim())
+    return stored.has(name) && stored.get(name).shown === field?.value ? stored.get(name).escaped : key(typedIn(field))
   }
   const path = `/v1/schedules/${valueOf('name')}`
   const names = new Set(['when', 'queue', ...Object.keys(options), ...Object.keys(flags), ...Object.keys(schedule ? parametersOf(schedule) : {})])
   const query = [...names].filter((name) => valueOf(name) !== '').map((name) => `${key(name)}=${valueOf(name)}`).join('&')
   const body = bodyOf(form, schedule, stored)
-  const exists = !schedule && await get(path).then(() => true, (error) => (error.status === 404 ? false : Promise.reject(error)))
-  if (exists) throw new Error('A schedule with this name exists. Choose another name, or edit that schedule.')
+  if (!schedule) await refuseExisting(path, 'A schedule with this name exists. Choose another name, or edit that schedule.')
   await request('PUT', `${path}?${query}`, new Blob([body]))
+  notice('Saved.')
 }
 
 // editSchedule shows the dialog for a stored schedule, or for a new one. It resolves to whether the user saved it.
 export function editSchedule(schedule) {
-  const form = newForm(schedule ? 'Edit the schedule' : 'Add a schedule', () => dialog.close())
+  const form = newForm(schedule ? 'Edit the schedule' : 'Add a schedule', () => form.closest('dialog').close())
   const stored = schedule ? fillIn(form, schedule) : new Map()
-  const dialog = h('dialog', { class: 'large', 'aria-labelledby': 'schedule-title' }, form)
   preview(form.elements.when, form.querySelector('#preview'))
-  form.addEventListener('submit', async (e) => {
-    e.preventDefault()
-    const [submit, problem] = [form.querySelector('.primary'), form.querySelector('.problem')]
-    submit.disabled = true
-    try {
-      await save(form, schedule, stored)
-      dialog.close('saved')
-      notice('Saved.')
-    } catch (error) {
-      say(problem, error.message)
-      problem.scrollIntoView({ block: 'nearest' })
-    }
-    submit.disabled = false
-  })
-  document.body.append(dialog)
-  dialog.showModal()
+  const saved = formDialog(form, () => save(form, schedule, stored))
   if (schedule) form.elements.when.focus()
-  return new Promise((resolve) => dialog.addEventListener('close', () => {
-    dialog.remove()
-    resolve(dialog.returnValue === 'saved')
-  }))
+  return saved
 }

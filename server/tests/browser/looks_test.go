@@ -148,9 +148,20 @@ func TestLooks(t *testing.T) {
 	wait(*lead / 10)
 	servertest.Until(t, "there is a backlog", waitTimeout, func() bool { return c.Do("QLEN", "imports") != ":0\r\n" && c.Do("QLEN", "billing") != ":0\r\n" })
 	id := addCustomer(t, c, nodes[1].Dial(t))
+	setSettings(t, c, "tenants:*", "RATE", "1", "3600", "GROUPACTIVE", "1", "MAXJOBS", "15", "MAXBYTES", "1mb", "ONEXPIRE", "dead")
+	setSettings(t, c, "mail", "MAXTRIES", "5", "BACKOFF", "1", "3600", "BREAKER", "20", "60")
+	for i := range 12 {
+		c.Job("tenants:sync", `{"sync":"contacts"}`, "GROUP", fmt.Sprint("customer-", i%4))
+	}
+	require.Contains(t, c.Do("GETJOB", "FROM", "tenants:sync"), "contacts")
+	c.Job("reminders", "x", "TTL", "1")
 	const shown = "overview-desktop overview-phone search-desktop queue-dark job-desktop workers-dark" // the screenshots for the docs
 	views := []struct{ name, hash, sees string }{
+		{"expired", "#/", "Jobs have expired"},
 		{"overview", "#/", "paused"},
+		{"groups", "#/queue/tenants%3Async/groups", "customer-3"},
+		{"settings", "#/settings", "tenants:*"},
+		{"form", "#/settings", "Limits of each group"},
 		{"queue", "#/queue/webhooks/dead", "410 Gone"},
 		{"search", "#/search/zoe%40example.com", "5 jobs"},
 		{"job", jobView(id), `"pages": 12`},
@@ -176,10 +187,16 @@ func TestLooks(t *testing.T) {
 		b.resize(look.width, look.height, look.phone)
 		for _, v := range views {
 			b.visit(v.hash)
+			if v.name == "form" {
+				b.clickInRow("tenants:*", "button")
+			}
 			b.see(v.sees)
 			require.LessOrEqual(t, b.eval("document.documentElement.scrollWidth"), float64(look.width), "%s is wider than the %s", v.name, look.name)
 			if name := v.name + "-" + look.name; *screenshots != "" && (*everyView || slices.Contains(strings.Fields(shown), name)) {
 				b.screenshot(filepath.Join(*screenshots, name+".png"))
+			}
+			if label := map[string]string{"expired": "Dismiss", "form": "Cancel"}[v.name]; label != "" {
+				b.click(label)
 			}
 		}
 	}
