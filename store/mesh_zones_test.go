@@ -290,3 +290,21 @@ func TestLeavingNodeKeepsItsZone(t *testing.T) {
 	require.Zero(t, n.s.Jobs())
 	m.requirePlacement(ids, "ab")
 }
+
+// A repair ends at a node that has begun to stop. The others do not know that yet, and must not rely on its copy.
+func TestStoppingNodeTrimsNoCopies(t *testing.T) {
+	t.Parallel()
+	for stops, copies := range map[bool]int{false: 2, true: 3} {
+		m := newZonedMesh(t, "abc")
+		n := m.nodes[0]
+		id, _ := n.add(m.spec("q", "b", 3, 3, 300))
+		m.pass(5)
+		for _, holder := range m.nodes {
+			holder.s.slots.get(holder.s.index.Find(&id)).repl = 2
+		}
+		n.s.view.Leaving = stops
+		n.apply(func(s *Shard) { s.trimCopies(s.index.Find(&id), &n.fx) })
+		m.pass(5)
+		require.Len(t, m.placement(id), copies)
+	}
+}

@@ -292,7 +292,15 @@ func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (
 func (s *protocol) dropSurplus(h uint32, living Set, fx *Effects) {
 	late := living.And(s.repair.returned).And(s.view.Linked)
 	if rest := living.Minus(late); !late.Empty() && rest.Len() >= int(s.slots.get(h).repl) && s.firstOf(h, rest) == Self {
-		s.send(late, &wire.Surplus{ID: s.slots.get(h).id, Holders: rest}, fx)
+		s.sendSurplus(h, late, rest, fx)
+	}
+}
+
+// sendSurplus asks nodes to drop their copies of a job, because this one and those in keep have enough. A node that leaves or
+// stops does not ask: the receivers may not know that yet, and would rely on its copy.
+func (s *protocol) sendSurplus(h uint32, to, keep Set, fx *Effects) {
+	if !s.view.Leaving {
+		s.send(to, &wire.Surplus{ID: s.slots.get(h).id, Holders: keep}, fx)
 	}
 }
 
@@ -319,7 +327,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	case s.onlyHolds(h):
 		s.dropCopy(now, h, fx)
 	case j.state != Dead && m.Holders.Has(from): // the sender does not ask a second time
-		s.send(SetOf(from), &wire.Surplus{ID: j.id, Holders: s.holders(h).Without(from)}, fx)
+		s.sendSurplus(h, SetOf(from), s.holders(h).Without(from), fx)
 	}
 }
 

@@ -1,9 +1,6 @@
 package store
 
-import (
-	"github.com/disqo/disqo/store/planted"
-	"github.com/disqo/disqo/store/wire"
-)
+import "github.com/disqo/disqo/store/planted"
 
 // The copies of a job are in as many zones as possible. Zones change three decisions:
 //
@@ -92,7 +89,7 @@ func (s *protocol) awaitsTrim(h uint32) bool {
 func (s *protocol) trimCopies(h uint32, fx *Effects) {
 	if len(s.view.Zones) > 0 {
 		keep, surplus := s.chooseHolders(h, s.confirmed(h))
-		s.send(surplus, &wire.Surplus{ID: s.slots.get(h).id, Holders: keep}, fx)
+		s.sendSurplus(h, surplus, keep, fx)
 	}
 }
 
@@ -142,6 +139,6 @@ func (s *protocol) onSurplusInZones(now int64, h uint32, from uint16, named Set,
 		s.dropCopy(now, h, fx)
 	case named.Has(from): // this node does not name itself, so the receiver does not pass the message on
 		keep, surplus := s.chooseHolders(h, stay)
-		s.send(surplus, &wire.Surplus{ID: j.id, Holders: keep.Without(Self)}, fx)
+		s.sendSurplus(h, surplus, keep.Without(Self), fx)
 	}
 }
