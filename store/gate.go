@@ -80,10 +80,14 @@ func (o Obstacle) String() string {
 	return [numObstacles]string{"none", "pause", "leader", "breaker", "active", "rate", "groups", "rest", "order"}[o]
 }
 
-// setGate makes the gate of a queue fit its new rules. Only other rules for groups need a new gate, and a walk through the jobs.
+// setGate makes the gate of a queue fit its new rules. Other rules for groups need a walk through the jobs, and another kind of
+// line for them needs a new gate.
 func (s *jobTable) setGate(now int64, q *queue, r *Rules) {
 	old := q.gate
-	if old != nil && r.Limited() && r.Groups == old.rules.Groups && r.HasGroups() == old.rules.HasGroups() {
+	if old != nil && r.Limited() && sameLines(r, old.rules) {
+		if r.Groups != old.rules.Groups && q.refs > 0 {
+			s.beginRebuild(old)
+		}
 		old.adopt(now, old, r)
 		s.gates.alarms.set(old, now)
 		return
@@ -92,7 +96,7 @@ func (s *jobTable) setGate(now int64, q *queue, r *Rules) {
 		s.retireGate(old)
 	}
 	if r.Limited() {
-		q.gate = &gate{queue: q, rules: r, now: now, building: q.refs > 0}
+		q.gate = &gate{queue: q, rules: r, now: now}
 		if old != nil {
 			q.gate.adopt(now, old, r)
 			q.gate.breaker.trial = 0
@@ -101,12 +105,21 @@ func (s *jobTable) setGate(now int64, q *queue, r *Rules) {
 		s.account(&s.usage.Queues, gateCost)
 	}
 	if changed := old != nil || q.gate != nil; changed && q.refs > 0 {
-		s.gates.rebuilding, s.gates.rebuildAt = true, 0
-		if q.gate != nil {
-			s.gates.built = append(s.gates.built, q.gate)
-		} else {
+		if s.beginRebuild(q.gate); q.gate == nil {
 			q.unserved = q.waiters.len > 0
 		}
+	}
+}
+
+// sameLines reports whether jobs have the same standing under two rules.
+func sameLines(a, b *Rules) bool {
+	return a.HasGroups() == b.HasGroups() && a.Groups.Fair == b.Groups.Fair && a.Groups.Ordered == b.Groups.Ordered
+}
+
+// beginRebuild makes rebuildGates walk through all jobs. g, which may be nil, stays closed until then.
+func (s *jobTable) beginRebuild(g *gate) {
+	if s.gates.rebuilding, s.gates.rebuildAt = true, 0; g != nil && !g.building {
+		g.building, s.gates.built = true, append(s.gates.built, g)
 	}
 }
 
@@ -144,7 +157,12 @@ func (s *jobTable) rebuildGates(now int64, n int) {
 	if !t.rebuilding || t.rebuildAt < 0 {
 		return
 	}
-	if t.rebuildAt = s.walk(t.rebuildAt, n, s.regate); t.rebuildAt >= 0 {
+	t.rebuildAt = s.walk(t.rebuildAt, n, func(h uint32) {
+		if s.regate(h); s.slots.standing(h) != 0 {
+			s.placeGroup(t.groups[s.slots.standing(h)>>groupShift])
+		}
+	})
+	if t.rebuildAt >= 0 {
 		return
 	}
 	for _, g := range t.built {
@@ -190,7 +208,7 @@ const gatePoll = 20
 func (s *jobTable) obstacle(now int64, g *gate) (why Obstacle, until int64) {
 	r := g.rules
 	switch {
-	case g.building, !s.view.opensGates() && !planted.Is(planted.OpenGate):
+	case g.building, !s.view.opensGate(r) && !planted.Is(planted.OpenGate):
 		return ByLeader, now + gatePoll
 	case now < g.breaker.until:
 		return ByBreaker, g.breaker.until
@@ -268,7 +286,7 @@ func (q *queue) nextJob(last bool) (h uint32) {
 func (s *jobTable) passGate(now int64, g *gate, h uint32) {
 	r := g.rules
 	if r.Groups.Rate.Count > 0 {
-		g.turn.next = r.Groups.Rate.after(now, g.turn.next, 0)
+		g.turn.last = r.Groups.Rate.after(now, g.turn.next(), 0) - r.Groups.Rate.interval()
 	}
 	if r.Groups.Fair && !planted.Is(planted.GreedyGroup) {
 		g.leaveRing(g.turn) // the change of the job puts it at the end
@@ -304,18 +322,21 @@ func (r Rate) after(now, next int64, burst uint32) int64 {
 }
 
 // rateStart returns when this node may begin to deliver, in nanoseconds. It does not know when its predecessor has delivered
-// last, so it waits for one interval.
+// last, so it waits for one interval, up to longestStart.
 func (s *jobTable) rateStart(r *Rules) (at int64) {
 	if r.KnownSince > s.view.TookOverAt || s.view.TookOverAt == 0 {
 		return 0
 	}
 	for _, rate := range [...]Rate{r.Rate, r.Groups.Rate} {
 		if rate.Count > 0 {
-			at = max(at, s.view.TookOverAt*1e6+rate.interval()+rate.tolerance())
+			at = max(at, s.view.TookOverAt*1e6+min(rate.interval()+rate.tolerance(), longestStart))
 		}
 	}
 	return at
 }
+
+// longestStart is in nanoseconds. If a rate of one job a day closed its queue for a day, daily restarts would let all jobs expire.
+const longestStart = 61e9
 
 func ceilMillis(ns int64) int64 { return (ns + 1e6 - 1) / 1e6 }
 

@@ -155,6 +155,12 @@ func TestNewLeaderWaitsForOneInterval(t *testing.T) {
 	require.Empty(t, r.takeAll())
 	r.pass(0.2)
 	require.Len(t, r.takeAll(), 1, "without a burst")
+
+	r = limitedShard(t, Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 86_400}}, KnownSince: t0 - 1})
+	r.s.SetView(&View{TookOverAt: t0})
+	r.addTo("ann", "x")
+	r.pass(61)
+	require.Len(t, r.takeAll(), 1, "but not for a day")
 }
 
 func TestFollowerDeliversNothing(t *testing.T) {

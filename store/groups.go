@@ -54,10 +54,18 @@ type group struct {
 	key                  string
 	before, after        *group    // in the ring; nil: it is not there
 	line                 groupLine // with FAIR its queued jobs in order of delivery; with ORDERED all that can still be delivered
-	next                 int64     // GROUPRATE allows no delivery before, in nanoseconds
+	last                 int64     // when its last delivery was due by GROUPRATE, in nanoseconds; 0: never
 	number               uint32
 	jobs, queued, active int32
 	resting              int32 // jobs with restsGroup
+}
+
+// next returns when GROUPRATE allows the next delivery, in nanoseconds.
+func (grp *group) next() int64 {
+	if r := grp.gate.rules.Groups.Rate; r.Count > 0 && grp.last != 0 {
+		return grp.last + r.interval()
+	}
+	return 0
 }
 
 // cost returns what Used counts for a group, in bytes.
@@ -277,11 +285,11 @@ func (s *jobTable) placeGroup(grp *group) {
 	ready := r.Fair && grp.queued > 0 && s.obstacleOfGroup(grp) == NoObstacle
 	due := int64(0)
 	switch {
-	case grp.next == 0 || g.queue == nil:
+	case grp.next() == 0 || g.queue == nil:
 	case ready:
-		due = ceilMillis(grp.next)
+		due = ceilMillis(grp.next())
 	case grp.jobs == 0: // until then, a new group could deliver earlier than this one
-		due = ceilMillis(grp.next + r.Rate.tolerance())
+		due = ceilMillis(grp.next() + r.Rate.tolerance())
 	}
 	if due > g.now {
 		g.leaveRing(grp)
@@ -366,7 +374,7 @@ func (s *jobTable) whyGroupWaits(now int64, grp *group, ofQueue Obstacle) Obstac
 	switch own := s.obstacleOfGroup(grp); {
 	case own != NoObstacle:
 		return own
-	case ceilMillis(grp.next) > now:
+	case ceilMillis(grp.next()) > now:
 		return ByRate
 	case ofQueue == ByGroups:
 		return NoObstacle

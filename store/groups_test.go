@@ -124,6 +124,13 @@ func TestGroupRate(t *testing.T) {
 	require.Empty(t, w.body)
 	r.pass(0.01)
 	require.Equal(t, "a2", w.body)
+
+	r.addTo("a", "a3")
+	r.setRules(&Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 5}, Active: 9}})
+	r.pass(4.9)
+	require.Empty(t, r.fetch("q", 9), "another rate counts from the last delivery")
+	r.setRules(&fair)
+	require.Equal(t, []string{"a3"}, r.fetch("q", 9))
 }
 
 // A job with UNIQUE is added only after a round trip. Later jobs of its ORDERED group do not overtake it.
@@ -149,7 +156,7 @@ func TestRandomCommandsAtAGate(t *testing.T) {
 	t.Parallel()
 	all := []*Rules{
 		nil, &fair, &ordered, {Active: 2}, {GroupMaxJobs: 1000, Rate: Rate{5, 1}}, {Breaker: Rate{2, 1}},
-		{Groups: GroupRules{Fair: true, Active: 1, Rate: Rate{2, 1}}},
+		{Groups: GroupRules{Fair: true, Active: 1, Rate: Rate{2, 1}}}, {Groups: GroupRules{Fair: true, Active: 3, Rate: Rate{1, 2}}},
 	}
 	r, ids := newTestShard(t), []ID{{1}}
 	for range 6000 {

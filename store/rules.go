@@ -26,6 +26,8 @@ type Rules struct {
 	// KnownSince is since when this node knows that deliveries have a rate, in milliseconds. If it has taken over the queue later,
 	// its predecessor may just have delivered a job.
 	KnownSince int64
+	// Revision counts how often patterns had got their first limits at this node, up to these rules.
+	Revision uint64
 }
 
 // Defaults apply to new jobs whose producer says nothing else. Times are in seconds.
@@ -240,11 +242,7 @@ func (s *jobTable) RulesEntries() (names []string) {
 	return names
 }
 
-// SendRules sends nodes all entries that are not deleted, without waiting for their turn in CatchUp.
-func (s *Shard) SendRules(to Set, fx *Effects) {
-	for row := range s.settings.Of(settings.KindRules) {
-		if !row.Ended() {
-			s.sendEntry(to, row.Entry, fx)
-		}
-	}
+// SendRules sends nodes an entry, without waiting for its turn in CatchUp.
+func (s *Shard) SendRules(to Set, name string, fx *Effects) {
+	s.sendEntry(to, s.settings.RulesOf(name), fx)
 }

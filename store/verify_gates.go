@@ -83,6 +83,7 @@ func (s *Shard) verifyGroup(grp *group, want groupSums) error {
 	ready := g.rules.Groups.Fair && grp.queued > 0 && s.obstacleOfGroup(grp) == NoObstacle
 	inRing, asleep := grp.after != nil, grp.place != 0
 	switch {
+	case g.building:
 	case inRing && (asleep || !ready), ready && !inRing && !asleep, grp.jobs == 0 && !asleep:
 		return broken("group %q: ready %t, in the ring %t, asleep %t, with %+v", grp.key, ready, inRing, asleep, have)
 	case asleep && (g.place == 0 || g.due > grp.due):

@@ -26,12 +26,14 @@ type View struct {
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
 	Current    Set      // nodes with a link that know the messages about lists
 
-	Regathering bool  // the leader has new limits, and does not know all leases yet
-	TookOverAt  int64 // when the role or the term of this node last changed, in milliseconds
+	GatheredRules uint64 // the leader knows all leases of queues whose rules have up to this Revision
+	TookOverAt    int64  // when the role or the term of this node last changed, in milliseconds
 }
 
-// opensGates reports whether this node delivers the jobs of queues with limits.
-func (v *View) opensGates() bool { return v.Role.decides() && !v.Regathering }
+// opensGate reports whether this node delivers the jobs of a queue with limits.
+func (v *View) opensGate(r *Rules) bool {
+	return v.Role == Unled || v.Role == Leader && r.Revision <= v.GatheredRules
+}
 
 // Role says what a node has to do with lists.
 type Role uint8

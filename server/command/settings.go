@@ -4,8 +4,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/server/session"
 )
@@ -64,14 +66,22 @@ func checkPattern(s *session.Session, pattern string) error {
 	return rules.CheckPattern(pattern)
 }
 
-// awaitPeers returns when the nodes that answer have read what this one has sent. So the client may go on at any of them.
+// awaitPeers returns when the nodes that answer apply the settings that this one has sent. So the client may go on at any of them.
+// A silent node gets the whole table when it returns.
 func awaitPeers(s *session.Session) {
-	if q, err := s.Inquire(); err == nil {
-		_, _ = q.AskAll(pingPart) // a silent node gets the whole table when it returns
+	q, err := s.Inquire()
+	for until := time.Now().Add(node.AskWait); err == nil && time.Now().Before(until); time.Sleep(time.Millisecond) {
+		answers, _ := q.AskAll(settledPart)
+		if !slices.ContainsFunc(answers, func(a session.Answer) bool { return string(a.Reply) == ":0\r\n" }) {
+			return
+		}
 	}
 }
 
-const pingPart = "ping"
+const settledPart = "rules-settled"
+
+// rulesSettled is the part that says whether a node applies all settings that it knows.
+func rulesSettled(s *session.Session, _ [][]byte) { s.Reply.Int(int64(bit(!s.Node.GathersForRules()))) }
 
 // queuesOfSettings returns the pattern or queue of QSET, QUNSET and QGET.
 func queuesOfSettings(args [][]byte, _ *config.Config) ([][]byte, error) {

@@ -136,7 +136,7 @@ func New(renames []config.Rename) (*session.Commands, error) {
 func parts() map[string]session.Part {
 	return map[string]session.Part{
 		"workers":     {Run: workers, Arity: 1},
-		pingPart:      {Run: ping, Arity: 1},
+		settledPart:   {Run: rulesSettled, Arity: 1},
 		"find-queues": {Run: findQueues, Arity: 2},
 		"find-jobs":   {Run: findJobs, Arity: 2},
 		"peek-jobs":   {Run: peekJobs, Arity: 3},

@@ -26,8 +26,9 @@ type gatherer struct {
 	again     bool      // the elements must be gathered
 	retryAt   int64     // the same from this time on; 0: never
 
-	// How often queues have got gates, and for how many of these changes the leader has gathered their jobs.
-	limitsChanged, limitsGathered uint64
+	// Rules that give queues a gate have a revision. The leader must gather the jobs of those queues.
+	rulesKnown, rulesGathered uint64
+	newRules                  []string // the entries that the next pass sends first, because a follower may not have them yet
 
 	rounds     map[uint64]*Round
 	lastRound  uint64
@@ -41,13 +42,13 @@ type pass struct {
 	step  wire.Step // of the round; 0: the elements are being claimed
 	round *Round
 	tries int
+	rules uint64 // gatherer.rulesKnown when it began
 	shard int
 	pos   int64
 
 	// Under peers.mu.
 	asked      store.Set // followers that have answered all rounds so far
 	wanted     bool      // this round has found elements that the leader did not know
-	limits     uint64    // gatherer.limitsChanged when it began
 	incomplete bool      // it had no space for something
 }
 
@@ -99,7 +100,7 @@ func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (
 	if g.retryAt != 0 && now >= g.retryAt {
 		g.again, g.retryAt = true, 0
 	}
-	v.FirstRound, v.Gathering, v.Regathering = g.firstRound, g.pass != nil, g.limitsGathered != g.limitsChanged
+	v.FirstRound, v.Gathering, v.GatheredRules = g.firstRound, g.pass != nil, g.rulesGathered
 	return g.again && g.pass == nil
 }
 
@@ -153,10 +154,11 @@ func (n *Node) gatherStep() bool {
 	p.mu.Lock()
 	ps := g.pass
 	begin := ps == nil && g.again && n.Leads() && (n.lead.serving || !g.expected)
-	var newcomers store.Set
+	var newcomers, followers store.Set
+	var newRules []string
 	if begin {
-		ps = &pass{}
-		g.pass = ps
+		ps = &pass{rules: g.rulesKnown}
+		g.pass, followers, newRules, g.newRules = ps, g.answering, g.newRules, nil
 		for _, m := range p.members {
 			if m.lead.answers && !m.lead.served {
 				newcomers = newcomers.With(m.number)
@@ -168,7 +170,8 @@ func (n *Node) gatherStep() bool {
 	case begin:
 		n.readLinks()                                               // no shard hands an element over from now on
 		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
-		n.sendRules(newcomers)
+		n.sendRules(followers.Minus(newcomers), newRules)
+		n.sendRules(newcomers, n.entriesFor(newcomers))
 		n.nextRound(ps)
 	case ps == nil:
 		return false
@@ -192,8 +195,7 @@ func (n *Node) nextRound(ps *pass) {
 	}
 	switch {
 	case ps.round == nil || ps.round.failed && ps.tries < gatherTries:
-		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, false
-		ps.limits = g.limitsChanged
+		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, g.rulesKnown != ps.rules
 	case ps.round.failed:
 		ps.step, ps.incomplete = 0, true
 	case ps.wanted:
@@ -296,7 +298,7 @@ func (n *Node) endPass(ps *pass) {
 	p, g := &n.peers, &n.lead.gather
 	p.mu.Lock()
 	if g.pass == ps {
-		g.pass, g.limitsGathered, n.lead.serving = nil, ps.limits, true
+		g.pass, g.rulesGathered, n.lead.serving = nil, ps.rules, true
 		for _, m := range p.members {
 			if ps.asked.Has(m.number) {
 				m.lead.gathered, m.lead.served = !ps.incomplete, true

@@ -122,10 +122,6 @@ func (n *Node) receiveGather(from uint16, payload []byte) error {
 	case err != nil:
 	case m.Step == wire.Offer:
 		n.receiveOffer(from, &m)
-	case m.Step == wire.Again:
-		if n.Leads() {
-			n.regather()
-		}
 	case m.Step == wire.Counted:
 		n.receiveChangeCounts(m.Names)
 	case m.Step == wire.Named || m.Step == wire.Answered:

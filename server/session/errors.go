@@ -51,6 +51,7 @@ var nodeErrors = []struct{ err, fault error }{
 	{node.ErrFull, LimitFault("OOM the node cannot address more jobs; consume some or add a node")},
 	{node.ErrMemory, errOOM},
 	{node.ErrNoMemory, LimitFault("OOM " + node.ErrNoMemory.Error())},
+	{node.ErrNoMemoryForGroups, LimitFault("OOM " + node.ErrNoMemoryForGroups.Error())},
 	{node.ErrTooManyAcks, Fault("TRYAGAIN " + node.ErrTooManyAcks.Error())},
 	{node.ErrNoJob, Fault("NOJOB Job not known in the context of this node.")},
 	{node.ErrTooLate, Fault("TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery.")},

@@ -82,7 +82,6 @@ const (
 	Named                     // the queues in Names have jobs here
 	Answered
 	Counted // Names has the change counts of each shard, for WATCH
-	Again   // more queues have limits here, so the leader must gather their jobs
 	steps
 )
 

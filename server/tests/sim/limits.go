@@ -138,7 +138,7 @@ func (q *limitedQueue) watch(p *proc) {
 
 // mayExceed returns why a delivery need not respect what has happened at a time, in some tenure.
 func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse {
-	const lastMoments, noSettings excuse = "last deliveries of a crashed leader", "settings lost"
+	const lastMoments excuse = "last deliveries of a crashed leader"
 	s, p := q.s, d.by.p
 	switch {
 	case q.crashAt != 0:
@@ -146,8 +146,7 @@ func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse
 	case q.name != faultyQueue:
 		return ""
 	case by == d.by:
-		flushed := p.faults.since(dataLoss, 0) != "" && p.node.Rules() == nil
-		return cmp.Or(noSettings.when(flushed), p.faults.since(dataLoss, at))
+		return p.faults.since(dataLoss, at)
 	}
 	return cmp.Or(faultNames[misdelivery.index()].when(q.misdelivered), s.faultAmong(s.procs, anyFault, at))
 }
