@@ -93,6 +93,12 @@ func TestOrderedRefusals(t *testing.T) {
 	require.ErrorIs(t, err, errPushInOrder)
 	require.ErrorIs(t, errorOf(r.s.Fetch(r.now, []byte("l"), Taking{Side: Left}, 1, &r.fx, nil)), errPopInOrder)
 	require.Equal(t, []string{"b", "a"}, r.fromLeft("l"))
+
+	for range 2 {
+		r.s.Remove(r.now, []byte("l"), Left, 0, 1, &r.fx)
+	}
+	r.pushTo("l", Right, "c", "d")
+	require.Equal(t, []string{"c"}, r.fetch("l", 9), "an empty list takes either direction")
 }
 
 func TestGroupRests(t *testing.T) {

@@ -93,7 +93,7 @@ func (s *protocol) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 	l := &q.list
 	s.makeLive(q, now)
 	empty := q.jobs.Len() == 0
-	if keepsPushingHere := empty && side == l.pushed; l.tail == 0 || keepsPushingHere {
+	if keepsPushingHere := empty && (side == l.pushed || q.rules().Ordered()); l.tail == 0 || keepsPushingHere {
 		s.turnList(now, q, side, fx)
 	}
 	if l.pushed = side; empty {

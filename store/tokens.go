@@ -74,7 +74,10 @@ func (s *jobTable) HasDelivery(id *ID, token int64) bool {
 	if !s.is(id, Active) || s.tokens[*id].value != token {
 		return false
 	}
-	return !s.slots.attributes(s.index.Find(id)).backingOff() // otherwise the consumer has given it back
+	h := s.index.Find(id)
+	a, c := s.slots.attributes(h), s.slots.copies(h)
+	givenBack := a != nil && a.flags&attrsOfBackOff != 0 || c != nil && c.location == locationQueued
+	return !givenBack
 }
 
 // logToken writes the record of a token.

@@ -63,8 +63,8 @@ func (m *Mux) Open(wake func()) *Stream {
 	return s
 }
 
-// SetTarget sets the node to which streams are opened; 0: none. Once it has returned, the open streams send no more data.
-// They still receive.
+// SetTarget sets the node to which streams are opened; 0: none. Once it has returned, the streams to other nodes send no
+// more data, until their node is the target again. They still receive.
 func (m *Mux) SetTarget(node uint16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -75,6 +75,12 @@ func (m *Mux) SetTarget(node uint16) {
 		}
 		if s.muted = true; s.sent == 0 {
 			s.end(Broken)
+		}
+	}
+	for _, s := range m.streamsOf(node) {
+		if s.muted {
+			s.muted = false
+			s.pumpAndWake()
 		}
 	}
 }

@@ -149,6 +149,20 @@ func TestStreamToAnEarlierTargetOnlyReceives(t *testing.T) {
 	require.Equal(t, []any{Closed, "stop", "bye"}, []any{state, string(signal), string(last)})
 }
 
+// A follower may lose its leader for a moment, without a new term. Then nothing else ends its streams.
+func TestStreamGoesOnWhenItsTargetReturns(t *testing.T) {
+	t.Parallel()
+	follower, leader := newPair()
+	s := follower.Open(func() {})
+	send(s, []byte("before"))
+	follower.SetTarget(0)
+	send(s, []byte("after"))
+	follower.SetTarget(1)
+	exchange(t, follower, leader)
+	requireNext(t, leader.accepted[0], "before", Open)
+	requireNext(t, leader.accepted[0], "after", Open)
+}
+
 // No frame makes a Mux panic, or hold more than a window for a stream.
 func FuzzReceive(f *testing.F) {
 	follower := newSide()

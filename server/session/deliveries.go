@@ -8,6 +8,7 @@ import (
 type Delivery struct {
 	id         node.ID
 	lease      int64
+	heldToken  int64 // its token, if the job returns when the connection ends; otherwise 0
 	turn       uint8
 	popped     bool   // the job is acknowledged when its reply has arrived
 	forwarded  bool   // the leader has delivered it

@@ -259,6 +259,10 @@ func (s *Session) passOn(b []byte) {
 		d := l.arriving[k]
 		d.start, d.end = d.start+shift, d.end+shift
 		s.sent, s.pops = append(s.sent, d), s.pops+int(numberOf(d.popped))
+		if d.heldToken != 0 {
+			s.dropHeld()
+			s.held = append(s.held, heldJob{d.id, d.heldToken, true})
+		}
 	}
 	if l.seen += uint64(k); k == len(l.arriving) && cap(l.arriving) <= keepIDs {
 		l.arriving = l.arriving[:0]
@@ -341,6 +345,7 @@ func (s *Session) closeStream(gone bool) {
 	}
 	l.stream.Close(appendNumbers(nil, l.seen, numberOf(gone)))
 	s.setBlocked(false)
+	s.takeOverHeld(gone)
 	*l, s.requests.sent = link{}, 0
 }
 

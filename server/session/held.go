@@ -11,8 +11,9 @@ import (
 
 // heldJob is a delivery that ends with the connection.
 type heldJob struct {
-	id    node.ID
-	token int64
+	id       node.ID
+	token    int64
+	atLeader bool // the leader returns it when the stream ends
 }
 
 // heldLeast is how many held jobs a session has before it first looks which of them are done.
@@ -27,6 +28,15 @@ func (s *Session) dropHeld() {
 	s.held = slices.DeleteFunc(s.held, func(h heldJob) bool { return !s.Node.HasDelivery(&h.id, h.token) })
 	if s.heldMost = 2 * len(s.held); cap(s.held) > 2*max(heldLeast, s.heldMost) {
 		s.held = append([]heldJob(nil), s.held...)
+	}
+}
+
+// takeOverHeld is called when the stream to the leader ends. If the client has gone, the leader returns the jobs that it has
+// delivered. Otherwise this node does that later, for those of which it has a copy.
+func (s *Session) takeOverHeld(gone bool) {
+	s.held = slices.DeleteFunc(s.held, func(h heldJob) bool { return h.atLeader && gone })
+	for i := range s.held {
+		s.held[i].atLeader = false
 	}
 }
 

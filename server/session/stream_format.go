@@ -68,13 +68,13 @@ func numberOf(flag bool) uint64 {
 }
 
 func (d *Delivery) append(b []byte) []byte {
-	return appendNumbers(appendText(b, d.id[:]), uint64(d.lease), uint64(d.turn), numberOf(d.popped), d.start, d.end)
+	return appendNumbers(appendText(b, d.id[:]), uint64(d.lease), uint64(d.turn), numberOf(d.popped), d.start, d.end, uint64(d.heldToken))
 }
 
 func (f *fields) delivery() (d Delivery) {
 	copy(d.id[:], f.text())
 	d.lease, d.turn, d.popped, d.start, d.end = int64(f.number()), uint8(f.number()), f.flag(), f.number(), f.number()
-	d.forwarded = true
+	d.heldToken, d.forwarded = int64(f.number()), true
 	return d
 }
 

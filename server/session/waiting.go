@@ -80,11 +80,11 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, start: s.sentBytes + uint64(len(s.Reply.B))}
 		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
+		if req.Held {
+			d.heldToken, s.held = j.Token, append(s.held, heldJob{id: d.id, token: j.Token})
+		}
 		s.sent, retry = append(s.sent, d), j.Retry
 		s.Deliveries.Add(&d.id, d.turn)
-		if req.Held {
-			s.held = append(s.held, heldJob{d.id, j.Token})
-		}
 		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
 	})
 	if got == 0 {
@@ -361,11 +361,11 @@ func (s *Session) addDelivered(w *waiter) {
 	s.Reply.B = append(s.Reply.B, w.reply.B...)
 	for _, d := range w.jobs {
 		d.start, d.end = s.sentBytes+uint64(from)+d.start, s.sentBytes+uint64(from)+d.end
+		if w.extras.Held {
+			d.heldToken, s.held = w.jobToken, append(s.held, heldJob{id: d.id, token: w.jobToken})
+		}
 		s.sent = append(s.sent, d)
 		s.Deliveries.Add(&d.id, d.turn)
-		if w.extras.Held {
-			s.held = append(s.held, heldJob{d.id, w.jobToken})
-		}
 	}
 	if w.pop != nil {
 		s.pops += len(w.jobs)

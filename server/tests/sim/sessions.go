@@ -42,6 +42,15 @@ func (p *proc) wakeSessions() {
 	}
 }
 
+// checkConnectionsEnd checks, long after the last command, that each has got its answer and each connection is closed.
+func (s *sim) checkConnectionsEnd() {
+	for _, p := range s.procs {
+		if s.violates("answered", nil, len(p.conns) > 0) {
+			s.fail("answered", nil, "node %d still has a connection whose client has gone; %s", p.num, s.describeLeaders())
+		}
+	}
+}
+
 // routine stands for the goroutine of a session.
 type routine struct {
 	p       *proc

@@ -192,6 +192,7 @@ func (s *sim) run() {
 	s.advance(s.o.Time.Milliseconds())
 	s.faults.heal()
 	s.checkQueued()
+	s.checkConnectionsEnd()
 	s.checkElements()
 	if q := s.clients.limited; q != nil {
 		q.finish()
