@@ -173,6 +173,7 @@ func TestMetricsInDocs(t *testing.T) {
 	c := nodes[0].Dial(t)
 	c.Job("q", "b", "REPLICATE", "2", "SYNC", "2")
 	s := &site{t, c, ""}
+	s.must(204, "PUT", "/v1/settings/q", `{"active":1,"maxJobs":9,"maxBytes":9}`)
 	_, body := s.get("/metrics")
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../docs/" + file)
