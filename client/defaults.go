@@ -43,7 +43,7 @@ func (c *Client) defaultTTL(ctx context.Context, queue string) int64 {
 			ttl.seconds = seconds
 		}
 	}
-	if ctx.Err() != nil {
+	if !known && classify(err) != answered { // a guess must not outlast the outage
 		return ttl.seconds
 	}
 	if ttl.until = time.Now().Add(defaultsTime); isRefusal(err) {

@@ -38,11 +38,15 @@ final class Settings
         try {
             $settings = Client::fields($client->call(['QGET', $queue]));
             $seconds = self::FRESH;
-        } catch (Refused $e) {
-            $seconds = $e->isTransient() ? self::FRESH : self::REFUSED;
-            $this->warnOnce($e);
-        } catch (Unanswered | Unreachable) { // the client has logged it
-            $seconds = self::FRESH;
+        } catch (DisqoException $e) {
+            if ($e instanceof Refused && !$e->isTransient()) {
+                $seconds = self::REFUSED;
+                $this->warnOnce($e);
+            } elseif (isset($this->known[$queue])) {
+                $seconds = self::FRESH;
+            } else {
+                return []; // a guess must not outlast the outage
+            }
         }
         if (count($this->known) >= self::QUEUES_MAX) {
             $this->known = [];

@@ -70,6 +70,16 @@ return [
         Check::same([false, 'ann'], [$successor === $first, $broker->show($successor, 'group')]);
     },
 
+    'an outage is not taken for a queue without settings' => function () use ($with): void {
+        $broker = $with('ORDERED');
+        $client = new Client([$broker->address], log: new NullLogger());
+        $broker->stop();
+        Check::same([], $client->queueSettings('default'));
+        $broker->start();
+        $broker->do('QSET', 'default', 'ORDERED');
+        Check::same(1, $client->queueSettings('default')['ordered']);
+    },
+
     'Laravel sets the group' => function () use ($with, $connect): void {
         $broker = $with('ORDERED');
         [$queue, $step] = [$connect($broker), fn (?string $account): Step => new Step('', 'a', account: $account)];

@@ -38,6 +38,8 @@ class Settings:
         except (DisqoError, redis.RedisError) as e:
             if not temporary(e):
                 seconds = _REFUSAL_TIME
+            elif not until:
+                return settings  # a guess must not outlast the outage
             if code(e) == "NOPERM" and not self._warned:
                 self._warned = True
                 log.warning("the user needs +qget; without it, this client overrides the defaults of queues: %s", e)

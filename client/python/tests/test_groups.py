@@ -60,6 +60,15 @@ def test_the_ttl_of_the_queue_counts_after_a_delay(broker: Broker, caplog: pytes
     assert caplog.text.count("+qget") == 1
 
 
+def test_an_outage_is_not_taken_for_a_queue_without_settings(broker: Broker) -> None:
+    client = disqo.Client(broker.address)
+    broker.run("QSET", "q", "ORDERED")
+    broker.stop()
+    assert client.settings("q") == {}
+    broker.start()
+    assert "ordered" in client.settings("q")
+
+
 @pytest.fixture
 def celery(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Any]]:
     """Return a function that starts a worker at each of some nodes, and returns the tasks."""

@@ -60,6 +60,12 @@ class GroupTest < DisqoTest
     assert_equal [20, 5], shown(StepJob.perform_later("ann")).values_at("retry", "max-tries")
   end
 
+  def test_an_outage_is_not_taken_for_a_queue_without_settings
+    start("ORDERED")
+    @client.stub(:call, ->(*) { raise Disqo::Unreachable }) { assert_empty @client.settings("q") }
+    assert @client.settings("q").key?("ordered")
+  end
+
   def test_active_job_sets_the_group
     start("ORDERED")
     jobs = [StepJob.perform_later("ann"), SqsJob.perform_later, SqsJob.set(message_group_id: :bob).perform_later,

@@ -26,7 +26,6 @@ module Disqo
     def initialize(job)
       @job = job
       @ending = nil
-      @in_place = Run.in_place?(job.settings)
     end
 
     # Returns what Active Job executes, or nil if the job is not due. Without exception_executions, retry_on compares
@@ -36,7 +35,7 @@ module Disqo
       early = data[DUE].to_f - Time.now.to_f
       @ending = Postpone.new(early) if early.positive?
       return if @ending
-      return data unless @in_place && job.tries.positive?
+      return data unless job.tries.positive? && in_place?
 
       data.merge("executions" => data["executions"].to_i + job.tries, "exception_executions" => nil)
     end
@@ -45,7 +44,7 @@ module Disqo
 
     # Lets the delivery stand in for a retry with this body, if it can. Returns whether it does.
     def keep_place(body, delay)
-      same = @in_place && !@ending && essence(body) == essence(job.body)
+      same = in_place? && !@ending && essence(body) == essence(job.body)
       @ending = Retry.new(delay) if same
       same
     end
@@ -57,6 +56,8 @@ module Disqo
     end
 
     private
+
+    def in_place? = Run.in_place?(job.settings)
 
     def essence(body) = JSON.parse(body).except(DUE, *VOLATILE)
   end

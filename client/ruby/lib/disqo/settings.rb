@@ -24,11 +24,10 @@ module Disqo
       return last if Timing.now < fresh_until
 
       remember(queue, FRESH, Array(@client.call("QGET", queue)).each_slice(2).to_h.freeze)
-    rescue Refused => e
-      warn_once(e) if e.code == "NOPERM"
-      remember(queue, e.permanent? ? REFUSED : FRESH, last)
-    rescue Error
-      remember(queue, FRESH, last)
+    rescue Error => e
+      return refused(queue, e, last) if e.is_a?(Refused) && e.permanent?
+
+      fresh_until.finite? ? remember(queue, FRESH, last) : last # a guess must not outlast the outage
     end
 
     private
@@ -39,6 +38,11 @@ module Disqo
         @known[queue] = [Timing.now + seconds, settings]
       end
       settings
+    end
+
+    def refused(queue, error, last)
+      warn_once(error) if error.code == "NOPERM"
+      remember(queue, REFUSED, last)
     end
 
     def warn_once(error)
