@@ -18,6 +18,9 @@ func (s *sim) runProbes() {
 	p := s.procs[mix(s.o.Seed, 90)%uint64(len(s.procs))]
 	p.on(p.boot, func() { s.probeOrder(p) })
 	p.on(p.boot, func() { s.probeTransaction(p) })
+	if len(s.procs) > 1 {
+		s.probeLongWait(p)
+	}
 	if chance(20, s.o.Seed, 91) {
 		s.probeSchedules(p)
 	}

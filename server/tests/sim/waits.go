@@ -3,6 +3,8 @@ package sim
 import (
 	"cmp"
 	"slices"
+
+	"github.com/disqo/disqo/server/node"
 )
 
 // This file checks that a consumer does not wait while another node has a job for it.
@@ -85,4 +87,33 @@ func (s *sim) wayOf(w wait) []*proc {
 		return s.procs
 	}
 	return way
+}
+
+// probeLongWait checks that a consumer that has waited since before a link was reset gets a job from the other end of that
+// link. The consumers of the plan seldom wait for longer than the repair of a fault takes.
+func (s *sim) probeLongWait(p *proc) {
+	other := s.procs[(slices.Index(s.procs, p)+1)%len(s.procs)]
+	spec, w := probeSpec("awaited"), &probeWaiter{}
+	spec.Queue = []byte("long wait")
+	var unblock func()
+	p.on(p.boot, func() {
+		ticket, err := p.node.Block([][]byte{spec.Queue}, node.Taking{}, w)
+		if err != nil {
+			s.fail("waits", nil, "node %d lets no consumer wait: %v", p.num, err)
+		}
+		unblock = func() { p.node.Unblock(ticket) }
+	})
+	s.advance(s.now + newsTime)
+	for _, l := range s.net.linksBetween(p.num, other.num) {
+		l.reset()
+	}
+	s.advance(s.now + recoveryTime)
+	other.on(other.boot, func() { _, _, _ = other.node.Add(spec, false, &node.LogPos{}) })
+	if s.violates("waits", nil, !s.waitUntil(longestWait, func() bool { return w.claimed })) {
+		s.fail("waits", nil, "a consumer at node %d gets no job from node %d after their links were reset", p.num, other.num)
+	}
+	p.on(p.boot, func() {
+		unblock()
+		_, _ = p.node.Ack(&w.id, 0, &node.LogPos{})
+	})
 }
