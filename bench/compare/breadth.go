@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/bench/load"
 )
 
-// Breadth is the speed of a broker with many queues or many connections, at depth 1.
+// Breadth is the speed of a broker with many queues, connections or groups.
 type Breadth struct {
 	System  string  `json:"system"`
 	Case    string  `json:"case"`
@@ -21,53 +22,69 @@ type Breadth struct {
 
 // breadthCase is one case.
 type breadthCase struct {
-	name string
-	with func(o *load.Options)
+	name    string
+	setting string // of the queue; "" for none
+	with    func(o *load.Options)
 }
 
-func (m *runner) cases() []breadthCase {
-	n := m.o.Wide
-	return []breadthCase{
-		{"one queue", func(*load.Options) {}},
-		{fmt.Sprintf("%d queues", n), func(o *load.Options) { o.Queues = n }},
-		{fmt.Sprintf("%d connections", n), func(o *load.Options) { o.Idle = max(0, n-o.Producers-o.Consumers) }},
-	}
-}
-
-// breadth measures all systems that know Disque's commands.
+// breadth measures all systems that know Disque's commands, at depth 1.
 func (m *runner) breadth(ctx context.Context) (rows []Breadth, err error) {
-	cases := m.cases()
+	n := m.o.Wide
+	cases := []breadthCase{
+		{name: "one queue", with: func(*load.Options) {}},
+		{name: fmt.Sprintf("%d queues", n), with: func(o *load.Options) { o.Queues = n }},
+		{name: fmt.Sprintf("%d connections", n), with: func(o *load.Options) { o.Idle = max(0, n-o.Producers-o.Consumers) }},
+	}
 	for _, s := range m.o.Systems {
-		if s.kind.protocol != "disque" {
-			continue
-		}
-		produce, consume := make([][]float64, len(cases)), make([][]float64, len(cases))
-		err := m.inTurns(len(cases), func(run, at int) error {
-			return m.withNewBroker(ctx, s, func(b *broker) error {
-				o := m.options(b, storedSize, 1, m.o.Jobs)
-				cases[at].with(&o)
-				added, err := b.run(ctx, o, "produce")
-				if err != nil {
-					return err
-				}
-				done, err := b.run(ctx, o, "consume")
-				if err != nil {
-					return err
-				}
-				produce[at], consume[at] = append(produce[at], added.Rate()), append(consume[at], done.Rate())
-				m.progress("run %d  %-12s %-18s produce %.1f k/s  consume %.1f k/s", run+1, s.Name, cases[at].name, added.Rate()/1000, done.Rate()/1000)
-				return nil
-			})
-		})
-		first := len(rows)
-		for i, c := range cases {
-			rows = append(rows, Breadth{System: s.Name, Case: c.name, Produce: newFigures(produce[i]), Consume: newFigures(consume[i])})
-			r := &rows[first+i]
-			r.ProduceRatio, r.ConsumeRatio = ratio(r.Produce, rows[first].Produce), ratio(r.Consume, rows[first].Consume)
-		}
-		if err != nil {
-			return rows, err
+		if s.kind.protocol == "disque" && err == nil {
+			rows, err = m.appendCases(ctx, rows, s, 1, cases)
 		}
 	}
-	return rows, nil
+	return rows, err
+}
+
+// groups measures FAIR and ORDERED queues of the first system, and appends the results to rows.
+func (m *runner) groups(ctx context.Context, rows []Breadth) (_ []Breadth, err error) {
+	for i := 0; i < len(m.o.Depths) && err == nil; i++ {
+		depth, grouped := m.o.Depths[i], func(o *load.Options) { o.Groups = m.o.Wide }
+		rows, err = m.appendCases(ctx, rows, m.o.Systems[0], depth, []breadthCase{
+			{fmt.Sprint("plain, depth ", depth), "", func(*load.Options) {}},
+			{fmt.Sprint("FAIR, depth ", depth), "FAIR", grouped},
+			{fmt.Sprint("ORDERED, depth ", depth), "ORDERED", grouped},
+		})
+	}
+	return rows, err
+}
+
+// appendCases measures the cases in turns, and compares each with the first.
+func (m *runner) appendCases(ctx context.Context, rows []Breadth, s System, depth int, cases []breadthCase) ([]Breadth, error) {
+	produce, consume := make([][]float64, len(cases)), make([][]float64, len(cases))
+	err := m.inTurns(len(cases), func(run, at int) error {
+		return m.withNewBroker(ctx, s, func(b *broker) error {
+			o := m.options(b, storedSize, depth, m.jobsAt(storedSize, depth))
+			if cases[at].with(&o); cases[at].setting != "" {
+				if _, err := bench.Ask(ctx, o.Addrs[0], "QSET", queue, cases[at].setting); err != nil {
+					return err
+				}
+			}
+			added, err := b.run(ctx, o, "produce")
+			if err != nil {
+				return err
+			}
+			done, err := b.run(ctx, o, "consume")
+			if err != nil {
+				return err
+			}
+			produce[at], consume[at] = append(produce[at], added.Rate()), append(consume[at], done.Rate())
+			m.progress("run %d  %-12s %-18s produce %.1f k/s  consume %.1f k/s", run+1, s.Name, cases[at].name, added.Rate()/1000, done.Rate()/1000)
+			return nil
+		})
+	})
+	first := len(rows)
+	for i, c := range cases {
+		rows = append(rows, Breadth{System: s.Name, Case: c.name, Produce: newFigures(produce[i]), Consume: newFigures(consume[i])})
+		r := &rows[first+i]
+		r.ProduceRatio, r.ConsumeRatio = ratio(r.Produce, rows[first].Produce), ratio(r.Consume, rows[first].Consume)
+	}
+	return rows, err
 }

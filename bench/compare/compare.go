@@ -30,7 +30,7 @@ type Options struct {
 	Jobs     int       // jobs in each phase at depth 1, default 200,000; four times as many at other depths, but at most 1 GiB
 	Stored   int       // jobs of 128 bytes in "memory", "recovery" and "edits", default 1,000,000
 	Steps    []int     // in "growth", the numbers of stored jobs at which to measure, default 10,000 to 10,000,000
-	Wide     int       // in "breadth", the number of queues or connections, default 10,000
+	Wide     int       // in "breadth" and "groups", the number of queues, connections or groups, default 10,000
 	Waiting  int       // in "delivery", the number of waiting consumers, default 50
 	Rate     int       // in "delivery", jobs per second, default 1,000
 	Seconds  int       // duration of "delivery", default 10
@@ -38,7 +38,7 @@ type Options struct {
 }
 
 // Parts are the possible measurements.
-var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "edits"}
+var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "groups", "edits"}
 
 // Report has the results of Run. Compare only figures of the same report, because the speed of a machine changes over
 // time.
@@ -161,6 +161,8 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 			r.Growth, err = m.growth(ctx)
 		case "breadth":
 			r.Breadth, err = m.breadth(ctx)
+		case "groups":
+			r.Breadth, err = m.groups(ctx, r.Breadth)
 		case "edits":
 			r.Edits, err = m.edits(ctx)
 		}

@@ -35,7 +35,7 @@ func TestRun(t *testing.T) {
 	require.Len(t, r.Memory, len(all))
 	require.Len(t, r.Delivery, len(all))
 	require.Len(t, r.Growth, 2*len(all))
-	require.Len(t, r.Breadth, 3, "of disqo")
+	require.Len(t, r.Breadth, 3+2*3, "of disqo: three cases of breadth, and three of groups at two depths")
 	for _, w := range r.Breadth {
 		require.Len(t, w.ProduceRatio.All, 2)
 		require.Positive(t, w.ConsumeRatio.Min)

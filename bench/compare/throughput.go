@@ -107,12 +107,17 @@ func (m *runner) options(b *broker, size, depth, jobs int) load.Options {
 	return o
 }
 
-func (m *runner) phase(ctx context.Context, b *broker, size, depth int, phase string, cold bool) (sample, error) {
+// jobsAt returns the number of jobs in a phase.
+func (m *runner) jobsAt(size, depth int) int {
 	jobs := m.o.Jobs
 	if depth > 1 {
 		jobs *= 4
 	}
-	o := m.options(b, size, depth, min(jobs, bytesMax/size))
+	return min(jobs, bytesMax/size)
+}
+
+func (m *runner) phase(ctx context.Context, b *broker, size, depth int, phase string, cold bool) (sample, error) {
+	o := m.options(b, size, depth, m.jobsAt(size, depth))
 	if cold {
 		w := o
 		w.Jobs = min(o.Jobs, warmup)

@@ -11,13 +11,13 @@ import (
 // disque is the protocol for brokers that know Disque's commands. It uses ADDJOB, GETJOB and ACKJOB.
 type disque struct {
 	adding, fetching template
-	queues           uint64
+	queues, groups   uint64
 	queue            uint64 // queue of the next fetch
 	step             uint64 // distance to the queue of the fetch after that
 }
 
 func newDisque(o *Options, i int) protocol {
-	d := &disque{queues: uint64(o.Queues), queue: uint64(i) % uint64(o.Queues), step: uint64(o.Consumers)}
+	d := &disque{queues: uint64(o.Queues), groups: uint64(o.Groups), queue: uint64(i) % uint64(o.Queues), step: uint64(o.Consumers)}
 	name, wait := o.Queue, []string{"TIMEOUT", strconv.Itoa(fetchWaitMS)}
 	if o.Queues > 1 {
 		name, wait = fmt.Sprintf("%s.%0*d", o.Queue, queueDigits, 0), []string{"NOHANG"}
@@ -25,6 +25,9 @@ func newDisque(o *Options, i int) protocol {
 	add := []string{"ADDJOB", name, string(make([]byte, o.Size)), "0"}
 	if o.Copies > 0 {
 		add = append(add, "REPLICATE", strconv.Itoa(o.Copies))
+	}
+	if o.Groups > 0 {
+		add = append(add, "GROUP", fmt.Sprintf("%0*d", queueDigits, 0))
 	}
 	d.adding.text = resp.AppendCommand(nil, add...)
 	d.adding.number = bytes.IndexByte(d.adding.text, 0)
@@ -40,7 +43,11 @@ func (d *disque) greet(out []byte, _ bool) ([]byte, int) { return out, 0 }
 func (d *disque) greeted(b []byte) (int, error)          { return 0, unexpected(b) }
 
 func (d *disque) add(out []byte, number uint64) []byte {
-	return d.adding.append(out, number, number%d.queues)
+	out = d.adding.append(out, number, number%d.queues)
+	if d.groups > 0 {
+		putDigits(out[len(out)-len("\r\n")-queueDigits:], number%d.groups)
+	}
+	return out
 }
 
 func (d *disque) added(b []byte) (int, error) {

@@ -27,6 +27,7 @@ type Options struct {
 	Copies    int           // REPLICATE of each job, default that of the broker; only for "disque"
 	Queue     string        // name of the queue, default "bench"
 	Queues    int           // number of queues, default 1; more only for "disque" in "produce" and "consume"
+	Groups    int           // number of groups that the jobs are spread over, default none; only for "disque"
 	First     int           // number of the first job; jobs with lower numbers, from earlier runs, may also be delivered
 	Timeout   time.Duration // the most time without progress, default 30 s
 	Progress  io.Writer     // gets a line each second; nil for none
@@ -68,12 +69,15 @@ func (o *Options) fill(phase string) error {
 		return errors.New(`load: more than one queue is for the phases produce and consume by "disque" only`)
 	case o.Copies > 0 && o.Protocol != "disque":
 		return fmt.Errorf("load: %q has no copies", o.Protocol)
+	case o.Groups > 0 && o.Protocol != "disque":
+		return fmt.Errorf("load: %q has no groups", o.Protocol)
 	}
 	if err := bounds.Of("load").
 		Int("Producers", o.Producers, 1, maxClients).Int("Consumers", o.Consumers, 1, maxClients).
 		Int("Idle", o.Idle, 0, maxClients).Int("Jobs", o.Jobs, 1, maxJobs).Int("Size", o.Size, SizeMin, SizeMax).
 		Int("Depth", o.Depth, 1, DepthMax).Int("Backlog", o.Backlog, 1, maxJobs).Int("Rate", o.Rate, 1, maxRate).
-		Int("Copies", o.Copies, 0, 127).Int("Queues", o.Queues, 1, maxQueues).Int("First", o.First, 0, maxJobs).Err(); err != nil {
+		Int("Copies", o.Copies, 0, 127).Int("Queues", o.Queues, 1, maxQueues).Int("Groups", o.Groups, 0, maxQueues).
+		Int("First", o.First, 0, maxJobs).Err(); err != nil {
 		return err
 	}
 	o.Jobs = (o.Jobs + o.Depth - 1) / o.Depth * o.Depth

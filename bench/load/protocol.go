@@ -71,10 +71,15 @@ func (t *template) append(out []byte, number, queue uint64) []byte {
 		binary.BigEndian.PutUint64(out[start+t.number:], number)
 	}
 	if t.to > 0 {
-		for i := queueDigits - 1; i >= 0; i-- {
-			out[start+t.to+i] = byte('0' + queue%10)
-			queue /= 10
-		}
+		putDigits(out[start+t.to:], queue)
 	}
 	return out
+}
+
+// putDigits writes the number of a queue or group.
+func putDigits(b []byte, n uint64) {
+	for i := queueDigits - 1; i >= 0; i-- {
+		b[i] = byte('0' + n%10)
+		n /= 10
+	}
 }

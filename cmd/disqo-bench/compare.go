@@ -35,7 +35,7 @@ the leader, and forwarded another node. What is not given a path is looked for i
 	f.IntVar(&o.Jobs, "jobs", 200_000, "in each phase at depth 1; four times as many above")
 	f.IntVar(&o.Stored, "stored", 1_000_000, "in memory, recovery and edits, jobs of 128 bytes")
 	f.Var((*integers)(&o.Steps), "steps", "in growth, how many jobs there are (default 10000,100000,1000000,10000000)")
-	f.IntVar(&o.Wide, "wide", 10_000, "in breadth, queues, and connections")
+	f.IntVar(&o.Wide, "wide", 10_000, "in breadth and groups, the queues, connections and groups")
 	f.IntVar(&o.Waiting, "waiting", 50, "in delivery, consumers that wait")
 	f.IntVar(&o.Rate, "rate", 1000, "in delivery, jobs a second")
 	f.IntVar(&o.Seconds, "seconds", 10, "of delivery")

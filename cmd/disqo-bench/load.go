@@ -25,6 +25,7 @@ func makeLoad(ctx context.Context, args []string, stdout, stderr io.Writer) erro
 	f.IntVar(&o.Copies, "copies", 0, "nodes that must have a job before its producer is answered; 0: what the broker does")
 	f.StringVar(&o.Queue, "queue", "bench", "the queue; nobody else should use it")
 	f.IntVar(&o.Queues, "queues", 1, "queues that the jobs are spread over; more than one in produce and consume only")
+	f.IntVar(&o.Groups, "groups", 0, "groups that the jobs are spread over")
 	addrs := f.String("addr", "127.0.0.1:7711", "the broker, or its nodes, separated by commas")
 	phases := f.String("phases", strings.Join(load.Phases[:3], ","), "what to do, in order: "+strings.Join(load.Phases, ", "))
 	asJSON := f.Bool("json", false, "the results as JSON on standard output")
