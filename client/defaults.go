@@ -14,7 +14,6 @@ const (
 
 // queueTTLs caches the TTL that QSET has set for each queue.
 type queueTTLs struct {
-	warn    sync.Once
 	mu      sync.Mutex
 	byQueue map[string]queueTTL
 }
@@ -25,7 +24,7 @@ type queueTTL struct {
 }
 
 // defaultTTL returns the seconds that a job of this queue lives if its producer gives no TTL. If QGET fails, it is the last known
-// value, or a day: a job must not be refused because the user lacks +qget, or the broker is older.
+// value, or a day: a job must not be refused because the broker is older.
 func (c *Client) defaultTTL(ctx context.Context, queue string) int64 {
 	cache := &c.ttls
 	cache.mu.Lock()
@@ -48,11 +47,6 @@ func (c *Client) defaultTTL(ctx context.Context, queue string) int64 {
 	}
 	if ttl.until = time.Now().Add(defaultsTime); isRefusal(err) {
 		ttl.until = time.Now().Add(refusalTime)
-	}
-	if hasCode(err, "NOPERM") {
-		cache.warn.Do(func() {
-			c.log().Warn("disqo: the user needs +qget. Without it, a job with Delay or Backoff does not get the TTL of its queue", "error", err)
-		})
 	}
 	cache.mu.Lock()
 	defer cache.mu.Unlock()

@@ -96,7 +96,7 @@ func TestSuccessorKeepsGroup(t *testing.T) {
 	require.Equal(t, "ann", show(t, c, successor)["group"])
 }
 
-// The TTL of the queue takes the place of the day, unless the user may not read it.
+// The TTL of the queue takes the place of the day, unless the broker is older.
 func TestTTLOfQueue(t *testing.T) {
 	t.Parallel()
 	b := disqotest.Start(t)
@@ -104,12 +104,11 @@ func TestTTLOfQueue(t *testing.T) {
 	qset(t, c, "TTL", 600)
 	require.InDelta(t, 600, show(t, c, add(t, c, "q"))["ttl"], 60)
 	require.InDelta(t, 4200, show(t, c, add(t, c, "q", client.Delay(time.Hour)))["ttl"], 60)
-	limited := refusing(t, b.Addr, func(request string) string {
+	older := refusing(t, b.Addr, func(request string) string {
 		if strings.Contains(request, "QGET") {
-			return "NOPERM no"
+			return "ERR unknown command 'QGET'"
 		}
 		return ""
 	})
-	limited.Log = slog.New(slog.DiscardHandler)
-	require.InDelta(t, 90_000, show(t, c, add(t, limited, "q", client.Delay(time.Hour)))["ttl"], 60)
+	require.InDelta(t, 90_000, show(t, c, add(t, older, "q", client.Delay(time.Hour)))["ttl"], 60)
 }

@@ -73,6 +73,15 @@ func TestQuotaOfAList(t *testing.T) {
 	)
 }
 
+func TestProducersAndWorkersReadTheirSettings(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	for right, reply := range map[string]string{"+addjob": "*-1", "+getjob": "*-1", "+ackjob": "-NOPERM"} {
+		script(t, c, "ACL SETUSER u reset on >pw ~mail "+right+" -> +OK", "AUTH u pw -> +OK", "QGET mail -> "+reply, "QGET other -> -NOPERM",
+			"QGROUPS mail -> -NOPERM", "RESET -> +RESET")
+	}
+}
+
 func TestGlobsOfALimitedUser(t *testing.T) {
 	t.Parallel()
 	script(t, servertest.Start(t, "--user", "team", "on", ">pw", "~team:*", "~x?", "+@settings", "+qget", "--user", "worker", "on", ">pw", "~*", "+@all", "-@admin").Dial(t),

@@ -342,6 +342,12 @@ func ceilMillis(ns int64) int64 { return (ns + 1e6 - 1) / 1e6 }
 
 // noteOutcome tells the breaker that the consumer of a job has succeeded or failed. Call it before the job changes.
 func (s *jobTable) noteOutcome(now int64, h uint32, success bool) {
+	if s.gates.inUse {
+		s.tellBreaker(now, h, success)
+	}
+}
+
+func (s *jobTable) tellBreaker(now int64, h uint32, success bool) {
 	g := s.queues[s.slots.get(h).queue].gate
 	if g == nil || g.rules.Breaker.Count == 0 || s.slots.standing(h)&hasSlot == 0 || !s.view.Role.decides() {
 		return

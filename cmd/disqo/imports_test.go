@@ -87,7 +87,7 @@ var rules = map[string]rule{
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
 	"server/tests/sentinel":  {tests: []string{testServer, "server", "server/config", goRedis, "github.com/gomodule/redigo"}},
 	"server/tests/disque":    {tests: []string{testServer}},
-	"server/tests/clustered": {tests: []string{"store/wire", testServer, "aof", "aof/memfs", "bench", "store", "server/config", "server", goRedis, sys}},
+	"server/tests/clustered": {tests: []string{"store/wire", "server/resp", testServer, "aof", "aof/memfs", "bench", "store", "server/config", "server", goRedis, sys}},
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 

@@ -13,8 +13,8 @@ import (
 // ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n]
 // [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]
 func addJob(s *session.Session, args [][]byte) {
-	req, err := parseAddJob(args, s.Config.Get(), s.Node.Rules().For(args[1]), s.Node.DefaultCopies())
-	if err != nil {
+	var req addJobArgs
+	if err := req.parse(args, s.Config.Get(), s.Node.Rules().For(args[1]), s.Node.DefaultCopies()); err != nil {
 		s.Fail(err)
 		return
 	}
@@ -36,9 +36,9 @@ type addJobArgs struct {
 	async   bool
 }
 
-// parseAddJob parses ADDJOB, and checks everything that does not depend on the node. rules are those of the queue, or
+// parse parses ADDJOB, and checks everything that does not depend on the node. rules are those of the queue, or
 // nil. copies is the default for REPLICATE.
-func parseAddJob(args [][]byte, cfg *config.Config, rules *node.Rules, copies int) (req addJobArgs, err error) {
+func (req *addJobArgs) parse(args [][]byte, cfg *config.Config, rules *node.Rules, copies int) (err error) {
 	spec := &req.spec
 	spec.Queue, spec.Body = args[1], args[2]
 	var set given
@@ -50,7 +50,7 @@ func parseAddJob(args [][]byte, cfg *config.Config, rules *node.Rules, copies in
 			continue
 		}
 		if i++; i == len(args) {
-			return req, addJobUsageError(args, i-1)
+			return addJobUsageError(args, i-1)
 		}
 		var n int64
 		switch {
@@ -94,24 +94,24 @@ func parseAddJob(args [][]byte, cfg *config.Config, rules *node.Rules, copies in
 			}
 		case session.Is(word, "BACKOFF"):
 			if i++; i == len(args) {
-				return req, addJobUsageError(args, i-2)
+				return addJobUsageError(args, i-2)
 			}
 			attributes.BackoffFirst, attributes.BackoffMax, err = parseBackoff(args[i-1], args[i])
 		default:
 			err = addJobUsageError(args, i-1)
 		}
 		if err != nil {
-			return req, err
+			return err
 		}
 	}
 	if req.timeout, err = session.ParseTimeout(args[3]); err != nil {
-		return req, err
+		return err
 	}
 	if rules != nil && spec.TTL == 0 && spec.Delay >= cmp.Or(rules.Defaults.TTL, maxSeconds) {
-		return req, session.Fault(fmt.Sprintf("ERR DELAY %d is not below the TTL %d that QSET has set for the queue: add a longer TTL", spec.Delay, rules.Defaults.TTL))
+		return session.Fault(fmt.Sprintf("ERR DELAY %d is not below the TTL %d that QSET has set for the queue: add a longer TTL", spec.Delay, rules.Defaults.TTL))
 	}
 	applyDefaults(spec, &attributes, set, rules, defaultTTL)
-	return req, checkAddJob(&req, cfg, copies)
+	return checkAddJob(req, cfg, copies)
 }
 
 // addJobUsageError returns the error for a wrong argument. If the third argument is not a number, the error is about

@@ -36,8 +36,8 @@ func TestParseAddJob(t *testing.T) {
 		"addjob q b 0 Delay +5 replicate 3 retry 7": {spec: node.Spec{Repl: 3, TTL: 86400, Retry: 7, Delay: 5}},
 	} {
 		want.spec.Queue, want.spec.Body = []byte("q"), []byte("b")
-		got, err := parseAddJob(words(line), cfg, nil, 1)
-		require.NoError(t, err, line)
+		var got addJobArgs
+		require.NoError(t, got.parse(words(line), cfg, nil, 1), line)
 		require.Equal(t, want, got, line)
 	}
 }
@@ -57,7 +57,7 @@ func TestParseAddJobRefuses(t *testing.T) {
 		"addjob longer b 0":                     "ERR queue name of 6 bytes exceeds max-queue-name 4",
 		"addjob q bbbbb 0":                      "ERR job of 5 bytes exceeds max-job-size 4",
 	} {
-		_, err := parseAddJob(words(line), cfg, nil, 1)
+		err := new(addJobArgs).parse(words(line), cfg, nil, 1)
 		require.EqualError(t, err, text, line)
 	}
 }
@@ -87,7 +87,8 @@ func FuzzArgs(f *testing.F) {
 				require.NotContains(t, session.ErrorText(err), "\n")
 			}
 		}
-		add, err := parseAddJob(args, cfg, nil, 1)
+		var add addJobArgs
+		err := add.parse(args, cfg, nil, 1)
 		oneLine(err)
 		if err == nil {
 			require.Positive(t, add.spec.TTL)

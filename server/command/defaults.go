@@ -49,12 +49,11 @@ func applyDefaults(spec *node.Spec, a *node.Attributes, set given, r *node.Rules
 	}
 }
 
-// elementSpec returns what all new elements of a list have in common.
-func elementSpec(n *node.Node, list []byte, side node.Side) node.Spec {
-	spec := node.Spec{Queue: list, Side: side, TTL: node.Forever, Retry: defaultRetry}
+// describeElements fills an empty spec with what all new elements of a list have in common.
+func describeElements(spec *node.Spec, n *node.Node, list []byte, side node.Side) {
+	spec.Queue, spec.Side, spec.TTL, spec.Retry = list, side, node.Forever, defaultRetry
 	if r := n.Rules().For(list); r != nil {
 		spec.TTL = 0
-		applyDefaults(&spec, &node.Attributes{Priority: node.DefaultPriority}, given{}, r, node.Forever)
+		applyDefaults(spec, &node.Attributes{Priority: node.DefaultPriority}, given{}, r, node.Forever)
 	}
-	return spec
 }

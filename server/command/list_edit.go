@@ -16,7 +16,8 @@ const (
 
 // newElement returns the push of an element to a list. If there is no space for it, it replies with an error.
 func newElement(s *session.Session, list, body []byte) (p *node.Push, ok bool) {
-	p = &node.Push{Spec: elementSpec(s.Node, list, node.Right), Bodies: [][]byte{body}}
+	p = &node.Push{Bodies: [][]byte{body}}
+	describeElements(&p.Spec, s.Node, list, node.Right)
 	err := checkJobSize(body, s.Config.Get())
 	if err == nil {
 		err = s.CheckMemoryFor(p)

@@ -26,7 +26,10 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 			s.RefuseList(err)
 			return
 		}
-		s.Push(&node.Push{Spec: elementSpec(s.Node, args[1], side), Bodies: args[2:], Existing: existing})
+		var p node.Push
+		p.Bodies, p.Existing = args[2:], existing
+		describeElements(&p.Spec, s.Node, args[1], side)
+		s.Push(&p)
 	}
 }
 

@@ -133,7 +133,8 @@ func ScheduledJob(b *broker.Broker, add [][]byte) (*node.Spec, error) {
 }
 
 func parseScheduled(add [][]byte, cfg *config.Config, rules *node.Rules, copies int) (*node.Spec, error) {
-	req, err := parseAddJob(append([][]byte{[]byte("ADDJOB")}, add...), cfg, rules, copies)
+	var req addJobArgs
+	err := req.parse(append([][]byte{[]byte("ADDJOB")}, add...), cfg, rules, copies)
 	if req.async {
 		req.spec.Sync = 1
 	}

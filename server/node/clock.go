@@ -38,17 +38,19 @@ const minSleep = 20
 // machineClock starts with the system's time. It continues at the same pace, also while the machine sleeps.
 type machineClock struct {
 	start       time.Time
+	startMS     int64
 	asleep      func() int64 // how long the machine has slept since its start, ms; Go's clock stops while it sleeps
 	sleptBefore int64        // part of that before the clock was made
 	slept       atomic.Int64 // part of that since then
 }
 
 func newMachineClock(asleep func() int64) *machineClock {
-	return &machineClock{start: time.Now(), asleep: asleep, sleptBefore: asleep()}
+	start := time.Now()
+	return &machineClock{start: start, startMS: start.UnixMilli(), asleep: asleep, sleptBefore: asleep()}
 }
 
 func (m *machineClock) now() int64 {
-	return m.start.UnixMilli() + time.Since(m.start).Milliseconds() + m.slept.Load()
+	return m.startMS + time.Since(m.start).Milliseconds() + m.slept.Load()
 }
 
 // system returns the system's time. It also notices if the machine has slept. This needs system calls, and now is

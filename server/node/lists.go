@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
@@ -74,13 +75,13 @@ func (n *Node) Push(p *Push, logged *LogPos) (length, waiting int, err error) {
 		return 0, 0, err
 	}
 
-	specs, hash := make([]store.Spec, 1), store.Hash16(p.Queue) // one fits on the stack
+	specs, hash := []store.Spec{*spec}, store.Hash16(p.Queue) // one fits on the stack
 	if len(p.Bodies) > 1 {
-		specs = make([]store.Spec, len(p.Bodies))
+		specs = slices.Repeat(specs, len(p.Bodies))
 	}
 	for i, body := range p.Bodies {
-		spec.ID, spec.Body = n.newID(hash, spec.TTL, spec.Retry == 0), body
-		specs[i] = *spec
+		spec.ID = n.newID(hash, spec.TTL, spec.Retry == 0)
+		specs[i].ID, specs[i].Body = spec.ID, body
 	}
 	var refused error
 	err = n.apply(n.byHash(hash), reservation{g.logged, aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {

@@ -149,7 +149,7 @@ func Sentence(text string) string {
 
 // Is reports whether an argument is the given upper-case word. The argument may have any case.
 func Is(arg []byte, word string) bool {
-	return len(arg) == len(word) && bytes.EqualFold(arg, []byte(word))
+	return len(arg) == len(word) && (string(arg) == word || bytes.EqualFold(arg, []byte(word)))
 }
 
 // Lower returns an argument in lower case.

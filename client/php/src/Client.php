@@ -52,7 +52,7 @@ final class Client
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
         }
         $this->log = new Log($log);
-        $this->queueSettings = new Settings($this->log);
+        $this->queueSettings = new Settings();
         $create = fn (string $address): Node => new Node($address, $user, $password, $tls, $connectTimeout);
         $this->nodes = new Nodes($nodes, $create);
     }

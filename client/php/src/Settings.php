@@ -17,15 +17,9 @@ final class Settings
     /** @var array<string, array{float, array<string, mixed>}> by queue: until when they are used, and its settings */
     private array $known = [];
 
-    private bool $warned = false;
-
-    public function __construct(private readonly Log $log)
-    {
-    }
-
     /**
-     * If QGET fails, the settings are the last known ones, or none: a job must not be refused because the user lacks
-     * +qget, or the broker is older.
+     * If QGET fails, the settings are the last known ones, or none: a job must not be refused because the broker
+     * is older.
      *
      * @return array<string, mixed>
      */
@@ -41,7 +35,6 @@ final class Settings
         } catch (DisqoException $e) {
             if ($e instanceof Refused && !$e->isTransient()) {
                 $seconds = self::REFUSED;
-                $this->warnOnce($e);
             } elseif (isset($this->known[$queue])) {
                 $seconds = self::FRESH;
             } else {
@@ -53,15 +46,5 @@ final class Settings
         }
         $this->known[$queue] = [Clock::now() + $seconds, $settings];
         return $settings;
-    }
-
-    /** Web requests do not warn: each has its own client. */
-    private function warnOnce(Refused $e): void
-    {
-        if ($e->class() === 'NOPERM' && !$this->warned && PHP_SAPI === 'cli') {
-            $this->warned = true;
-            $text = 'the user needs +qget; without it, this client overrides the defaults of queues';
-            $this->log->warning($text, ['error' => $e->getMessage()]);
-        }
     }
 }

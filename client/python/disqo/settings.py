@@ -1,14 +1,11 @@
 """What QSET has set for queues, as far as a client must know it."""
 
-import logging
 import time
 from typing import Any, Callable, Dict, Tuple, Union
 
 import redis
 
-from .errors import DisqoError, code, temporary
-
-log = logging.getLogger("disqo")
+from .errors import DisqoError, temporary
 
 _FRESH_TIME = 5.0  # seconds for which a reply is used
 _REFUSAL_TIME = 60.0  # seconds for which QGET is not repeated after a refusal
@@ -21,13 +18,12 @@ class Settings:
     def __init__(self, ask: Callable[[Union[str, bytes]], Dict[str, Any]]) -> None:
         self._ask = ask
         self._known: Dict[Union[str, bytes], Tuple[float, Dict[str, Any]]] = {}
-        self._warned = False
 
     def of(self, queue: Union[str, bytes]) -> Dict[str, Any]:
         """Return the settings of a queue.
 
         If QGET fails, they are the last known ones, or none: a job must not be refused because the
-        user lacks +qget, or the broker is older.
+        broker is older.
         """
         until, settings = self._known.get(queue, (0.0, {}))
         if time.monotonic() < until:
@@ -40,9 +36,6 @@ class Settings:
                 seconds = _REFUSAL_TIME
             elif not until:
                 return settings  # a guess must not outlast the outage
-            if code(e) == "NOPERM" and not self._warned:
-                self._warned = True
-                log.warning("the user needs +qget; without it, this client overrides the defaults of queues: %s", e)
         if len(self._known) >= _QUEUES_MAX:
             self._known = {}
         self._known[queue] = (time.monotonic() + seconds, settings)

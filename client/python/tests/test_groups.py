@@ -51,13 +51,12 @@ def test_a_successor_keeps_the_group(broker: Broker) -> None:
     assert successor != first and broker.show(successor)[b"group"] == b"ann"
 
 
-def test_the_ttl_of_the_queue_counts_after_a_delay(broker: Broker, caplog: pytest.LogCaptureFixture) -> None:
+def test_the_ttl_of_the_queue_counts_after_a_delay(broker: Broker) -> None:
     broker.run("QSET", "q", "TTL", 600)
     broker.run("ACL", "SETUSER", "limited", "on", ">pw", "~q", "+addjob")
-    for options, ttl in ({}, 4200), ({"username": "limited", "password": "pw"}, 3600 + DAY):
+    for options in {}, {"username": "limited", "password": "pw"}:
         job = disqo.Client(broker.address, **options).add("q", "x", delay=3600)
-        assert broker.show(job)[b"ttl"] == pytest.approx(ttl, abs=60)
-    assert caplog.text.count("+qget") == 1
+        assert broker.show(job)[b"ttl"] == pytest.approx(4200, abs=60)
 
 
 def test_an_outage_is_not_taken_for_a_queue_without_settings(broker: Broker) -> None:

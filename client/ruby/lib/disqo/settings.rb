@@ -13,19 +13,18 @@ module Disqo
     def initialize(client)
       @client = client
       @known = {}
-      @warned = false
       @mutex = Mutex.new
     end
 
-    # If QGET fails, the settings are the last known ones, or none: a job must not be refused because the user lacks
-    # +qget, or the broker is older.
+    # If QGET fails, the settings are the last known ones, or none: a job must not be refused because the broker is
+    # older.
     def of(queue)
       fresh_until, last = @mutex.synchronize { @known.fetch(queue, [-Float::INFINITY, {}.freeze]) }
       return last if Timing.now < fresh_until
 
       remember(queue, FRESH, Array(@client.call("QGET", queue)).each_slice(2).to_h.freeze)
     rescue Error => e
-      return refused(queue, e, last) if e.is_a?(Refused) && e.permanent?
+      return remember(queue, REFUSED, last) if e.is_a?(Refused) && e.permanent?
 
       fresh_until.finite? ? remember(queue, FRESH, last) : last # a guess must not outlast the outage
     end
@@ -38,19 +37,6 @@ module Disqo
         @known[queue] = [Timing.now + seconds, settings]
       end
       settings
-    end
-
-    def refused(queue, error, last)
-      warn_once(error) if error.code == "NOPERM"
-      remember(queue, REFUSED, last)
-    end
-
-    def warn_once(error)
-      return if @warned
-
-      @warned = true
-      @client.logger.warn("disqo: the user needs +qget; without it, this client overrides the defaults of queues, " \
-                          "and cannot keep the order of retries: #{error.message}")
     end
   end
 end
