@@ -73,6 +73,15 @@ func TestQuotaOfAList(t *testing.T) {
 	)
 }
 
+func TestOpenBreakerShowsWhileJobsBackOff(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	script(t, c, "QSET q BREAKER 1 600 BACKOFF 300 300 -> +OK")
+	id := c.Job("q", "x")
+	script(t, c, "GETJOB FROM q -> *1", "NACK "+id+" -> :1", "QLEN q -> :0")
+	require.Contains(t, c.Do("QSTAT", "q", "FULL"), "waits-for\r\n$7\r\nbreaker")
+}
+
 func TestProducersAndWorkersReadTheirSettings(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)

@@ -379,6 +379,9 @@ func (g *gate) remembers(now int64) bool {
 func (s *jobTable) obstacleOf(now int64, q *queue) (why Obstacle) {
 	switch {
 	case !q.live || q.jobs.Len() == 0:
+		if q.gate != nil && q.gate.breaker.until > now { // the failed jobs may all be backing off
+			return ByBreaker
+		}
 	case q.pause&PauseOut != 0:
 		return ByPause
 	case q.gate != nil:

@@ -8,7 +8,7 @@
 // and its default, an option, an exit code, an HTTP path and its fields, a metric, a parameter of a client's method. A
 // list leaves out what an earlier release's list has. New things may be added, but no fact may disappear or change, with
 // these exceptions: an error may have more text at its end, a reply to a command with FULL may be longer, and ACL CAT
-// may list more commands. If a fact was changed on purpose, its line has the reason after "#". The value * stands for
+// may list more items. If a fact was changed on purpose, its line has the reason after "#". The value * stands for
 // any value.
 //
 // To add a release, append its commit to releases, and probe what is new in it. Then write its lists:

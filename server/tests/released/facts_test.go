@@ -105,7 +105,7 @@ func (f *facts) differ(list string) (wrong []string) {
 }
 
 // same reports whether a value is compatible: it is unchanged, or has an addition where that is allowed. Errors and the
-// lists of FULL may have additions at their end, and ACL CAT may list more commands.
+// lists of FULL may have additions at their end, and ACL CAT may list more.
 func same(key, want, got string) bool {
 	switch {
 	case want == "*" || got == want:
@@ -113,7 +113,7 @@ func same(key, want, got string) bool {
 	case strings.HasPrefix(want, "-"):
 		return strings.HasPrefix(got, want)
 	}
-	if strings.HasPrefix(key, "ACL CAT ") {
+	if strings.HasPrefix(key, "ACL CAT") {
 		return containsAll(got, want)
 	}
 	return strings.Contains(key, " FULL") && strings.HasPrefix(got, strings.TrimSuffix(want, "]")+" ")
