@@ -20,7 +20,7 @@ import (
 // Times in milliseconds.
 const (
 	askStatusEvery = 500 // a peer is asked for its status if it has not sent one
-	joinWait       = 500 // after a start, ADDJOB waits this long at most for the leader to notice the node
+	joinWait       = 500 // after a start, ADDJOB waits this long at most to hear of a leader, and then to be noticed by it
 )
 
 // lead is the node's part in the election.
@@ -32,6 +32,7 @@ type lead struct {
 	epoch     atomic.Uint64          // changes with the leader
 	since     atomic.Int64           // when its term began, by its clock
 	vacantAt  atomic.Int64           // since when no leader serves this node, ms; 0: one does
+	rulesBy   atomic.Int64           // until when ADDJOB waits for the settings of queues, ms; 0: it does not
 	running   atomic.Int64           // commands between Enter and Leave
 	checkedAt atomic.Int64           // when elect last ran, ms
 	due       atomic.Int64           // when work on lists is due, or never
@@ -83,6 +84,7 @@ func (n *Node) initLead(o *Options) {
 	l.election, l.onChange = election.New(now, o.Bus != nil && o.Bus.Joins), o.OnLeader
 	l.due.Store(never)
 	l.streams = n.newStreams(o.OnGuest)
+	l.rulesBy.Store(now + joinWait)
 	v := &store.View{TookOverAt: now}
 	n.elect(now, v, v)
 	n.noteLeader(now, v)
@@ -165,7 +167,11 @@ func (n *Node) elect(now int64, old, v *store.View) (changed bool) {
 		l.gather.endTerm(now, members)
 	}
 	n.takeRole(&facts, members, v)
-	v.Starting = l.isStarting(&facts, v.Role)
+	if v.Starting = l.isStarting(&facts, v.Role); v.Starting {
+		l.rulesBy.Store(l.joinBy)
+	} else if v.Role == store.Unled || v.Role >= store.Follower || now >= l.rulesBy.Load() {
+		l.rulesBy.Store(0)
+	}
 	if v.Role == store.Unled && old.Role != store.Unled {
 		n.peers.takeover.needed.Store(true) // nobody gathers the elements of nodes that are gone
 	}

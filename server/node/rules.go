@@ -229,6 +229,15 @@ func (n *Node) sendRules(to store.Set, names []string) {
 	}
 }
 
+// AwaitsRulesUntil returns until when a node that has just started waits for its leader, which sends the rules first, in
+// milliseconds. It returns 0 if the node does not wait.
+func (n *Node) AwaitsRulesUntil() int64 {
+	if until := n.lead.rulesBy.Load(); until != 0 && n.clock.Now() < until {
+		return until
+	}
+	return 0
+}
+
 // Forwards reports whether a leader other than this node takes its commands now.
 func (n *Node) Forwards() bool { return forwards(n.peers.view.Load()) }
 

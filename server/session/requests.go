@@ -95,6 +95,8 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 	switch {
 	case r == local && waits && cmd.Name != "multi":
 		return false
+	case r == local && s.mayNeedRules(cmd):
+		s.pushRequest(awaitsRules, cmd, args)
 	case r == local:
 		s.runHere(cmd, args, full)
 	case waits || !s.runIfGathered(r, cmd, args, full):
@@ -218,6 +220,10 @@ func (s *Session) advance() {
 		switch r := q.line[q.sent]; {
 		case r.runs:
 			s.endRequest()
+		case r.route == awaitsRules:
+			if !s.decideRoute(r) {
+				return
+			}
 		case s.forward(r):
 			q.sent, q.until, r.round = q.sent+1, 0, nil
 		case q.sent > 0, s.WaitsForCopies() && r.cmd.Flags&catalog.Overtakes == 0, !s.tryRequest(r):

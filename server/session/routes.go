@@ -18,6 +18,7 @@ const (
 	local         route = iota // at the client's node
 	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list, or of a queue with limits
 	needsLeader
+	awaitsRules // not decided: the node has just started, and may not have the settings of queues yet
 )
 
 // routeOf returns where a command runs. args have the full names of queues.
@@ -37,6 +38,27 @@ func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 		return prefersLeader
 	}
 	return local
+}
+
+// mayNeedRules reports whether a command that seems local must wait for the settings of queues.
+func (s *Session) mayNeedRules(cmd *Command) bool {
+	return (cmd.isAddJob || cmd.isExec && s.tx != nil) && s.Node.AwaitsRulesUntil() != 0
+}
+
+// decideRoute goes on with the first request, whose route is awaitsRules. It returns false if the request must wait.
+func (s *Session) decideRoute(r *request) bool {
+	if s.requests.until = s.Node.AwaitsRulesUntil(); s.requests.until != 0 && !s.stopped {
+		return false
+	}
+	if r.cmd.isExec {
+		r.route = s.routeOfExec(r.tx)
+	} else {
+		r.route = s.routeOf(r.cmd, fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get()))
+	}
+	if r.route == local {
+		s.runRequest(r)
+	}
+	return true
 }
 
 func hasCluster(args [][]byte) bool {
