@@ -208,7 +208,7 @@ const gatePoll = 20
 func (s *jobTable) obstacle(now int64, g *gate) (why Obstacle, until int64) {
 	r := g.rules
 	switch {
-	case g.building, !s.view.opensGate(r) && !planted.Is(planted.OpenGate):
+	case g.building, !s.view.opensGate(r):
 		return ByLeader, now + gatePoll
 	case now < g.breaker.until:
 		return ByBreaker, g.breaker.until

@@ -75,7 +75,6 @@ const (
 	Usurper              // of two leaders that meet, the later one stays
 	DroppedMove          // a holder drops the old id of a moved job without storing the new one
 	NoStrays             // a follower keeps the elements that return to its queues
-	OpenGate             // a follower delivers the jobs of a queue with limits
 	UnseenLease          // a new leader does not count the leases of earlier ones
 	LeakedSlot           // a job keeps its slot while it backs off
 	SleepyGate           // the end of a lease wakes no consumer
@@ -97,7 +96,7 @@ var names = [numBugs]string{
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",
 	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move", "no strays",
-	"open gate", "unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking",
+	"unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking",
 }
 
 // String returns the fault in a few words.

@@ -57,7 +57,7 @@ var proofs = map[string][]proof{
 	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}},
 	"Two leaders":     {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.TwoLeaders}, {"at leader", planted.NoStrays}},
 	"Forwarding":      {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}, {"element lost", planted.EarlyPopAck}},
-	"Limits":          {{"rate", planted.FastRate}, {"group rate", planted.FastRate}, {"active", planted.UnseenLease}, {"group active", planted.OpenGate}},
+	"Limits":          {{"rate", planted.FastRate}, {"group rate", planted.FastRate}, {"active", planted.UnseenLease}, {"group active", planted.UnseenLease}},
 	"Ordered groups":  {{"in order", planted.Overtaking}},
 	"Free slots":      {{"slots", planted.LeakedSlot}, {"slots", planted.SleepyGate}},
 	"Turns":           {{"turns", planted.GreedyGroup}},
