@@ -87,6 +87,20 @@ func TestNoJobGoesToALeaderThatStops(t *testing.T) {
 	require.Equal(t, 1, follower.s.Len(listName))
 }
 
+// The receiver may have answered the leader before the job arrives.
+func TestJobsOfAFollowerThatStopsAreInTransit(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.queueAtFollower(1)
+	follower := m.nodes[1]
+	require.False(t, follower.s.MayHaveJobsInTransit(listName))
+	follower.s.view.Ending = true
+	follower.apply(func(s *Shard) { s.Retire(m.now, 0, 100, true, true, &follower.fx) })
+	require.Zero(t, follower.s.Len(listName))
+	require.True(t, follower.s.MayHaveJobsInTransit(listName))
+	require.False(t, follower.s.MayHaveJobsInTransit([]byte("other")))
+}
+
 // RENAME puts elements into a list that are older than the expiry time of its earlier life.
 func TestOldElementEndsAnExpiryAtAFollower(t *testing.T) {
 	t.Parallel()

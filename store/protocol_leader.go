@@ -181,10 +181,11 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 	return !s.isTakingOver(q)
 }
 
-// AwaitsCopies reports whether jobs of a queue wait for their copies here.
-func (s *jobTable) AwaitsCopies(name []byte) bool {
+// MayHaveJobsInTransit reports whether jobs of a queue may be in no node's queue just now. They wait for their copies here, or this
+// node is about to stop and has given them away.
+func (s *jobTable) MayHaveJobsInTransit(name []byte) bool {
 	q := s.lookup(name)
-	return q != nil && q.counts.Jobs[ClassWaiting] > 0
+	return q != nil && (q.counts.Jobs[ClassWaiting] > 0 || s.view.Ending)
 }
 
 // isTakingOver reports whether this node may be about to queue jobs of a node that is gone.

@@ -14,9 +14,9 @@ const (
 	offerBatches = 8    // changes whose ids share a message
 	namesBatch   = 1024 // queues whose names do
 
-	// addsWait is how long a node that is asked for a queue waits for ADDJOBs that have begun, in milliseconds. Their producers
+	// transitWait is how long a node that is asked for a queue waits for jobs in transit, in milliseconds. Their producers
 	// expect the leader to have the jobs when they get a reply.
-	addsWait = 250
+	transitWait = 250
 )
 
 // answers has the work that the leader waits for.
@@ -146,7 +146,10 @@ func (n *Node) yield(t *task) bool {
 		done := true // also if the log has no space
 		_ = n.apply(n.byQueue(name), forJobs(store.MostGiven), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			done = s.Yield(now, name, t.question.Keep, fx) && !slices.ContainsFunc(fx.Outbox.Mail, func(m store.Mail) bool { return m.Safe })
-			done = done && !(s.AwaitsCopies(name) && now < t.askedAt+addsWait)
+			if !done && n.ending.Load() {
+				t.askedAt = now // the jobs are still to be given away
+			}
+			done = done && !(s.MayHaveJobsInTransit(name) && now < t.askedAt+transitWait)
 		})
 		if !done {
 			left = append(left, name)
