@@ -306,3 +306,24 @@ func TestDeliveryWithTheNumberOfAnExpiredOne(t *testing.T) {
 	workingElsewhere()
 	require.False(t, a.s.Superseded(&id, first))
 }
+
+// A holder that was frozen still believes that the job backs off there, and says so when it is asked at the end of the lease.
+func TestOldBackOffFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	leader := m.nodes[0]
+	leader.setRules(&Rules{Active: 1})
+	sp := m.spec("q", "first", 2, 2, 10)
+	sp.Attributes = &Attributes{Priority: DefaultPriority, MaxTries: 5}
+	id, _ := leader.add(sp)
+	leader.add(m.spec("q", "second", 2, 2, 10))
+	m.pass(10)
+	require.Equal(t, []string{"first"}, leader.fetch("q", 1))
+	m.pass(9900)
+	other := leader.numberOf(1)
+	leader.apply(func(s *Shard) {
+		at := wire.Location{ID: id, Node: other, Number: s.slots.copies(s.index.Find(&id)).number + 1, Left: 1000}
+		s.onLeased(m.now, other, &wire.Leased{Location: at, BackingOff: true}, &leader.fx)
+	})
+	require.Empty(t, leader.fetch("q", 1))
+}

@@ -166,6 +166,7 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	switch own := c.leased(j, now); {
 	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
 		s.outlastLease(now, h, a, fx)
+	case !a.byClient && a.backingOff && s.queues[j.queue].gate != nil && s.leased(h, j, c): // an old back-off must not free the slot
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
