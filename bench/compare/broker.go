@@ -39,14 +39,14 @@ func (s System) start(ctx context.Context, dir, policy string, nodes int) (*brok
 		return b, nil
 	}
 	err := b.prepare(dir, policy, nodes)
+	if b.loaded = b.addrs; err == nil && nodes > 1 {
+		s.kind.cluster.configure(b)
+	}
 	if err == nil {
 		err = b.launch(ctx)
 	}
 	if err == nil && nodes > 1 {
-		err = b.meet(ctx)
-	}
-	if b.loaded = b.addrs; err == nil && nodes > 1 && s.kind.at != allNodes {
-		err = b.aim(ctx)
+		err = s.kind.cluster.await(b, ctx)
 	}
 	if err != nil {
 		b.end()
@@ -122,63 +122,6 @@ func (b *broker) end() {
 	if b.dir != "" {
 		_ = os.RemoveAll(b.dir)
 	}
-}
-
-// meet connects the nodes to one cluster.
-func (b *broker) meet(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, meetPatience)
-	defer cancel()
-	for _, addr := range b.addrs[1:] {
-		_, port, _ := net.SplitHostPort(addr)
-		if _, err := bench.Ask(ctx, b.addrs[0], "CLUSTER", "MEET", host, port); err != nil {
-			return err
-		}
-	}
-	var missing error
-	err := poll(ctx, func() (bool, error) {
-		for _, addr := range b.addrs {
-			text, err := bench.Ask(ctx, addr, "CLUSTER", "INFO")
-			if err != nil {
-				return false, err
-			}
-			if missing = bench.CheckInfo(text, len(b.addrs)); missing != nil {
-				return false, nil
-			}
-		}
-		return true, nil
-	})
-	if err != nil && missing != nil {
-		err = fmt.Errorf("compare: %s: a node %w, after %s", b.s.Name, missing, meetPatience)
-	}
-	return err
-}
-
-// aim chooses the leader or a follower for the load, as soon as all nodes agree on the leader.
-func (b *broker) aim(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, meetPatience)
-	defer cancel()
-	err := poll(ctx, func() (bool, error) {
-		leaders := map[string]bool{}
-		for _, addr := range b.addrs {
-			id, err := bench.Ask(ctx, addr, "CLUSTER", "MYID")
-			if err != nil {
-				return false, err
-			}
-			text, err := bench.Ask(ctx, addr, "CLUSTER", "INFO")
-			if err != nil {
-				return false, err
-			}
-			leader := bench.Field(text, "cluster_leader")
-			if leaders[leader] = true; (leader == id) == (b.s.kind.at == theLeader) {
-				b.loaded = []string{addr}
-			}
-		}
-		return len(leaders) == 1 && !leaders[""], nil
-	})
-	if err != nil {
-		return fmt.Errorf("compare: %s: the nodes name no common leader: %w", b.s.Name, err)
-	}
-	return nil
 }
 
 // poll calls done until it returns true or an error, or until ctx ends.

@@ -95,8 +95,11 @@ func (o *Options) fill() error {
 		}
 	}
 	for _, s := range o.Systems {
-		if o.Nodes > 1 && !s.kind.cluster {
+		if o.Nodes > 1 && s.kind.cluster == nil {
 			return fmt.Errorf("compare: %s has no clusters", s.Name)
+		}
+		if s.kind.policy != "" && s.kind.policy != o.Policy {
+			return fmt.Errorf("compare: %s is measured only with the policy %s", s.Name, s.kind.policy)
 		}
 		if o.Nodes == 1 && s.kind.at == aFollower {
 			return fmt.Errorf("compare: %s needs at least two nodes", s.Name)

@@ -77,6 +77,25 @@ func TestNodes(t *testing.T) {
 	require.Len(t, r.Recovery, 1, "of one node: it is its own log that is loaded")
 }
 
+// Redis is measured with replicas, and NATS as a cluster.
+func TestOtherClusters(t *testing.T) {
+	t.Parallel()
+	servertest.Need(t, "redis-server")
+	servertest.Need(t, "nats-server")
+	all, err := ParseSystems("list,nats")
+	require.NoError(t, err)
+	o := Options{Systems: all, Dir: t.TempDir(), Runs: 1, Nodes: 3, Jobs: 101, Depths: []int{3}, Clients: 3}
+	_, err = Run(t.Context(), o)
+	require.ErrorContains(t, err, "only with the policy everysec")
+	o.Policy = everySecond
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Len(t, r.Throughput, 3)
+	for _, row := range r.Throughput {
+		require.Positive(t, row.Cells[1].Ratio.Min)
+	}
+}
+
 // Lists are measured at the leader and through another node.
 func TestForwarded(t *testing.T) {
 	t.Parallel()

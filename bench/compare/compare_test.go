@@ -38,7 +38,7 @@ func TestParseSystems(t *testing.T) {
 
 func TestOptions(t *testing.T) {
 	t.Parallel()
-	all, err := ParseSystems("disqo=" + os.Args[0] + ",list@127.0.0.1:1")
+	all, err := ParseSystems("disqo=" + os.Args[0] + ",beanstalkd@127.0.0.1:1")
 	require.NoError(t, err)
 	for want, o := range map[string]Options{
 		"no system": {}, "Runs is -1": {Systems: all, Runs: -1}, "no policy": {Systems: all, Policy: "soon"}, "no part": {Systems: all, Parts: []string{"x"}},

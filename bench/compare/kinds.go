@@ -19,8 +19,9 @@ type kind struct {
 	protocol string   // one of load.Protocols
 	program  string   // name in PATH, if the user gives no path
 	count    []string // command that returns the number of jobs, or INFO with the field registered_jobs; nil if there is none
-	cluster  bool     // CLUSTER MEET connects its nodes to a cluster
+	cluster  *cluster // nil if it has none
 	scraped  bool     // its metrics are requested each second
+	policy   string   // the only policy that it has; "" if it has all
 	at       target
 	args     func(port int, dir, policy string) []string
 }
@@ -35,16 +36,19 @@ const (
 )
 
 var kinds = map[string]kind{
-	"disqo":  {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: true, args: ample},
-	"disque": {protocol: "disque", program: "disque-server", count: []string{"INFO"}, cluster: true, args: ample},
-	"scraped": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: true, scraped: true, args: func(port int, dir, policy string) []string {
+	"disqo":  {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
+	"disque": {protocol: "disque", program: "disque-server", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
+	"scraped": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, scraped: true, args: func(port int, dir, policy string) []string {
 		return append(ample(port, dir, policy), "--http-port", "0")
 	}},
-	"list":       {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, args: redis},
-	"pops":       {protocol: "pops", program: "redis-server", count: []string{"LLEN", queue}, args: redis},
-	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: true, at: theLeader, args: ample},
-	"forwarded":  {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: true, at: aFollower, args: ample},
-	"stream":     {protocol: "stream", program: "redis-server", count: []string{"XLEN", queue}, args: redis},
+	"list":       {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
+	"pops":       {protocol: "pops", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
+	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
+	"forwarded":  {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: aFollower, args: ample},
+	"stream":     {protocol: "stream", program: "redis-server", count: []string{"XLEN", queue}, cluster: &byReplicas, args: redis},
+	"nats": {protocol: "nats", program: "nats-server", cluster: &byRoutes, policy: everySecond, args: func(port int, dir, _ string) []string {
+		return []string{"--addr", host, "--port", strconv.Itoa(port), "--name", strconv.Itoa(port), "--jetstream", "--store_dir", dir}
+	}},
 	"beanstalkd": {protocol: "beanstalkd", program: "beanstalkd", args: func(port int, dir, policy string) []string {
 		args := []string{"-l", host, "-p", strconv.Itoa(port)}
 		switch policy {

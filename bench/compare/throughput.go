@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -101,7 +102,8 @@ func (m *runner) options(b *broker, size, depth, jobs int) load.Options {
 		Addrs: b.loaded, Protocol: b.s.kind.protocol, Queue: queue, Producers: m.o.Clients, Consumers: m.o.Clients,
 		Size: size, Depth: depth, Jobs: jobs,
 	}
-	if len(b.addrs) > 1 && o.Protocol == "disque" {
+	waitsForAll := func(s System) bool { return s.kind.program == "disque-server" } // so the others must, too
+	if len(b.addrs) > 1 && (o.Protocol == "nats" || o.Protocol == "disque" && (len(b.addrs) > 3 || slices.ContainsFunc(m.o.Systems, waitsForAll))) {
 		o.Copies = len(b.addrs)
 	}
 	return o

@@ -64,7 +64,12 @@ func (c *client) ready() error {
 	c.end += n
 	for c.start < c.end {
 		if c.replies == 0 {
-			return fmt.Errorf("load: a reply to nothing: %w", unexpected(c.in[c.start:c.end]))
+			t, talks := c.proto.(talkative)
+			if !talks {
+				return fmt.Errorf("load: a reply to nothing: %w", unexpected(c.in[c.start:c.end]))
+			}
+			c.start += t.skipUnasked(c.in[c.start:c.end])
+			break
 		}
 		used, err := c.reply(c.in[c.start:c.end])
 		if err != nil {

@@ -1,8 +1,8 @@
 // Package load is a benchmark: it puts load on a job queue and measures rates and latencies. It is not part of the
 // product.
 //
-// It works with brokers that know Disque's commands, with Redis lists and streams, and with beanstalkd. Each job is
-// added, fetched and acknowledged.
+// It works with brokers that know Disque's commands, with Redis lists and streams, with beanstalkd and with NATS
+// JetStream. Each job is added, fetched and acknowledged.
 //
 // The load generator must not become the bottleneck. One goroutine on one thread therefore serves all connections, and
 // it allocates no memory for a job. Start with engine.go.

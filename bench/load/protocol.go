@@ -32,9 +32,15 @@ type protocol interface {
 	acked(b []byte, jobs int) (int, error)
 }
 
+// talkative is a protocol whose server also sends what nobody has asked for.
+type talkative interface {
+	// skipUnasked returns the length of that at the beginning of b.
+	skipUnasked(b []byte) int
+}
+
 // protocols has functions that return the protocol for connection i of a run.
 var protocols = map[string]func(o *Options, i int) protocol{
-	"disque": newDisque, "list": newList, "pops": newPops, "stream": newStream, "beanstalkd": newBeanstalk,
+	"disque": newDisque, "list": newList, "pops": newPops, "stream": newStream, "beanstalkd": newBeanstalk, "nats": newNATS,
 }
 
 // Protocols are the names of the protocols.

@@ -41,6 +41,11 @@ var replies = map[string]struct {
 		greeted: "USING bench\r\n", added: "INSERTED 1\r\n", empty: "TIMED_OUT\r\n", acked: "DELETED\r\n", ids: "1",
 		fetched: "RESERVED 1 8\r\n\x00\x00\x00\x00\x00\x00\x00\x01\r\n", refused: "DRAINING\r\n",
 	},
+	"nats": {
+		greeted: "INFO {}\r\nPONG\r\n", added: "MSG in 1 9\r\n{\"seq\":1}\r\n", acked: "PING\r\nMSG in 1 0\r\n\r\n", ids: "ack.1",
+		empty: "HMSG in 1 16 16\r\nNATS/1.0 404\r\n\r\n\r\n", refused: "HMSG in 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n",
+		fetched: "HMSG in 1 42 42\r\nNATS/1.0 408\r\nNats-Pending-Messages: 1\r\n\r\n\r\nMSG bench 1 ack.1 8\r\n\x00\x00\x00\x00\x00\x00\x00\x01\r\n",
+	},
 }
 
 // A reply is parsed only when it is complete, even if other data follows.

@@ -19,6 +19,11 @@ func Run(ctx context.Context, o Options, phase string) (Result, error) {
 	if err := o.fill(phase); err != nil {
 		return Result{}, err
 	}
+	if o.Protocol == "nats" {
+		if err := prepareNATS(ctx, &o); err != nil {
+			return Result{}, err
+		}
+	}
 	p, err := newPoller(o.Timeout)
 	if err != nil {
 		return Result{}, err

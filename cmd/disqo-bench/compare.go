@@ -17,10 +17,11 @@ func compareSystems(ctx context.Context, args []string, stdout, stderr io.Writer
 prints what each reached and how many times that disqo reached.
 
 A system is [name:]kind[=path or @host:port]; the kinds are disqo, disque,
-list, pops and stream (of Redis), beanstalkd, disqo-pops, forwarded, and
+list, pops and stream (of Redis), beanstalkd, nats, disqo-pops, forwarded, and
 scraped: disqo whose metrics are taken each second. pops are LPUSH and BRPOP,
 and list is a list with acknowledgements (LMOVE). In a cluster, disqo-pops uses
-the leader, and forwarded another node. What is not given a path is looked for in PATH.`, stderr)
+the leader, and forwarded another node. Redis has a primary with replicas, and
+JetStream a stream with a replica on each node. What is not given a path is looked for in PATH.`, stderr)
 	server := f.String("server", "./disqo", "disqo's binary")
 	kind := f.String("as", "disqo", "how disqo is used: disqo, disqo-pops")
 	against := f.String("against", "", "systems to compare with, separated by commas: disque=/usr/bin/disque-server,list")
