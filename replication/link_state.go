@@ -58,6 +58,12 @@ func (l *Links) Post(to store.NodeID, frames []byte, wait LogWait) bool {
 	return k != nil && k.out.post(frames, wait)
 }
 
+// PostBatched is Post for frames that no client waits for. On a busy link they may wait for a millisecond, so that many share a write.
+func (l *Links) PostBatched(to store.NodeID, frames []byte, wait LogWait) bool {
+	k := l.link(to)
+	return k != nil && k.out.postBatched(frames, wait)
+}
+
 // HasCapacity reports whether the outbox of a peer is less than half full. Without a link, it returns false.
 func (l *Links) HasCapacity(to store.NodeID) bool {
 	k := l.link(to)

@@ -41,7 +41,8 @@ type outbox struct {
 	drained      sync.Cond // waits until bytes is 0 or err is set
 	lanes        [lanes]lane
 	wait         LogWait // of the newest frame in laneLogged
-	bytes        int64   // in all lanes and with the writer
+	batching     batching
+	bytes        int64 // in all lanes and with the writer
 	conn         connState
 	writing      bool  // the writer has unsent frames
 	writingSince int64 // ms: when the oldest of these frames was posted
@@ -60,17 +61,22 @@ func newOutbox(maxBytes int64, now func() int64) *outbox {
 func (o *outbox) post(frames []byte, w LogWait) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if !o.admit(frames) {
+		return false
+	}
+	o.release(o.enqueue(frames, w))
+	return true
+}
+
+// admit reports whether the outbox takes frames. The caller holds mu.
+func (o *outbox) admit(frames []byte) bool {
 	if o.draining {
 		return false
 	}
 	if o.err == nil && o.bytes > 0 && o.bytes+int64(len(frames)) > o.maxBytes {
 		o.failLocked(fmt.Errorf("%w: %d bytes and %d more", errOverflow, o.bytes, len(frames)))
 	}
-	if o.err != nil {
-		return false
-	}
-	o.enqueue(frames, w)
-	return true
+	return o.err == nil
 }
 
 // postPing posts a ping. Its size is not limited by maxBytes. It returns false if the outbox is draining or has
@@ -81,21 +87,30 @@ func (o *outbox) postPing(frame []byte) bool {
 	if o.draining || o.err != nil {
 		return false
 	}
-	o.enqueue(frame, nil)
+	o.release(o.enqueue(frame, nil))
 	return true
 }
 
-// enqueue adds frames to a lane, and wakes the goroutine that handles it. The caller holds mu.
-func (o *outbox) enqueue(frames []byte, w LogWait) {
+// enqueue adds frames to a lane, and returns which. The caller holds mu.
+func (o *outbox) enqueue(frames []byte, w LogWait) (to int) {
+	if to = laneFree; w != nil {
+		to, o.wait = laneLogged, w
+	}
 	o.bytes += int64(len(frames))
-	if w == nil {
-		o.lanes[laneFree].add(frames, o.now)
-		o.writer.Signal()
+	o.lanes[to].add(frames, o.now)
+	return to
+}
+
+// release lets all frames of laneFree or laneLogged go on, and wakes the goroutine that handles them. The caller holds mu.
+func (o *outbox) release(lane int) {
+	if o.lanes[lane].released = !o.lanes[lane].empty(); !o.lanes[lane].released {
 		return
 	}
-	o.lanes[laneLogged].add(frames, o.now)
-	o.wait = w
-	o.committer.Signal()
+	if lane == laneFree {
+		o.writer.Signal()
+	} else {
+		o.committer.Signal()
+	}
 }
 
 // commit moves frames from laneLogged to laneReady when their Waiter returns. It runs until the outbox fails.
@@ -103,7 +118,7 @@ func (o *outbox) commit() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for {
-		for o.err == nil && o.lanes[laneLogged].empty() {
+		for o.err == nil && !o.lanes[laneLogged].released {
 			o.committer.Wait()
 		}
 		if o.err != nil {
@@ -131,7 +146,7 @@ func (o *outbox) take() (out lane, ok bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	free, ready := &o.lanes[laneFree], &o.lanes[laneReady]
-	for o.err == nil && o.conn == connActive && free.empty() && ready.empty() {
+	for o.err == nil && o.conn == connActive && !free.released && ready.empty() {
 		o.writer.Wait()
 		// The writer runs right after the first post. Other connections that are ready go first, so that one write has
 		// the frames of all.

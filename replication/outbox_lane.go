@@ -20,6 +20,7 @@ var chunks = sync.Pool{New: func() any { return new(chunk) }}
 type lane struct {
 	first, last *chunk
 	frames      int64
+	released    bool // its frames need not wait for others
 }
 
 func (l *lane) empty() bool { return l.first == nil }

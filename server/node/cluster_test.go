@@ -129,6 +129,10 @@ func (m *testNode) State(id store.NodeID) replication.LinkState {
 }
 
 // Post implements Links.
+func (m *testNode) PostBatched(to store.NodeID, frames []byte, wait replication.LogWait) bool {
+	return m.Post(to, frames, wait)
+}
+
 func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) bool {
 	o, data := m.peer(to), slices.Clone(frames)
 	typ := data[replication.FrameOverhead-1]

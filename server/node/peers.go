@@ -50,6 +50,7 @@ var ErrNoAddress = replication.ErrNoAddress
 type Links interface {
 	SetPeers(ids []store.NodeID)
 	Post(to store.NodeID, frames []byte, wait replication.LogWait) bool
+	PostBatched(to store.NodeID, frames []byte, wait replication.LogWait) bool
 	State(id store.NodeID) replication.LinkState
 	HasCapacity(to store.NodeID) bool
 	Stats() (framesSent, framesReceived, bytesSent, bytesReceived int64)

@@ -40,7 +40,11 @@ func (n *Node) post(out *store.Outbox, frame *[]byte, j *journal) {
 				*frame = append(replication.BeginFrame(*frame, byte(mail.Kind)), payload...)
 				replication.EndFrame(*frame, 0)
 			}
-			n.peers.links.Post(n.peers.index.ID(number), *frame, wait)
+			if id := n.peers.index.ID(number); endsJob(mail.Kind) {
+				n.peers.links.PostBatched(id, *frame, wait)
+			} else {
+				n.peers.links.Post(id, *frame, wait)
+			}
 			return true
 		})
 	}
@@ -49,6 +53,11 @@ func (n *Node) post(out *store.Outbox, frame *[]byte, j *journal) {
 		*frame = nil
 	}
 	out.Reset()
+}
+
+// endsJob reports whether messages of a kind spread an acknowledgement, which its client does not wait for.
+func endsJob(k wire.Kind) bool {
+	return k == wire.KindSetAck || k == wire.KindGotAck || k == wire.KindDelJob
 }
 
 // logWaiter delays messages until the records that they depend on are safe. It waits for everything that is in the log

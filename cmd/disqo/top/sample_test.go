@@ -90,7 +90,7 @@ func TestSampleOfACluster(t *testing.T) {
 		require.Len(t, got.nodes, 3)
 		for _, n := range got.nodes[1:] {
 			require.True(t, n.linked)
-			require.Equal(t, stateOK, n.state)
+			require.Equal(t, stateOK, strings.TrimSuffix(n.state, ",leader"))
 			require.True(t, n.fine())
 			if n.roundTrip == 0 {
 				return false

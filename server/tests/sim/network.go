@@ -299,6 +299,11 @@ func (l *link) lastAnswer() int64 {
 	return l.from.clock() - max(0, s.now-s.net.unreachableSince(l.from, l.to))
 }
 
+// PostBatched implements node.Links. The latency of the network covers the wait.
+func (ls *links) PostBatched(to store.NodeID, frames []byte, wait replication.LogWait) bool {
+	return ls.Post(to, frames, wait)
+}
+
 // Post implements node.Links.
 func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) bool {
 	l := ls.peers[to]
