@@ -55,6 +55,7 @@ type protocol struct {
 	demand        map[string][]need // nodes that need a job, by queue; who has waited longest comes first
 	refusers      Set               // nodes that take no job from this node until refusedUntil
 	refusedUntil  int64
+	reused        wire.Reused // for messages that are encoded at once
 	fairness      fairness
 	search        search
 	news          news

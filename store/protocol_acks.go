@@ -104,7 +104,7 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	pending := s.pending(h)
 	if pending.Empty() {
 		id, deleted, astray := j.id, s.wasDeleted(h), c.flags&flagAstray != 0
-		s.sendAfterLog(s.others(h), &wire.DelJob{ID: id, Deleted: deleted}, fx)
+		s.sendAfterLog(s.others(h), s.reused.DelJob(wire.DelJob{ID: id, Deleted: deleted}), fx)
 		s.drop(now, h, fx)
 		if astray {
 			s.keepOrphanAck(now, &id, ack{deleted: deleted, end: s.endOf(now, &id)}, fx)
@@ -184,7 +184,7 @@ func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor ID, fx
 }
 
 func (s *protocol) sendGotAck(to uint16, id *ID, known bool, fx *Effects) {
-	s.sendAfterLog(SetOf(to), &wire.GotAck{ID: *id, Known: known}, fx)
+	s.sendAfterLog(SetOf(to), s.reused.GotAck(wire.GotAck{ID: *id, Known: known}), fx)
 }
 
 // handedOver reports whether this node has an at-most-once job only as a record that another node has it.
@@ -329,6 +329,7 @@ func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
 		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: ID(note), To: to})
 		return
 	}
-	m := &wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil, End: s.endOf(now, &j.id)}
-	s.sendAfterLog(to, m, fx)
+	m := wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil, End: s.endOf(now, &j.id)}
+	s.sendAfterLog(to, s.reused.SetAck(m), fx)
+	s.reused.Release()
 }

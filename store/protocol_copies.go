@@ -100,7 +100,7 @@ func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
 
 // sendCopy asks nodes to hold a job.
 func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
-	m, j := &wire.ReplJob{Copy: s.copyOf(now, h)}, s.slots.get(h)
+	m, j := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)}), s.slots.get(h)
 	delayEnd := j.qtime
 	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
 		delayEnd = s.delayedUntil(now, h)
@@ -114,6 +114,7 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	}
 	m.ForLeader = (j.isElement() || s.queues[j.queue].gate != nil) && to.Len() == 1 && s.follows(to.At(0))
 	s.send(to, m, fx)
+	s.reused.Release()
 	s.sendExpiryAfter(now, h, to, fx)
 }
 

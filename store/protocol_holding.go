@@ -87,7 +87,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 			s.sendQueued(h, SetOf(from), false, fx)
 		}
 	}
-	s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
+	s.sendAfterLog(SetOf(from), s.reused.GotJob(wire.GotJob{ID: m.ID}), fx)
 	return nil
 }
 

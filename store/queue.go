@@ -93,7 +93,7 @@ func (s *jobTable) intern(name []byte) (*queue, error) {
 	s.names[q.name] = q
 	s.account(&s.usage.Queues, queueCost(len(q.name)))
 	if s.rulebook != nil && !s.loading {
-		s.setRules(s.wheel.cur, q, s.rulebook.For(name))
+		s.setRules(s.wheel.cur, q, s.rulebook.For([]byte(q.name))) // name must not escape
 	}
 	return q, nil
 }

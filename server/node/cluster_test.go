@@ -18,7 +18,7 @@ import (
 
 // testCluster has nodes whose messages arrive in the next tick.
 type testCluster struct {
-	t     *testing.T
+	t     testing.TB
 	now   int64
 	nodes []*testNode
 	wire  []func()
@@ -43,7 +43,7 @@ type testNode struct {
 	runsStarted  int
 }
 
-func newTestCluster(t *testing.T, size int) *testCluster {
+func newTestCluster(t testing.TB, size int) *testCluster {
 	c := &testCluster{t: t, now: 1_700_000_000_000}
 	var peers []Peer
 	for i := range size {

@@ -32,7 +32,7 @@ func spec(queue, body string) *store.Spec {
 	return &store.Spec{Queue: []byte(queue), Body: []byte(body), Retry: 300, TTL: 86400}
 }
 
-func add(t *testing.T, n *Node, s *store.Spec) store.ID {
+func add(t testing.TB, n *Node, s *store.Spec) store.ID {
 	t.Helper()
 	id, _, err := n.Add(s, false, &LogPos{})
 	require.NoError(t, err)

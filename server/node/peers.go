@@ -126,6 +126,7 @@ type member struct {
 type sender struct {
 	number  uint16        // in the node index
 	session atomic.Uint64 // of its latest link
+	reused  wire.Reused   // only for receive
 }
 
 // maxFrame is the largest message of a peer, in bytes: the largest job that the configuration allows, and its other

@@ -106,10 +106,11 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		}
 	default:
 		var e wire.Envelope
-		if e, err = wire.Decode(kind, payload, p.index); err == nil {
+		if e, err = peer.reused.Decode(kind, payload, p.index); err == nil {
 			n.noteSession(peer, session)
 			n.receiveMessage(peer.number, e)
 		}
+		peer.reused.Release()
 	}
 	if err != nil {
 		n.reportInvalid(from, err)

@@ -65,14 +65,19 @@ func Append(dst []byte, m Message, from Sender) ([]byte, Kind) {
 
 // Decode reads a message. Its slices alias src. Errors wrap ErrCorrupt, and say what no node sends.
 func Decode(kind Kind, src []byte, nodes nodeset.Index) (Envelope, error) {
+	return (*Reused)(nil).Decode(kind, src, nodes)
+}
+
+// Decode is the function Decode, for a caller that is done with a message before it reads the next one.
+func (r *Reused) Decode(kind Kind, src []byte, nodes nodeset.Index) (Envelope, error) {
 	if !kind.Known() {
 		return Envelope{}, Corrupt("a message of the unknown kind %d", kind)
 	}
 	p := packet{kind: kind}
-	if err := p.read(src, nodes); err != nil {
+	if err := p.read(src, nodes, r); err != nil {
 		return Envelope{}, Corrupt("%s: %s", kind, err)
 	}
-	m := p.unpack()
+	m := p.unpack(r)
 	if m == nil {
 		return Envelope{}, Corrupt("%s has an encoding of its own", kind)
 	}
@@ -80,14 +85,14 @@ func Decode(kind Kind, src []byte, nodes nodeset.Index) (Envelope, error) {
 }
 
 // unpack returns the message that a packet stands for, or nil if packets of its kind do not exist.
-func (p *packet) unpack() Message {
+func (p *packet) unpack(r *Reused) Message {
 	switch p.kind {
 	case KindReplJob:
-		return &ReplJob{p.copy()}
+		return r.ReplJob(ReplJob{p.copy()})
 	case KindYourJob:
 		return &YourJob{Copy: p.copy(), Handover: p.serial, Stopping: p.has(yourJobStopping)}
 	case KindGotJob:
-		return &GotJob{ID: p.id, Handover: p.serial}
+		return r.GotJob(GotJob{ID: p.id, Handover: p.serial})
 	case KindRefused:
 		return &Refused{ID: p.id, Handover: p.serial, HoldsCopy: p.has(refusedHoldsCopy)}
 	case KindHolders:
@@ -135,11 +140,11 @@ func (p *packet) unpack() Message {
 		if p.holders.Empty() {
 			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep), End: p.end}
 		}
-		return &SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), End: p.end}
+		return r.SetAck(SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), End: p.end})
 	case KindGotAck:
-		return &GotAck{ID: p.id, Known: p.has(gotAckKnown)}
+		return r.GotAck(GotAck{ID: p.id, Known: p.has(gotAckKnown)})
 	case KindDelJob:
-		return &DelJob{ID: p.id, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)}
+		return r.DelJob(DelJob{ID: p.id, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)})
 	case KindWatch:
 		return &Watch{ID: p.id}
 	case KindEnded:

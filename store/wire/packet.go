@@ -129,7 +129,7 @@ func (j *Job) append(dst []byte) []byte {
 }
 
 // read fills a packet that has only its kind.
-func (p *packet) read(src []byte, nodes nodeset.Index) error {
+func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 	r := reader{rest: src}
 	parts := r.uint8()
 	p.flags, p.serial, p.id = r.uint8(), r.uint8(), r.id()
@@ -152,7 +152,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index) error {
 		p.amount, p.name = r.uint32(), r.bytes(uint32(r.uint16()))
 	}
 	if parts&partJob != 0 {
-		p.job = &Job{}
+		p.job = reused.newJob()
 		p.job.read(&r, &p.id)
 		p.job.Pushed, p.job.Tail, p.job.Expiring = p.time, p.flags&jobTail, p.has(jobExpiring)
 	}
@@ -204,7 +204,9 @@ func (j *Job) read(r *reader, id *jobid.ID) {
 	j.Delay, j.Retry, j.Repl = r.uint32(), r.uint32(), r.uint16()
 	queueLen, bodyLen := r.uint16(), r.uint32()
 	queue := r.bytes(uint32(queueLen))
-	j.Queue, j.Body = string(queue), r.bytes(bodyLen)
+	if j.Body = r.bytes(bodyLen); j.Queue != string(queue) {
+		j.Queue = string(queue)
+	}
 	if j.Created < 0 || j.Repl == 0 {
 		r.fail(fmt.Errorf("a job of %d with %d copies", j.Created, j.Repl))
 	}
