@@ -216,12 +216,11 @@ func (s *jobTable) obstacle(now int64, g *gate) (why Obstacle, until int64) {
 		return ByBreaker, maxTime
 	case r.Active > 0 && g.active >= int(r.Active):
 		return ByActive, maxTime
+	case r.Groups.Fair && g.turn == nil:
+		return ByGroups, g.sleeping.next()
 	}
 	if at := ceilMillis(max(g.next, s.rateStart(r))); at > now {
 		return ByRate, at
-	}
-	if r.Groups.Fair && g.turn == nil {
-		return ByGroups, g.sleeping.next()
 	}
 	return NoObstacle, now
 }
