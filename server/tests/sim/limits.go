@@ -215,9 +215,10 @@ func (q *limitedQueue) receive(j *limitedJob) *limitedDelivery {
 	return d
 }
 
-// isHeld reports whether a worker certainly has the lease of a delivery.
+// isHeld reports whether a worker certainly has the lease of a delivery. The acknowledgement of an earlier delivery ends
+// the lease whenever it arrives, for example after a partition.
 func (q *limitedQueue) isHeld(d *limitedDelivery) bool {
-	return d.received && q.s.now < d.at+limitRetry-clockSlack && d.job.commands == 0 && d.job.changedAt < d.at
+	return d.received && !d.job.ended && q.s.now < d.at+limitRetry-clockSlack && d.job.commands == 0 && d.job.changedAt < d.at
 }
 
 func (q *limitedQueue) checkActive(check string, d *limitedDelivery, limit uint32, ofGroup bool) {
