@@ -195,5 +195,5 @@ func TestRandomCommandsAtAGate(t *testing.T) {
 	}
 	r.pass(10)
 	require.Zero(t, r.s.Usage().Jobs)
-	require.Len(t, r.s.gates.freeGroups, len(r.s.gates.groups)-1)
+	require.Len(t, r.s.gates.freeGroups, max(0, len(r.s.gates.groups)-1)) // a large table is freed
 }
