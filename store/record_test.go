@@ -103,7 +103,10 @@ func FuzzParseRecord(f *testing.F) {
 			require.Error(t, NewShard(t0, Limits{Nodes: &listIndex{{1}}}).Replay(rec, 1))
 			return
 		}
-		require.Contains(t, []string{KindPut, KindState, KindDel, KindQueue, KindFlush, KindClock, KindSetting, KindList, KindToken, KindKey, KindSchedule, KindFinished, KindNote}, r.Kind)
+		require.Contains(t, []string{
+			KindPut, KindState, KindDel, KindQueue, KindFlush, KindClock, KindSetting, KindList, KindExpiry, KindToken,
+			KindKey, KindSchedule, KindFinished, KindRules, KindNote,
+		}, r.Kind)
 		if r.Job != nil {
 			require.Equal(t, r.ID, r.Job.ID)
 			require.NotEmpty(t, r.Job.State.String())
