@@ -123,6 +123,25 @@ func TestLateHandoverDoesNotRevive(t *testing.T) {
 	require.Zero(t, m.jobCount(), "%v", m.states(id))
 }
 
+// A job reaches the consumer of a third node while a YOURJOB is on its way. The receiver does not deliver it again.
+func TestLateHandoverDoesNotDuplicate(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	b, c := m.nodes[1], m.nodes[2]
+	id, _ := m.nodes[0].add(m.spec("q", "x", 3, 3, 60))
+	m.pass(10)
+	m.extraDelay = map[[2]int]int64{{0, 1}: 200}
+	m.partition([]int{1}, []int{2}) // only the first node hears the request
+	waiter := b.block("q")
+	m.pass(5)
+	m.heal()
+	c.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &c.fx)) })
+	require.Equal(t, []string{"x"}, c.fetch("q", 1))
+	m.pass(5000)
+	require.Empty(t, waiter.body)
+	require.Equal(t, []string{"active", "active", "active"}, m.states(id))
+}
+
 // holderAndStranger returns which of the nodes 1 and 2 has a copy of a job, and which has none.
 func (m *mesh) holderAndStranger(id ID) (holder, stranger *meshNode) {
 	if m.states(id)[1] == "" {

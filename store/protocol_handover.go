@@ -208,6 +208,9 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 	case c.leased(j, now):
 		s.reannounceLease(now, h, m.Number, SetOf(from), fx)
 		return false
+	case s.overtaken(now, c, from, m.Number):
+		s.forwardLocation(now, h, c, SetOf(from), fx)
+		return false
 	}
 	s.countImport(now, s.queues[j.queue], from)
 	return s.enqueue(now, h, j, byMove, fx)

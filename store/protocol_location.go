@@ -351,7 +351,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		return
 	case j.retry > 0 && paused:
 		return // it is queued when its time is up
-	case j.retry > 0 && c != nil && s.atThirdNode(now, c, from) && later(c.number, m.Number):
+	case j.retry > 0 && c != nil && s.overtaken(now, c, from, m.Number):
 		return
 	case c != nil && c.flags&flagMoved != 0:
 		s.takeBack(h, j, c)

@@ -102,6 +102,11 @@ func (s *protocol) atThirdNode(now int64, c *copies, from uint16) bool {
 	return c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
 }
 
+// overtaken reports whether a job has reached a third node since a node, which knew that number, left it to this one.
+func (s *protocol) overtaken(now int64, c *copies, from uint16, number uint32) bool {
+	return s.atThirdNode(now, c, from) && later(c.number, number)
+}
+
 // delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so.
 func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
 	j := s.slots.get(h)
