@@ -200,22 +200,23 @@ func (c *caller) done(s *Server, begun, written bool) {
 // errHungUp ends the request of a client that has closed its connection.
 var errHungUp = errors.New("the client has closed the connection")
 
-// clientLeft reports whether a job has arrived for a client that has closed its connection while it waited.
-func (c *caller) clientLeft() bool {
-	return c.conn != nil && c.s.Waits() && c.s.WaitIsOver() && c.conn.HungUp()
+// settle is Session.Settle. It fails if the client has left while a command waited; closing the session returns its jobs.
+func (c *caller) settle() (progress bool, err error) {
+	waited := c.s.Waits()
+	if progress = c.s.Settle(); waited && !c.s.Waits() && c.conn != nil && c.conn.HungUp() {
+		return false, errHungUp
+	}
+	return progress, nil
 }
 
 // wait waits until the session can continue.
 func (c *caller) wait(ctx context.Context) error {
-	if c.clientLeft() {
-		return errHungUp
-	}
 	if c.s.Waits() || c.s.Owes() {
 		c.s.Waiting.Add(&c.client)
 		defer c.s.Waiting.Remove(&c.client)
 	}
-	if c.s.Settle() || !c.s.Busy() && !c.s.Halt() {
-		return nil
+	if progress, err := c.settle(); progress || err != nil || !c.s.Busy() && !c.s.Halt() {
+		return err
 	}
 	var after <-chan time.Time
 	if at := c.s.Deadline(); !at.IsZero() {
@@ -241,11 +242,8 @@ func (c *caller) wait(ctx context.Context) error {
 	if c.client.Killed.Load() {
 		return c.whyKilled()
 	}
-	if c.clientLeft() {
-		return errHungUp
-	}
-	c.s.Settle()
-	return nil
+	_, err := c.settle()
+	return err
 }
 
 // parseReply returns the first reply in b as httpapi.Answer describes it, and the rest of b. A session has written b in

@@ -59,20 +59,14 @@ func (c *Conn) await() error {
 		if err := c.checkPushes(); err != nil {
 			return err
 		}
-		if c.s.Waits() && (c.eof || c.s.WaitIsOver() && hungUp(c.out.socket)) {
-			return errGone
-		}
 		if c.b.Stopping() {
-			if c.s.Settle() || !c.s.Closing && c.drainInput() {
-				return nil
+			if progress, err := c.settle(); progress || err != nil || !c.s.Closing && c.drainInput() {
+				return err
 			}
 			c.s.Stop()
 		}
-		if c.s.Settle() || c.s.HasPushes() || c.s.Closing && !c.s.Owes() {
-			return nil
-		}
-		if c.eof && c.s.Waits() { // the leader has just said that the command waits
-			return errGone
+		if progress, err := c.settle(); progress || err != nil || c.s.HasPushes() || c.s.Closing && !c.s.Owes() {
+			return err
 		}
 		at, why := c.deadline()
 		if !at.IsZero() && !time.Now().Before(at) {
@@ -98,6 +92,20 @@ func (c *Conn) await() error {
 			return err
 		}
 	}
+}
+
+// settle is Session.Settle. It fails if the client has left while a command waited; closing the session returns its jobs.
+// The socket is asked last, because a job may arrive at any moment.
+func (c *Conn) settle() (progress bool, err error) {
+	waited := c.s.Waits()
+	if waited && c.eof {
+		return false, errGone
+	}
+	progress = c.s.Settle()
+	if waits := c.s.Waits(); waited && !waits && hungUp(c.out.socket) || waits && c.eof && !progress {
+		return false, errGone
+	}
+	return progress, nil
 }
 
 // deadline returns when the goroutine must check the connection again. why is the error that closes the connection at
@@ -290,11 +298,12 @@ func (c *Conn) runAndReply() bool {
 			c.readErr = errGone
 			return false
 		}
-		if c.s.Closing || c.s.WaitsForCopies() || c.b.Stopping() || c.s.Waits() && c.s.WaitIsOver() {
+		if c.s.Closing || c.s.WaitsForCopies() || c.b.Stopping() {
 			return false
 		}
-		if !c.s.Settle() {
-			return true
+		var progress bool
+		if progress, c.readErr = c.settle(); !progress {
+			return c.readErr == nil
 		}
 	}
 }

@@ -289,9 +289,6 @@ func (s *Session) countBlocked(n int64) {
 // Waits reports whether a GETJOB waits.
 func (s *Session) Waits() bool { return s.waiter != nil || s.link.blocked }
 
-// WaitIsOver reports whether the waiting GETJOB has a job, or was ended without one. At the leader, it may have.
-func (s *Session) WaitIsOver() bool { return s.waiter == nil || s.waiter.done.Load() }
-
 // endWait removes the waiter from its queues. It must be claimed, and its reply must be complete.
 func (s *Session) endWait() {
 	s.Node.Unblock(s.waiter.ticket)
