@@ -268,11 +268,11 @@ func (s *Shard) Delete(now int64, id *ID, fx *Effects) bool {
 	return true
 }
 
-// Discard deletes a job at all its holders, as a purge does. It returns false for unknown and acknowledged jobs. A
-// finished job is deleted at this node only.
+// Discard deletes a job at all its holders, as a purge does. It returns false for unknown and acknowledged jobs.
 func (s *Shard) Discard(now int64, id *ID, fx *Effects) bool {
-	if s.deleteFinished(id, fx) {
-		return true
+	if f := s.finished.find(id); f != nil {
+		s.recallFinished(f, fx)
+		return s.deleteFinished(id, fx)
 	}
 	h := s.index.Find(id)
 	if h == 0 || s.slots.get(h).state == Acked {

@@ -276,3 +276,25 @@ func TestAckOutlastsTheTTL(t *testing.T) {
 		require.Zero(t, m.jobCount(), "%v", m.states(id))
 	}
 }
+
+// All holders delete a finished job while one of them sends it to another that has started empty.
+func TestDeletedFinishedJobDoesNotComeBack(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	a, b := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "x", 2, 2, 60)
+	sp.Attributes = &Attributes{Keep: 600}
+	id, _ := a.add(sp)
+	m.pass(10)
+	require.True(t, a.ack(id))
+	m.pass(10)
+	require.Equal(t, 1, b.s.FinishedJobs())
+	other := SetOf(a.numberOf(1))
+	a.apply(func(s *Shard) { s.SendKeys(m.now, &KeyRound{Nodes: other.With(Self), Empty: other}, 10, &a.fx) })
+	require.Equal(t, 1, m.sent[wire.KindFinished])
+	for _, n := range m.nodes {
+		n.apply(func(s *Shard) { require.True(t, s.Discard(m.now, &id, &n.fx)) })
+	}
+	m.pass(10)
+	require.Zero(t, a.s.FinishedJobs()+b.s.FinishedJobs())
+}

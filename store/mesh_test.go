@@ -329,6 +329,8 @@ func (n *meshNode) receive(l networkMessage) {
 			}
 		case *wire.Moved: // package node finds both shards
 			ReceiveMoved(n.mesh.now, s, s, num, m, &n.fx)
+		case *wire.Finished:
+			s.ReceiveFinished(n.mesh.now, m, &n.fx)
 		default:
 			_ = s.Receive(n.mesh.now, num, e, &n.fx)
 		}

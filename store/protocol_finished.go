@@ -100,11 +100,22 @@ func (s *protocol) spreadFinished(now int64, f *finishedJob, r *KeyRound, fx *Ef
 	}
 }
 
-// ReceiveFinished keeps a finished job for another node.
+// recallFinished tells the other holders that a finished job has no time left. That arrives after any copy that a round has sent.
+func (s *protocol) recallFinished(f *finishedJob, fx *Effects) {
+	m := wire.Finished{ID: f.ID, Job: f.Job, Attributes: &Attributes{Keep: f.attributes.Keep}, End: End{Fate: f.End.Fate, At: f.End.At}}
+	m.Job.Body = nil
+	s.send(f.Holders.Without(Self), &m, fx)
+}
+
+// ReceiveFinished keeps a finished job for another node, or drops one that has no time left.
 //
 // Invariant: a job that was purged does not come back.
 func (s *Shard) ReceiveFinished(now int64, m *wire.Finished, fx *Effects) {
-	if m.End.Left == 0 || s.purgedKey(m.Job.Queue, m.Job.Created/1e6) {
+	if m.End.Left == 0 {
+		s.deleteFinished(&m.ID, fx)
+		return
+	}
+	if s.purgedKey(m.Job.Queue, m.Job.Created/1e6) {
 		return
 	}
 	if m.Holders = m.Holders.With(Self); !s.mergeEnd(now, &m.ID, &m.End, fx) {

@@ -106,7 +106,7 @@ func (c change) askSpeakers(q *session.Inquiry, jobs []located, words [][]byte) 
 			args[speaker] = append(args[speaker], words[i])
 		}
 	}
-	if len(finished) > 0 { // their holders do not tell each other
+	if len(finished) > 0 { // no holder must show them after the reply
 		if _, err = q.AskAll(c.part, finished...); err != nil {
 			return 0, false, err
 		}

@@ -113,6 +113,7 @@ func TestFinishedJobsInTheCluster(t *testing.T) {
 	}
 	require.Equal(t, ":30\r\n", s.c[2].Do(slices.Concat([]string{"DELJOB"}, ids, []string{"CLUSTER"})...))
 	for _, id := range ids {
-		require.Zero(t, s.countStates(id, "finished"))
+		// The nodes have started empty, so they may still send each other their finished jobs. The deletion follows such a copy.
+		s.eventually("no node keeps the job", func() bool { return s.countStates(id, "finished") == 0 })
 	}
 }
