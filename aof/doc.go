@@ -15,6 +15,7 @@
 //	write.go, sync.go   the buffer becomes a batch on the disk
 //	rotate.go           a full segment is sealed, and the next one becomes the head
 //	drop.go             old segments are removed; a new epoch replaces an old one
+//	thin.go             a sealed segment loses the records that are not needed
 //	syncer.go           the goroutine that writes and syncs in the background
 //	spares.go           the goroutine that makes segments ahead (segment.go makes one)
 //	reserve.go          who may append when space is short (capacity.go has the sizes)

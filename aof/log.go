@@ -102,7 +102,7 @@ type Log struct {
 	syncing    activity // of the syncer, without the token
 	allocating activity // under allocMu
 
-	dropMu  sync.Mutex // held by Drop, Image, Backup and by stopping
+	dropMu  sync.Mutex // held by Drop, Thin, Image, Backup and by stopping
 	allocMu sync.Mutex // held while segments are made
 	syncMu  sync.Mutex // held while the head is synced or replaced
 

@@ -90,8 +90,10 @@ func newLocked(o Options) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("aof: locking %s: %w", o.Dir, err)
 	}
-	if err := o.FS.Remove(join(o.Dir, slackName)); err != nil && !isNotExist(err) && !noSpace(err) {
-		return nil, errors.Join(fmt.Errorf("aof: removing %s: %w", join(o.Dir, slackName), err), lock.Close())
+	for _, name := range []string{slackName, thinningName} {
+		if err := o.FS.Remove(join(o.Dir, name)); err != nil && !isNotExist(err) && !noSpace(err) {
+			return nil, errors.Join(fmt.Errorf("aof: removing %s: %w", join(o.Dir, name), err), lock.Close())
+		}
 	}
 	o.OnFail = nil // while the log is being opened, errors are returned
 	return newLog(o, lock), nil

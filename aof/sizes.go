@@ -2,7 +2,7 @@ package aof
 
 import "time"
 
-// SealedSegment is a segment that is complete: nothing more is written to it.
+// SealedSegment is a segment that is complete: nothing more is written to it, but Thin may replace it.
 type SealedSegment struct {
 	Number uint32
 	Bytes  int64 // size of the file

@@ -64,7 +64,11 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 			pos = finishedPositions
 			break
 		}
-		if s.slots.slabs[pos/slabSlots] == nil {
+		sl := s.slots.slabs[pos/slabSlots]
+		if sl != nil && pos%slabSlots == 0 && sl.oldest < below {
+			sl.oldest, n = s.oldestRecord(uint32(pos+1), sl.bump), n-int(sl.bump)/2
+		}
+		if sl == nil || sl.oldest >= below {
 			pos = (pos/slabSlots + 1) * slabSlots
 			continue
 		}
@@ -121,6 +125,19 @@ func (s *jobTable) Rewrite(pos int64, n int, below uint32, most int, fx *Effects
 		return -1, 0
 	}
 	return pos, 0
+}
+
+// oldestRecord returns the oldest segment that the jobs in n slots from a handle on may need, now or later.
+func (s *jobTable) oldestRecord(from, n uint32) uint32 {
+	oldest := s.segment
+	for h := from; h < from+n; h++ {
+		if oldest = min(oldest, s.slots.recordedIn(h)); len(s.tokens) > 0 {
+			if t, has := s.tokens[s.slots.get(h).id]; has {
+				oldest = min(oldest, t.recordedIn)
+			}
+		}
+	}
+	return oldest
 }
 
 // The positions of the first finished job and the first queue. Those of other jobs are lower.

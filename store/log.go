@@ -59,6 +59,7 @@ const (
 // The flags in records of jobs. Those from keptElsewhere on are for jobs with other holders.
 const (
 	keptFlags     = flagDelivered | flagQueuedOnce
+	keptFirst     = 1 << 2 // of a put: the log has no earlier record of the job, but before a del. Version 0.2 ignores it
 	keptElsewhere = 1 << 3 // a consumer of another node may have the job. Version 0.2 ignores it
 	keptLease     = 1 << 4 // a consumer of this node has the job
 	keptMoved     = 1 << 5 // flagMoved
@@ -171,17 +172,21 @@ func (s *jobTable) logJob(h uint32, fx *Effects) {
 	if s.segment == 0 || s.isExternal(h) {
 		return
 	}
+	flags := s.recordFlags(h)
+	if !s.inLog(s.slots.recordedIn(h)) && s.slots.get(h).state != Acked { // see toAcked
+		flags |= keptFirst
+	}
 	s.noteRecord(h)
 	jn := &fx.Journal
 	a := s.slots.attributes(h)
 	switch {
 	case a != nil:
-		jn.Buf = s.appendHolders(append(jn.Buf, recPutAttributes, s.recordFlags(h)), h, c)
+		jn.Buf = s.appendHolders(append(jn.Buf, recPutAttributes, flags), h, c)
 		jn.Buf = s.appendNewAttributes(jn.Buf, a)
 	case c != nil:
-		jn.Buf = s.appendHolders(append(jn.Buf, recPutSet, s.recordFlags(h)), h, c)
+		jn.Buf = s.appendHolders(append(jn.Buf, recPutSet, flags), h, c)
 	default:
-		jn.Buf = append(jn.Buf, recPut, s.recordFlags(h))
+		jn.Buf = append(jn.Buf, recPut, flags)
 	}
 	jn.Buf = AppendJob(jn.Buf, s.jobViewInLogTime(h))
 	jn.end()

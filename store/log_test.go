@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -93,6 +94,16 @@ func (l *loggedShard) rewrite() {
 	}
 	l.reclaim()
 	require.Len(l.t, l.segments, 1)
+}
+
+// thin thins the segments in a range of positions, and returns how many records they still have.
+func (l *loggedShard) thin(from, to int) (records int) {
+	var thinning Thinning
+	for i := from; i <= to; i++ {
+		l.segments[i] = slices.DeleteFunc(l.segments[i], func(rec []byte) bool { return !thinning.Keeps(rec, l.s.Knows) })
+		records += len(l.segments[i])
+	}
+	return records
 }
 
 // restart returns a new shard that has read the segments.
@@ -254,6 +265,9 @@ func (l *loggedShard) step(kinds int, known *[]ID) {
 		case 2, 3, 4:
 			l.rotate()
 			l.reclaim()
+		case 5, 6:
+			from := l.rnd.IntN(len(l.segments))
+			l.thin(from, from+l.rnd.IntN(len(l.segments)-from))
 		}
 	}
 	l.saveRecords()
@@ -304,6 +318,66 @@ func TestLogRestoresEverything(t *testing.T) {
 			fresh, _ := l.restart(Trust{})
 			require.Zero(t, fresh.s.Jobs())
 		})
+	}
+}
+
+// Jobs that have come and gone leave no record. The end of a job from an earlier segment stays, with or without other holders.
+func TestThinningKeepsEndsOfEarlierJobs(t *testing.T) {
+	t.Parallel()
+	l := newLoggedShard(t, 1)
+	add := func(holders Set) ID {
+		spec := l.spec("q", "x")
+		_, err := l.s.Add(l.now, spec, &l.fx)
+		require.NoError(t, err)
+		if !holders.Empty() {
+			require.NoError(t, l.s.Receive(l.now, 1, wire.Wrap(&wire.Holders{ID: spec.ID, Holders: holders}), &l.fx))
+		}
+		return spec.ID
+	}
+	finish := func(ids ...ID) {
+		for _, id := range ids {
+			require.True(t, l.s.Ack(l.now, &id, &l.fx))
+			require.NoError(t, l.s.Receive(l.now, 1, wire.Wrap(&wire.GotAck{ID: id, Known: true}), &l.fx))
+		}
+	}
+	next := func() {
+		l.saveRecords()
+		l.rotate()
+	}
+	earlier := []ID{add(Set{}), add(SetOf(1))}
+	add(Set{})
+	next()
+	passing := []ID{add(Set{}), add(SetOf(1))}
+	next()
+	finish(append(earlier, passing...)...)
+	next()
+	require.Equal(t, 3, l.thin(1, 2), "two dels, and the put of the acknowledged job")
+	fresh, _ := l.restart(Trust{Complete: true})
+	require.Equal(t, 1, fresh.s.Jobs())
+}
+
+// A rewrite skips the jobs whose records are in later segments.
+func TestRewriteSkipsNewerJobs(t *testing.T) {
+	t.Parallel()
+	l := newLoggedShard(t, 1)
+	const slabs = 20
+	for range slabs {
+		for range slabSlots {
+			_, err := l.s.Add(l.now, l.spec("q", "x"), &l.fx)
+			require.NoError(t, err)
+		}
+		l.rotate()
+	}
+	l.saveRecords()
+	for i := range uint32(3) {
+		steps := 0
+		for pos := int64(0); pos >= 0; steps++ {
+			pos, _ = l.s.Rewrite(pos, slabSlots, l.oldest+i+1, 1<<30, &l.fx)
+		}
+		require.Equal(t, slabSlots, l.saveRecords())
+		if i > 0 { // the first one looks at all slabs
+			require.Less(t, steps, slabs/2)
+		}
 	}
 }
 

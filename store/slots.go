@@ -55,6 +55,7 @@ type slab struct {
 	attributes *[slabSlots]attributes // nil until a job of the slab has some
 	standings  *[slabSlots]standing   // nil until a job of the slab has one
 	free       uint32                 // the first free slot plus one; slot.next links them
+	oldest     uint32                 // no job needs a log segment before this one, so Rewrite may skip the slab
 	bump       uint32
 	used       uint32
 	at         int // index in partial, -1 if full

@@ -19,6 +19,8 @@ type compactor struct {
 	quitOnce sync.Once
 	wg       sync.WaitGroup
 
+	thinning thinning
+
 	imageEnded chan struct{} // closed when the image is complete, or has failed
 
 	mu          sync.Mutex
@@ -216,6 +218,8 @@ func (c *compactor) reclaim() bool {
 		// Wait: meanwhile, more records of the oldest segment may become garbage. The log needs the space only when a
 		// quarter of the head is used, and then wakes the compactor.
 		return false
+	case log.Full() == nil && c.thinBehindBacklog(sealed):
+		return true
 	}
 	return c.trackRewrite(func() error { return c.rewriteOldest(sealed) }) == nil
 }

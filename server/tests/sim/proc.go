@@ -129,6 +129,7 @@ func (p *proc) start() {
 	}
 	p.node = n
 	p.serveSessions()
+	n.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk
 	if p.logged && !p.openLog() {
 		return
 	}
