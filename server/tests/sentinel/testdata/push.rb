@@ -8,6 +8,6 @@ $stdin.each_line do |line|
   element, name = line.split
   master.rpush(name, element)
   puts "ok"
-rescue Redis::BaseError => e
+rescue Redis::BaseError, Errno::ECONNRESET => e # redis-rb 4 does not wrap a reset while it connects
   puts e.inspect
 end
