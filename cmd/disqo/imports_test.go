@@ -39,7 +39,7 @@ const (
 
 // rules has a rule for each package of this module. If you add a package, add its rule here.
 var rules = map[string]rule{
-	"cmd/disqo":           {ours: []string{"cmd/disqo/client", "cmd/disqo/top", "server", "server/config", "server/disqueaof", "server/resp"}, others: []string{"github.com/coreos/go-systemd"}, tests: []string{testServer}},
+	"cmd/disqo":           {ours: []string{"cmd/disqo/client", "cmd/disqo/top", "server", "server/config", "server/disqueaof", "server/resp"}, others: []string{"github.com/coreos/go-systemd", sys}, tests: []string{testServer}},
 	"cmd/disqo/client":    {ours: []string{"server/resp"}, tests: []string{testServer}},
 	"cmd/disqo/top":       {ours: []string{"cmd/disqo/client", "server/resp"}, others: []string{sys, "golang.org/x/term", "golang.org/x/text/width"}, tests: []string{testServer, "bench"}},
 	"cmd/disqo-bench":     {ours: []string{"bench", "bench/load", "bench/compare", "bench/page"}},

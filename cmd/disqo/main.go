@@ -80,6 +80,7 @@ func serve(set *config.Set, build server.Build, out *output) error {
 	if cfg.Procs > 0 {
 		setProcs(cfg.Procs)
 	}
+	calmMonitor()
 	if cfg.LogFile != "" {
 		file, err := toFile(cfg.Path(cfg.LogFile), out)
 		if err != nil {
