@@ -56,6 +56,9 @@ type Options struct {
 	// quarter of the head is used, and when a reservation waits because the disk is full. It must not block
 	// and must not call the log.
 	OnSpace func()
+	// Alone reports whether the process serves only writers of this log, and no other nodes. It only affects speed. It must
+	// not block and must not call the log.
+	Alone func() bool
 	// Now returns the wall time in milliseconds since 1970. It is written to the headers of batches and
 	// segments. The default is the system's clock.
 	Now func() int64

@@ -52,7 +52,7 @@ func (l *Log) syncHead() error {
 	began := time.Now()
 	var err error
 	if !planted.Is(planted.AckBeforeSync) {
-		err = head.file.Sync()
+		err = l.syncFile(head.file)
 	}
 	took := time.Since(began)
 	l.mu.Lock()
@@ -77,6 +77,15 @@ func (l *Log) syncHead() error {
 	l.synced.Store(pos)
 	l.spaceReturned()
 	return nil
+}
+
+// syncFile syncs a file of the log. If all other work waits for the sync anyway, it keeps the processor: that saves two
+// switches between threads, and more writers join the next batch.
+func (l *Log) syncFile(f File) error {
+	if f, ok := f.(interface{ SyncInPlace() error }); ok && l.always() && l.opts.Alone != nil && l.opts.Alone() {
+		return f.SyncInPlace()
+	}
+	return f.Sync()
 }
 
 // rewriteUnsynced writes the unsynced data of the head again after a sync that found no disk space. The

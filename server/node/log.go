@@ -60,6 +60,7 @@ func (n *Node) aofOptions(o *LogOptions) aof.Options {
 		FS: o.FS, Dir: o.Dir, Policy: o.Policy, SegmentSize: o.SegmentSize, RefuseTorn: o.RefuseTorn,
 		Now: n.logNow, Salt: func() uint32 { return uint32(n.rand()) }, Above: n.lastSegment, Manual: n.manual,
 		OnFail: n.onLogFailure, OnSpace: n.compactSoon,
+		Alone: func() bool { return n.peers.view.Load().Linked.Empty() },
 	}
 }
 
