@@ -72,7 +72,7 @@ type Conn struct {
 	wakeup chan struct{}
 
 	receipt        receipt   // says whether sent jobs have arrived
-	receiptChecked time.Time // when checkReceipt last checked it
+	receiptChecked time.Time // when checkReceipt or confirmPops last checked it
 	confirmAt      int       // flush checks the receipt if this many jobs are unconfirmed
 
 	behindSince time.Time // when the unread messages of a subscriber exceeded the soft limit; zero if they do not
@@ -181,9 +181,7 @@ func (c *Conn) run(now time.Time) {
 	c.batchStart = now
 	executed := false
 	c.s.BeginBatch(now)
-	if c.s.Pops() > 0 { // the client has probably received them, because it sends something else
-		c.confirm(now)
-	}
+	c.confirmPops(now)
 	if c.s.Parked() && !c.s.Closing && !c.s.Halt() {
 		c.s.ExecuteParked()
 	}

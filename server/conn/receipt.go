@@ -47,6 +47,17 @@ func (c *Conn) confirm(now time.Time) {
 	c.receipt.note(now, arrived, c.s.Unconfirmed() > 0)
 }
 
+// popCheckEvery is the least time between two checks of a connection that pops all the time. Each is a system call.
+const popCheckEvery = time.Millisecond
+
+// confirmPops checks whether popped jobs have arrived. Call it when the client sends something: then they probably have.
+func (c *Conn) confirmPops(now time.Time) {
+	if c.s.Pops() > 0 && now.Sub(c.receiptChecked) >= popCheckEvery {
+		c.receiptChecked = now
+		c.confirm(now)
+	}
+}
+
 // receiptChecks is how often a quiet connection checks within client-write-timeout whether its jobs have arrived.
 const receiptChecks = 4
 
