@@ -86,10 +86,11 @@ func TestEachCommandNeedsItsRight(t *testing.T) {
 			args[0] = strings.Fields(words)[0] // the name of the command itself contains JOB
 		}
 		denied := "-NOPERM User without has no permissions to run the '" + name + "' command\r\n"
-		require.Equal(t, ok, root.Do("ACL", "SETUSER", "without", "reset", "on", ">pw", "~*", "+@all", "-"+name))
+		require.Equal(t, ok, root.Do("ACL", "SETUSER", "without", "reset", "on", ">pw", "~*", "+@all"))
 		if name == "qget" { // these include it
 			require.Equal(t, ok, root.Do("ACL", "SETUSER", "without", "-addjob", "-getjob"))
 		}
+		require.Equal(t, ok, root.Do("ACL", "SETUSER", "without", "-"+name))
 		require.Equal(t, ok, root.Do("ACL", "SETUSER", "only", "reset", "on", ">pw", "~*", "+"+name))
 		for _, who := range []string{"without", "only"} {
 			for _, proto := range []string{"2", "3"} {

@@ -89,6 +89,8 @@ func TestProducersAndWorkersReadTheirSettings(t *testing.T) {
 		script(t, c, "ACL SETUSER u reset on >pw ~mail "+right+" -> +OK", "AUTH u pw -> +OK", "QGET mail -> "+reply, "QGET other -> -NOPERM",
 			"QGROUPS mail -> -NOPERM", "RESET -> +RESET")
 	}
+	require.Contains(t, c.Do("ACL", "SETUSER", "u", "+@consume", "-qget"), "ADDJOB and GETJOB include QGET")
+	script(t, c, "ACL SETUSER u -@all +@inspect -qget -> +OK", "AUTH u pw -> +OK", "QGET mail -> -NOPERM")
 }
 
 func TestGlobsOfALimitedUser(t *testing.T) {

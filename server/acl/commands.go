@@ -74,6 +74,11 @@ func RightFor(command, sub string) (right Rights, name string) {
 	return right, command
 }
 
+var rightQGet, rightAddJob, rightGetJob = rightsByName["qget"], rightsByName["addjob"], rightsByName["getjob"]
+
+// includeQGet reports whether these are the rights of a producer or a worker, who must follow the settings of its queues.
+func (r Rights) includeQGet() bool { return r.has(rightAddJob) || r.has(rightGetJob) }
+
 // InCategory returns the names of the commands of a category, sorted. ok is false if there is no such category.
 func InCategory(category string) (names []string, ok bool) {
 	if !slices.Contains(catalog.Categories, category) {

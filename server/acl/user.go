@@ -155,6 +155,9 @@ func (u *User) applySigned(sign byte, word string) error {
 		return u.channels.add(word)
 	case '+', '-':
 		r, err := parseRights(strings.ToLower(word))
+		if sign == '-' && r == rightQGet && u.rights.includeQGet() {
+			return errors.New("ADDJOB and GETJOB include QGET; forbid them first, or remove this rule")
+		}
 		if sign == '+' {
 			u.rights = u.rights.with(r)
 		} else {
@@ -236,7 +239,7 @@ func (u *User) WithPassword(h Hash) *User {
 func (u *User) Unlimited() bool { return u.rights == allRights && u.allQueues && u.EveryChannel() }
 
 // May reports whether the user has all of these rights.
-func (u *User) May(r Rights) bool { return u.rights.has(r) }
+func (u *User) May(r Rights) bool { return u.rights.has(r) || r == rightQGet && u.rights.includeQGet() }
 
 // Every reports whether the user may use every queue.
 func (u *User) Every() bool { return u.allQueues }

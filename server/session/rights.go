@@ -37,12 +37,6 @@ func (s *Session) User() *acl.User {
 	return s.cachedUser
 }
 
-// These rights include QGET, because producers and workers must follow the settings of their queues.
-var (
-	rightAddJob, _ = acl.RightFor("addjob", "")
-	rightGetJob, _ = acl.RightFor("getjob", "")
-)
-
 // permits returns the text of an error if the user may not run the command with these arguments.
 func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault string) {
 	sub := ""
@@ -50,7 +44,7 @@ func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault strin
 		sub = Lower(args[1][:min(len(args[1]), longestName)])
 	}
 	right, name := acl.RightFor(cmd.Name, sub)
-	if !u.May(right) && (name != "qget" || !u.May(rightAddJob) && !u.May(rightGetJob)) {
+	if !u.May(right) {
 		s.LogRefused(acl.ReasonCommand, u.Name, name)
 		return NoCommandPermission(u, name)
 	}
