@@ -274,11 +274,12 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	}
 	asked := c != nil && c.asked != askNever
 	othersMayExpectIt := again || asked || why == byNack
-	// A leader that is gathering would claim an element that is said to be queued here, though a consumer gets it at once.
-	deliversFirst := why == byTimer && q.waiters.first != nil && s.follows(s.view.Leader) && s.isGathered(h)
+	// A leader that is gathering would claim an element that is said to be queued here, though a consumer may get it first.
+	// So the others hear only what comes next: the lease, or the handover to the leader.
+	inPassing := why == byTimer && s.follows(s.view.Leader) && s.isGathered(h)
 	others := s.others(h)
 	switch {
-	case others.Empty(), deliversFirst:
+	case others.Empty(), inPassing:
 	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
 	case why == byTakeover, why == byMove && s.requeued(h):
@@ -291,7 +292,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	} else {
 		s.logState(h, true, fx)
 	}
-	if s.serveWaiters(now, q, fx); deliversFirst {
+	if s.serveWaiters(now, q, fx); inPassing && j.state != Queued {
 		s.announce(now, others, h, fx)
 	}
 	return true

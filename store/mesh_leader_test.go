@@ -213,6 +213,26 @@ func TestElementThatAFollowerDeliversAgainIsNotClaimed(t *testing.T) {
 	}
 }
 
+// The same if the follower cannot hand the element over at once, and a consumer comes a moment later.
+func TestElementThatWaitsAtAFollowerIsNotClaimed(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	follower, leader := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "element", 2, 2, 1)
+	sp.TTL = Forever
+	id, _ := follower.add(sp)
+	m.pass(5)
+	require.Len(t, follower.fetch("q", 1), 1)
+	m.pass(500)
+	m.lead(1)
+	follower.s.passAt = m.now + 600
+	m.pass(550)
+	require.Equal(t, []string{"queued", "active"}, m.states(id))
+	require.Len(t, follower.fetch("q", 1), 1)
+	leader.apply(func(s *Shard) { s.Claim(m.now, 0, 1<<20, &leader.fx) })
+	require.Equal(t, []string{"active", "active"}, m.states(id))
+}
+
 // A push turns a list around, and its copy overtakes the MOVED of an element from the same millisecond, which waits for the
 // log. The follower must end with the leader's direction.
 func TestFollowerHearsThatAListHasTurned(t *testing.T) {
