@@ -262,18 +262,21 @@ func (s *jobTable) attributesWithoutReason(h uint32) *Attributes {
 func (s *jobTable) setAttributes(h uint32, from *Attributes) {
 	s.ungate(h)
 	a := s.addAttributes(h)
-	if len(from.Group) > 0 && a.groupLen == 0 {
-		v := a.view(&s.arena)
-		v.Group = from.Group
-		s.setChunk(h, a, &v)
-	}
-	if a.flags&attrExtended != 0 || from.Extended() {
+	switch hasGroup := len(from.Group) > 0; {
+	case a.chunk() > 0:
+		if hasGroup && a.groupLen == 0 {
+			v := a.view(&s.arena)
+			v.Group = from.Group
+			s.setChunk(h, a, &v)
+		}
 		s.setExtension(h, a, max(s.keepOf(h), from.Keep), from.DiedAt) // version 0.2 leaves KEEP out
+	case hasGroup || from.Extended(): // there is nothing to merge, as for each new job
+		s.setChunk(h, a, &Attributes{Keep: from.Keep, DiedAt: from.DiedAt, Group: from.Group})
 	}
 	a.priority, a.backoffFirst, a.backoffMax, a.generation = from.Priority, from.BackoffFirst, from.BackoffMax, from.Generation
 	a.maxTries, a.tries, a.priorityChanges = from.MaxTries, from.Tries, from.PriorityChanges
 	a.setBackOff(from.BackingOff, from.WaitsElsewhere, from.RestsGroup)
-	if !from.WithoutReason {
+	if !from.WithoutReason && (a.reasonLen > 0 || len(from.Reason) > 0) {
 		s.setReason(h, a, from.Reason)
 	}
 }

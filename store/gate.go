@@ -27,9 +27,10 @@ type gate struct {
 	refusedAt int64    // and when
 
 	groups   btree.Map[string, *group]
-	occupied int            // groups with jobs
-	turn     *group         // of the ring of groups that may deliver, the next one
-	sleeping alarms[*group] // groups that wait for GROUPRATE, or are empty and remembered for it
+	order    func(a, b uint32) bool // of the jobs in a group
+	occupied int                    // groups with jobs
+	turn     *group                 // of the ring of groups that may deliver, the next one
+	sleeping alarms[*group]         // groups that wait for GROUPRATE, or are empty and remembered for it
 }
 
 // gateCost is what Used counts for a gate, in bytes.
@@ -96,7 +97,10 @@ func (s *jobTable) setGate(now int64, q *queue, r *Rules) {
 		s.retireGate(old)
 	}
 	if r.Limited() {
-		q.gate = &gate{queue: q, rules: r, now: now}
+		q.gate = &gate{queue: q, rules: r, now: now, order: s.beforeByPriority}
+		if r.Groups.Ordered {
+			q.gate.order = s.before
+		}
 		if old != nil {
 			q.gate.adopt(now, old, r)
 			q.gate.breaker.trial = 0

@@ -100,11 +100,7 @@ func (s *jobTable) joinLine(grp *group, h uint32) {
 		return
 	}
 	if l.many == nil {
-		order := s.beforeByPriority
-		if grp.gate.rules.Groups.Ordered {
-			order = s.before
-		}
-		l.many = line.New(order)
+		l.many = line.New(grp.gate.order)
 		l.many.Load(l.only)
 		l.only = 0
 		s.account(&s.usage.Queues, lineCost)

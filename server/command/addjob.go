@@ -14,11 +14,12 @@ import (
 // [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]
 func addJob(s *session.Session, args [][]byte) {
 	var req addJobArgs
-	if err := req.parse(args, s.Config.Get(), s.Node.Rules().For(args[1]), s.Node.DefaultCopies()); err != nil {
+	if err := req.parse(args, &s.Attributes, s.Config.Get(), s.Node.Rules().For(args[1]), s.Node.DefaultCopies()); err != nil {
 		s.Fail(err)
-		return
+	} else {
+		s.Add(&req.spec, req.timeout, req.async)
 	}
-	s.Add(&req.spec, req.timeout, req.async)
+	s.Attributes.Group = nil // it would keep the client's input from being freed
 }
 
 // maxSeconds is the maximum of TTL, RETRY and DELAY.
@@ -37,12 +38,12 @@ type addJobArgs struct {
 }
 
 // parse parses ADDJOB, and checks everything that does not depend on the node. rules are those of the queue, or
-// nil. copies is the default for REPLICATE.
-func (req *addJobArgs) parse(args [][]byte, cfg *config.Config, rules *node.Rules, copies int) (err error) {
+// nil. copies is the default for REPLICATE. attributes is overwritten, and the job may refer to it.
+func (req *addJobArgs) parse(args [][]byte, attributes *node.Attributes, cfg *config.Config, rules *node.Rules, copies int) (err error) {
 	spec := &req.spec
 	spec.Queue, spec.Body = args[1], args[2]
 	var set given
-	attributes := node.Attributes{Priority: node.DefaultPriority}
+	*attributes = node.Attributes{Priority: node.DefaultPriority}
 	for i := 4; i < len(args); i++ {
 		word := args[i]
 		if session.Is(word, "ASYNC") {
@@ -110,7 +111,7 @@ func (req *addJobArgs) parse(args [][]byte, cfg *config.Config, rules *node.Rule
 	if rules != nil && spec.TTL == 0 && spec.Delay >= cmp.Or(rules.Defaults.TTL, maxSeconds) {
 		return session.Fault(fmt.Sprintf("ERR DELAY %d is not below the TTL %d that QSET has set for the queue: add a longer TTL", spec.Delay, rules.Defaults.TTL))
 	}
-	applyDefaults(spec, &attributes, set, rules, defaultTTL)
+	applyDefaults(spec, attributes, set, rules, defaultTTL)
 	return checkAddJob(req, cfg, copies)
 }
 

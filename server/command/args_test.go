@@ -37,7 +37,7 @@ func TestParseAddJob(t *testing.T) {
 	} {
 		want.spec.Queue, want.spec.Body = []byte("q"), []byte("b")
 		var got addJobArgs
-		require.NoError(t, got.parse(words(line), cfg, nil, 1), line)
+		require.NoError(t, got.parse(words(line), new(node.Attributes), cfg, nil, 1), line)
 		require.Equal(t, want, got, line)
 	}
 }
@@ -57,7 +57,7 @@ func TestParseAddJobRefuses(t *testing.T) {
 		"addjob longer b 0":                     "ERR queue name of 6 bytes exceeds max-queue-name 4",
 		"addjob q bbbbb 0":                      "ERR job of 5 bytes exceeds max-job-size 4",
 	} {
-		err := new(addJobArgs).parse(words(line), cfg, nil, 1)
+		err := new(addJobArgs).parse(words(line), new(node.Attributes), cfg, nil, 1)
 		require.EqualError(t, err, text, line)
 	}
 }
@@ -88,7 +88,7 @@ func FuzzArgs(f *testing.F) {
 			}
 		}
 		var add addJobArgs
-		err := add.parse(args, cfg, nil, 1)
+		err := add.parse(args, new(node.Attributes), cfg, nil, 1)
 		oneLine(err)
 		if err == nil {
 			require.Positive(t, add.spec.TTL)

@@ -16,7 +16,7 @@ const (
 type given struct{ retry, maxTries, keep bool }
 
 // applyDefaults completes a job with the defaults of its queue, and then with those of all queues. r may be nil. ttl is the usual
-// TTL.
+// TTL. The job may refer to a afterwards.
 func applyDefaults(spec *node.Spec, a *node.Attributes, set given, r *node.Rules, ttl uint32) {
 	if r != nil {
 		d := &r.Defaults
@@ -44,8 +44,7 @@ func applyDefaults(spec *node.Spec, a *node.Attributes, set given, r *node.Rules
 		spec.Retry = max(1, min(defaultRetry, spec.TTL/10))
 	}
 	if !a.Plain() {
-		own := *a // otherwise every job would allocate it
-		spec.Attributes = &own
+		spec.Attributes = a
 	}
 }
 

@@ -134,7 +134,7 @@ func ScheduledJob(b *broker.Broker, add [][]byte) (*node.Spec, error) {
 
 func parseScheduled(add [][]byte, cfg *config.Config, rules *node.Rules, copies int) (*node.Spec, error) {
 	var req addJobArgs
-	err := req.parse(append([][]byte{[]byte("ADDJOB")}, add...), cfg, rules, copies)
+	err := req.parse(append([][]byte{[]byte("ADDJOB")}, add...), new(node.Attributes), cfg, rules, copies)
 	if req.async {
 		req.spec.Sync = 1
 	}

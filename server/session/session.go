@@ -23,6 +23,7 @@ type Session struct {
 	Deliveries *node.Deliveries // the latest deliveries to this client; a command for an earlier delivery is too late
 	Closing    bool             // the connection must be closed after the replies are sent
 	InExec     bool             // EXEC is executing the commands of a transaction
+	Attributes node.Attributes  // of the job that ADDJOB is adding; they are here to avoid an allocation
 
 	// Upcoming calls yield with commands that the client has sent and that are not executed yet, until yield returns false. It
 	// may be nil.
