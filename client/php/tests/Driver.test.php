@@ -224,8 +224,8 @@ return [
         [$first, $second] = Broker::cluster(2);
         $connect($first)->pushRaw($payload('foreign'));
         $queue = $connect($first, ['prefix' => 'p:']);
-        array_map(fn (string $name): string => $queue->pushRaw($payload($name)), ['released', 'running', 'a']);
         $queue->pushRaw($payload('b', ['createdAt' => 1000]), 'other');
+        array_map(fn (string $name): string => $queue->pushRaw($payload($name)), ['released', 'running', 'a']);
         $queue->pushRaw($payload('late'), options: ['delay' => 60]);
         $queue->pop()->release(60);
         $queue->pop();

@@ -22,7 +22,7 @@ final class Inspector
     }
 
     /**
-     * Returns the jobs in a state, the oldest first.
+     * Returns the jobs in a state. As with Redis, they are grouped by queue, and the oldest of a queue is first.
      *
      * @param ?string $queue the name in the broker; null: all queues of the connection
      * @param ?string $shownAs the name that the caller gave
@@ -35,7 +35,7 @@ final class Inspector
             ->sortByDesc('state')
             ->keyBy('id') // the last copy stays
             ->where('state', $state)
-            ->sortBy('ctime')
+            ->sort(fn (array $a, array $b): int => strcmp($a['queue'], $b['queue']) ?: $a['ctime'] <=> $b['ctime'])
             ->map(fn (array $job): InspectedJob => InspectedJob::fromPayload(
                 $job['body'],
                 $job['attempts'],
