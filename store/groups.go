@@ -100,7 +100,7 @@ func (s *jobTable) joinLine(grp *group, h uint32) {
 		return
 	}
 	if l.many == nil {
-		l.many = line.New(grp.gate.order)
+		l.many = line.NewShort(grp.gate.order)
 		l.many.Load(l.only)
 		l.only = 0
 		s.account(&s.usage.Queues, lineCost)

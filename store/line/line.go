@@ -35,6 +35,17 @@ const (
 // New returns an empty line with an order.
 func New(before func(a, b uint32) bool) *Line { return &Line{before: before} }
 
+// NewShort is like New, for a line that gets jobs at once. A single allocation holds the line and its first few jobs.
+func NewShort(before func(a, b uint32) bool) *Line {
+	all := new(struct {
+		Line
+		first [1]block
+		mem   [10]uint32
+	})
+	all.before, all.blocks, all.first[0].mem = before, all.first[:], all.mem[:0]
+	return &all.Line
+}
+
 // Len returns the number of jobs.
 func (l *Line) Len() int { return l.len }
 

@@ -11,8 +11,13 @@ import (
 // A line does what a sorted slice does, while it grows to many blocks and becomes empty again.
 func TestLineIsLikeASlice(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(1, 2))
-	l, want := New(func(a, b uint32) bool { return a < b }), []uint32{}
+	less := func(a, b uint32) bool { return a < b }
+	t.Run("New", func(t *testing.T) { compareWithSlice(t, New(less)) })
+	t.Run("NewShort", func(t *testing.T) { compareWithSlice(t, NewShort(less)) })
+}
+
+func compareWithSlice(t *testing.T, l *Line) {
+	rnd, want := rand.New(rand.NewPCG(1, 2)), []uint32{}
 	longest, emptied := 0, 0
 	for step := range uint32(200_000) {
 		h := []uint32{1<<20 + step, 1<<20 + step - rnd.Uint32N(50), 1<<20 - step, 1<<20 + rnd.Uint32N(step+1)}[rnd.IntN(4)]
