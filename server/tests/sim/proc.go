@@ -34,8 +34,9 @@ type proc struct {
 	frozen          bool  // it is suspended, and will continue
 	since           int64 // when alive or frozen last changed
 	emptiedAt       int64 // when it last stopped in good order without a log
-	unservedAt      int64 // when it was last seen without a leader, or gathering the lists
-	logFailed       bool  // its log has failed, so it is about to end
+	unservedAt      int64 // when it was last seen without a leader, with a new one, or gathering the lists
+	leaderEpoch     uint64
+	logFailed       bool // its log has failed, so it is about to end
 	leaving         bool
 	stopping        bool          // it is about to end in good order
 	retiring        bool          // it has left the lead to another node, and closes its connections

@@ -23,8 +23,9 @@ type wait struct {
 // watchWaits checks the waiting consumers every waitCheckTime.
 func (s *sim) watchWaits() {
 	for _, p := range s.procs {
-		if p.alive && (p.node.LeaderlessSince() != 0 || p.node.IsGathering()) {
-			p.unservedAt = s.now
+		// A whole election can fit between two checks.
+		if p.alive && (p.node.LeaderlessSince() != 0 || p.node.IsGathering() || p.node.Epoch() != p.leaderEpoch) {
+			p.unservedAt, p.leaderEpoch = s.now, p.node.Epoch()
 		}
 	}
 	s.clients.checkWaits()
