@@ -69,12 +69,13 @@ func (grp *group) next() int64 {
 }
 
 // cost returns what Used counts for a group, in bytes.
-func (grp *group) cost() int64 { return 196 + memory.StringCost(len(grp.key)) }
+func (grp *group) cost() int64 { return 212 + memory.StringCost(len(grp.key)) }
 
 // groupLine is a line that needs no memory of its own for a single job. Many groups never have more.
 type groupLine struct {
 	only uint32
 	many *line.Line
+	last rank // no job in it ranks later. A job that does is appended without reading the others, which are rarely cached.
 }
 
 // end returns the first job of a line, or the last one; 0 if it is empty.
@@ -93,10 +94,18 @@ func (l *groupLine) end(last bool) (h uint32) {
 // lineCost is what Used counts for a line with several jobs, besides these.
 const lineCost = 130
 
+// rankInGroup returns the rank of a job in the line of its group. ORDERED ignores priorities.
+func (s *jobTable) rankInGroup(grp *group, h uint32) rank {
+	if grp.gate.rules.Groups.Ordered {
+		return rank{DefaultPriority, s.slots.get(h).ctime}
+	}
+	return s.rankOf(h)
+}
+
 func (s *jobTable) joinLine(grp *group, h uint32) {
-	l := &grp.line
+	l, r := &grp.line, s.rankInGroup(grp, h)
 	if l.many == nil && l.only == 0 {
-		l.only = h
+		l.only, l.last = h, r
 		return
 	}
 	if l.many == nil {
@@ -105,7 +114,12 @@ func (s *jobTable) joinLine(grp *group, h uint32) {
 		l.only = 0
 		s.account(&s.usage.Queues, lineCost)
 	}
-	l.many.Load(h)
+	if l.last.before(r) {
+		l.last = r
+		l.many.Append(h)
+	} else {
+		l.many.Load(h)
+	}
 }
 
 func (l *groupLine) leave(h uint32) {

@@ -76,6 +76,9 @@ func (s *Shard) verifyGroup(grp *group, want groupSums) error {
 	have := groupSums{grp.jobs, grp.queued, grp.active, grp.resting, int32(min(grp.line.only, 1))}
 	if grp.line.many != nil {
 		have.inLine = int32(grp.line.many.Len())
+		if last := grp.line.end(true); last != 0 && grp.line.last.before(s.rankInGroup(grp, last)) {
+			return s.badJob(last, "it ranks later than its group %q allows for", grp.key)
+		}
 	}
 	if listed, _ := g.groups.Get(grp.key); have != want || listed != grp {
 		return broken("group %q counts %+v instead of %+v, or is not listed", grp.key, have, want)

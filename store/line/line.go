@@ -51,16 +51,32 @@ func (l *Line) Len() int { return l.len }
 
 // Load adds a job, unless it is there.
 func (l *Line) Load(h uint32) {
-	if l.blocks == nil {
-		l.blocks = make([]block, 1)
-	}
-	k := len(l.blocks) - 1
-	i := len(l.blocks[k].jobs())
+	k, i := l.end()
 	if i > 0 && !l.before(l.blocks[k].last(), h) {
 		if k, i = l.search(h); l.blocks[k].jobs()[i] == h {
 			return
 		}
 	}
+	l.insert(k, i, h)
+}
+
+// Append adds a job that the caller knows to be after all others. It does not compare them.
+func (l *Line) Append(h uint32) {
+	k, i := l.end()
+	l.insert(k, i, h)
+}
+
+// end returns the block and the position after the last job.
+func (l *Line) end() (k, i int) {
+	if l.blocks == nil {
+		l.blocks = make([]block, 1)
+	}
+	k = len(l.blocks) - 1
+	return k, len(l.blocks[k].jobs())
+}
+
+// insert puts a job at position i of block k.
+func (l *Line) insert(k, i int, h uint32) {
 	if len(l.blocks[k].jobs()) == blockJobs {
 		k, i = l.split(k, i)
 	}

@@ -25,7 +25,12 @@ func compareWithSlice(t *testing.T, l *Line) {
 		grows := step%20_000 < 6000
 		switch op := rnd.IntN(10); {
 		case op < 2 || grows && op < 8:
-			if l.Load(h); !there {
+			if at == len(want) && step%2 == 0 {
+				l.Append(h)
+			} else {
+				l.Load(h)
+			}
+			if !there {
 				want = slices.Insert(want, at, h)
 			}
 		case len(want) == 0:
