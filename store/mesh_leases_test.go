@@ -327,3 +327,31 @@ func TestOldBackOffFreesNoSlot(t *testing.T) {
 	})
 	require.Empty(t, leader.fetch("q", 1))
 }
+
+// The leader of the other side of a partition has delivered the job too, and its workers have given it back. Its numbers are
+// far ahead then, but they are not about the lease here.
+func TestAnotherLeadersNackFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	for _, backsOff := range []bool{true, false} {
+		m := newMesh(t, 2)
+		m.lead(0)
+		leader := m.nodes[0]
+		leader.setRules(&Rules{Active: 1})
+		sp := m.spec("q", "first", 2, 2, 10)
+		sp.Attributes = &Attributes{Priority: DefaultPriority, MaxTries: 5}
+		id, _ := leader.add(sp)
+		leader.add(m.spec("q", "second", 2, 2, 10))
+		m.pass(10)
+		require.Equal(t, []string{"first"}, leader.fetch("q", 1))
+		other := leader.numberOf(1)
+		leader.apply(func(s *Shard) {
+			at := wire.Location{ID: id, Node: other, Number: s.slots.copies(s.index.Find(&id)).number + 2*clientWeight, Left: 1000}
+			if at.Counts.Nacks = 2; backsOff {
+				s.onLeased(m.now, other, &wire.Leased{Location: at, BackingOff: true}, &leader.fx)
+			} else {
+				s.onQueued(m.now, other, &wire.Queued{Location: at}, &leader.fx)
+			}
+		})
+		require.Empty(t, leader.fetch("q", 1), "backs off: %t", backsOff)
+	}
+}

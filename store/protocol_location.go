@@ -144,7 +144,9 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
-	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) {
+	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
+	holdsSlot := s.view.Role.leads() && s.queues[j.queue].gate != nil
+	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) && !holdsSlot {
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
 	if a.kind == locationQueued {
