@@ -36,6 +36,7 @@ func fullReport() compare.Report {
 		r.Delivery = append(r.Delivery, compare.Delivery{System: s, Rate: 1000, P50: f(30), P99: f(100), P50Ratio: f(1), P99Ratio: f(1)})
 		r.Recovery = append(r.Recovery, compare.Recovery{System: s, Jobs: 1000, LogBytes: 5e6, Seconds: f(2), Ratio: f(1)})
 		r.Breadth = append(r.Breadth, compare.Breadth{System: s, Case: "one queue", Produce: f(9), Consume: f(8)})
+		r.Edits = append(r.Edits, compare.Edit{System: s, Command: "LSET", Elements: 1000, Micros: f(150), Ratio: f(1)})
 		for _, n := range []int{10_000, 100_000} {
 			r.Growth = append(r.Growth, compare.Growth{System: s, Stored: n, Bytes: 200, Produce: 4e5, Both: 5e4, Server: 12, Fetch: l})
 		}
