@@ -3,6 +3,7 @@ package main
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -15,6 +16,8 @@ const (
 	monitorSlack = 4 * time.Millisecond
 	// spareThreads is how many threads can wait in system calls before the runtime needs a new one.
 	spareThreads = 12
+	// restoreRounds is how often calmMonitor tries at most to reach all threads that run goroutines.
+	restoreRounds = 20
 )
 
 // calmMonitor makes the monitor thread of Go's runtime (sysmon) wake up less often. A broker is idle for microseconds at a
@@ -32,11 +35,24 @@ func calmMonitor() {
 	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(monitorSlack), 0); errno != 0 {
 		return
 	}
-	restore := func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0) } // the same call has just succeeded
+	var found atomic.Bool
+	restore := func() {
+		if slack, _ := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); slack != usual {
+			_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0) // the same call has just succeeded
+			found.Store(true)
+		}
+	}
 	restore()
 	runtime.LockOSThread() // the first call starts the thread that starts all threads for locked ones
 	defer runtime.UnlockOSThread()
-	onThreads(runtime.NumCPU()+spareThreads, restore)
+	// A thread that is on its way to sleep gets no goroutine, so one round may miss it.
+	for round, clean := 0, 0; round < restoreRounds && clean < 2; round++ {
+		onThreads(runtime.NumCPU()+spareThreads+round, restore)
+		if clean++; found.Swap(false) {
+			clean = 0
+		}
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // onThreads calls f on n different threads. The runtime uses its idle threads before it starts new ones.
