@@ -307,10 +307,8 @@ func TestDeliveryWithTheNumberOfAnExpiredOne(t *testing.T) {
 	require.False(t, a.s.Superseded(&id, first))
 }
 
-// A holder that was frozen still believes that the job backs off there, and says so when it is asked at the end of the lease.
-func TestOldBackOffFreesNoSlot(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 2)
+// takeOnlySlot makes the first node deliver one of two jobs of a queue with ACTIVE 1. It returns that node and that job.
+func (m *mesh) takeOnlySlot() (*meshNode, ID) {
 	leader := m.nodes[0]
 	leader.setRules(&Rules{Active: 1})
 	sp := m.spec("q", "first", 2, 2, 10)
@@ -318,7 +316,15 @@ func TestOldBackOffFreesNoSlot(t *testing.T) {
 	id, _ := leader.add(sp)
 	leader.add(m.spec("q", "second", 2, 2, 10))
 	m.pass(10)
-	require.Equal(t, []string{"first"}, leader.fetch("q", 1))
+	require.Equal(m.t, []string{"first"}, leader.fetch("q", 1))
+	return leader, id
+}
+
+// A holder that was frozen still believes that the job backs off there, and says so when it is asked at the end of the lease.
+func TestOldBackOffFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	leader, id := m.takeOnlySlot()
 	m.pass(9900)
 	other := leader.numberOf(1)
 	leader.apply(func(s *Shard) {
@@ -335,14 +341,7 @@ func TestAnotherLeadersNackFreesNoSlot(t *testing.T) {
 	for _, backsOff := range []bool{true, false} {
 		m := newMesh(t, 2)
 		m.lead(0)
-		leader := m.nodes[0]
-		leader.setRules(&Rules{Active: 1})
-		sp := m.spec("q", "first", 2, 2, 10)
-		sp.Attributes = &Attributes{Priority: DefaultPriority, MaxTries: 5}
-		id, _ := leader.add(sp)
-		leader.add(m.spec("q", "second", 2, 2, 10))
-		m.pass(10)
-		require.Equal(t, []string{"first"}, leader.fetch("q", 1))
+		leader, id := m.takeOnlySlot()
 		other := leader.numberOf(1)
 		leader.apply(func(s *Shard) {
 			at := wire.Location{ID: id, Node: other, Number: s.slots.copies(s.index.Find(&id)).number + 2*clientWeight, Left: 1000}
