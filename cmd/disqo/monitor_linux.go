@@ -1,7 +1,10 @@
 package main
 
 import (
+	"os"
 	"runtime"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -16,7 +19,9 @@ const (
 	monitorSlack = 4 * time.Millisecond
 	// spareThreads is how many threads can wait in system calls before the runtime needs a new one.
 	spareThreads = 12
-	// restoreRounds is how often calmMonitor tries at most to reach all threads that run goroutines.
+	// runtimeThreads is how many threads never run a goroutine: the monitor, and the one that starts threads for locked ones.
+	runtimeThreads = 2
+	// restoreRounds is how often calmMonitor tries at most to reach the other threads.
 	restoreRounds = 20
 )
 
@@ -25,34 +30,72 @@ const (
 // system calls, which wakes further threads. With three nodes, that is a fifth of the CPU time.
 //
 // Go has no setting for this, and a thread can only change its own timer slack. So all threads raise it, and then those
-// that run goroutines lower it again. A thread that the monitor starts later inherits the slack, so spare threads are
-// started now. Nothing changes in a program with cgo, or where the kernel refuses.
+// that run goroutines lower it again. If one cannot be reached, all go back. Nothing changes in a program with cgo, or
+// where the kernel refuses.
 func calmMonitor() {
 	usual, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
-	if err != nil {
-		return
+	if err == nil && setSlackOfAll(uintptr(monitorSlack)) && !restoreSlack(uintptr(usual)) {
+		setSlackOfAll(uintptr(usual))
 	}
-	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(monitorSlack), 0); errno != 0 {
-		return
+}
+
+func setSlackOfAll(slack uintptr) bool {
+	_, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, slack, 0)
+	return errno == 0
+}
+
+// restoreSlack sets the slack of all threads but the monitor, and reports whether it has reached them. Threads inherit
+// the slack of those that start them, so it goes on until it has met all threads and none of them had to change. It
+// leaves spare threads, so that the monitor need not start any.
+func restoreSlack(slack uintptr) bool {
+	if !startTemplateThread(slack) {
+		return false
 	}
-	var found atomic.Bool
+	var met sync.Map // ids of threads
+	var changed atomic.Bool
 	restore := func() {
-		if slack, _ := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); slack != usual {
-			_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0) // the same call has just succeeded
-			found.Store(true)
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		if setSlack(slack) != slack {
+			changed.Store(true)
+		}
+		met.Store(strconv.Itoa(unix.Gettid()), true)
+	}
+	for range restoreRounds {
+		threads, err := os.ReadDir("/proc/self/task")
+		if err != nil {
+			return false
+		}
+		onThreads(max(len(threads)-runtimeThreads, runtime.GOMAXPROCS(0)+spareThreads), restore)
+		time.Sleep(time.Millisecond) // the thread that waits for timers and sockets takes no other work
+		restore()
+		missed := slices.DeleteFunc(threads, func(thread os.DirEntry) bool {
+			_, ok := met.Load(thread.Name())
+			return ok
+		})
+		if !changed.Swap(false) && len(missed) == runtimeThreads {
+			return true
 		}
 	}
-	restore()
-	runtime.LockOSThread() // the first call starts the thread that starts all threads for locked ones
+	return false
+}
+
+// startTemplateThread makes the runtime start the thread that starts threads for locked ones, which the first
+// LockOSThread does. It reports whether that has inherited the slack.
+func startTemplateThread(slack uintptr) bool {
+	thread := unix.Gettid()
+	setSlack(slack)
+	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	// A thread that is on its way to sleep gets no goroutine, so one round may miss it.
-	for round, clean := 0, 0; round < restoreRounds && clean < 2; round++ {
-		onThreads(runtime.NumCPU()+spareThreads+round, restore)
-		if clean++; found.Swap(false) {
-			clean = 0
-		}
-		time.Sleep(time.Millisecond)
-	}
+	return unix.Gettid() == thread
+}
+
+// setSlack sets the slack of this thread, and returns the previous one. The calls are raw, so that the monitor has no
+// reason to start a thread.
+func setSlack(slack uintptr) (was uintptr) {
+	was, _ = unix.RawSyscallNoError(unix.SYS_PRCTL, unix.PR_GET_TIMERSLACK, 0, 0)
+	_, _ = unix.RawSyscallNoError(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, slack, 0)
+	return was
 }
 
 // onThreads calls f on n different threads. The runtime uses its idle threads before it starts new ones.
