@@ -30,8 +30,9 @@ var (
 // node is a broker that keeps its directory and its address when its program changes.
 type node struct {
 	*bench.Process
-	dir  string
-	args []string
+	program string
+	dir     string
+	args    []string
 }
 
 func startNode(t *testing.T, program string, directives []string) *node {
@@ -53,7 +54,7 @@ func (n *node) start(t *testing.T, program string) {
 			t.Logf("%s at %s:\n%s", program, p.Addr, p.Log())
 		}
 	})
-	n.Process = p
+	n.Process, n.program = p, program
 }
 
 // restart stops the node in good order and starts it with another program.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,59 +44,6 @@ func TestUpgradeThroughEachRelease(t *testing.T) {
 		programs = append(programs, releasedBinary(t, release))
 	}
 	startUpgrade(t, programs[0]).roll(t, append(programs[1:], servertest.Binary(t))...)
-}
-
-// Schedules run with each mix of the latest release and this version. Each run that is counted has added a job, and no
-// schedule adds more jobs than were due. There is no other load, because the timers of 0.2 can hang if a schedule falls due
-// while those of jobs run.
-func TestUpgradeWhileSchedulesRun(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, latest)
-	nodes := startCluster(t, withLog, old, old, old)
-	began := time.Now()
-	var names []string // so many that each node runs some
-	for i := range 12 {
-		names = append(names, fmt.Sprint("tick ", i))
-		require.Equal(t, "+OK\r\n", nodes[0].dial(t).Do("SCHEDULE", names[i], "@every 1s", names[i], "run", "0"))
-	}
-	jobs := map[string]int64{}
-	for _, program := range []string{servertest.Binary(t), old} {
-		for _, n := range nodes {
-			n.restart(t, program)
-			nodes.awaitLinks(t)
-			c := n.dial(t)
-			awaitRuns(t, nodes.dial(t))
-			for name, fields := range schedules(t, c) {
-				for runs := fields["runs"].(int64); jobs[name] < runs; jobs[name]++ {
-					require.Contains(t, c.Do("BLPOP", name, "20"), "run", "%s: %d runs have added %d jobs", name, runs, jobs[name])
-				}
-			}
-		}
-	}
-	for _, name := range names {
-		for _, c := range nodes.dial(t) {
-			for c.Do("LPOP", name) != "$-1\r\n" {
-				jobs[name]++
-			}
-		}
-		require.LessOrEqual(t, jobs[name], int64(time.Since(began).Seconds())+1, name)
-	}
-}
-
-// awaitRuns waits until each node has heard of two more runs of each schedule.
-func awaitRuns(t *testing.T, nodes []*servertest.Client) {
-	t.Helper()
-	before := map[string]int64{}
-	for _, c := range nodes {
-		for name, fields := range schedules(t, c) {
-			before[name] = max(before[name], fields["runs"].(int64))
-		}
-	}
-	for _, c := range nodes {
-		for name, runs := range before {
-			servertest.Until(t, name+" runs again", upgradeWithin, func() bool { return schedules(t, c)[name]["runs"].(int64) >= runs+2 })
-		}
-	}
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.

@@ -135,11 +135,19 @@ const pollEvery = 3 * time.Millisecond
 // holds in the test's goroutine, so holds can use a Client.
 func Until(t testing.TB, what string, within time.Duration, holds func() bool) {
 	t.Helper()
+	require.True(t, Within(within, holds), "still not so after %s: %s", within, what)
+}
+
+// Within reports whether a condition comes to hold in time.
+func Within(limit time.Duration, holds func() bool) bool {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	for end := time.Now().Add(within); !holds(); <-tick.C {
-		require.True(t, time.Now().Before(end), "still not so after %s: %s", within, what)
+	for end := time.Now().Add(limit); !holds(); <-tick.C {
+		if time.Now().After(end) {
+			return false
+		}
 	}
+	return true
 }
 
 // Job adds a job and returns its id.
