@@ -354,3 +354,30 @@ func TestAnotherLeadersNackFreesNoSlot(t *testing.T) {
 		require.Empty(t, leader.fetch("q", 1), "backs off: %t", backsOff)
 	}
 }
+
+// The leader counts the leases of its predecessor by its copies. So if there is a copy too many, another node drops one.
+func TestSurplusCopyFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.lead(0)
+	for _, n := range m.nodes {
+		n.setRules(&Rules{Active: 1})
+	}
+	id, _ := m.nodes[0].add(m.spec("q", "first", 3, 3, 300))
+	m.pass(10)
+	require.Equal(t, []string{"first"}, m.nodes[0].fetch("q", 1))
+	m.run(1000)
+	m.lead(1)
+	m.nodes[1].add(m.spec("q", "second", 3, 3, 300))
+	m.run(1000)
+	for _, n := range m.nodes {
+		n.s.slots.get(n.s.index.Find(&id)).repl = 2
+	}
+	n := m.nodes[2]
+	n.apply(func(s *Shard) {
+		s.send(SetOf(n.numberOf(1)), &wire.Surplus{ID: id, Holders: SetOf(Self, n.numberOf(0))}, &n.fx)
+	})
+	m.run(1000)
+	require.Empty(t, m.nodes[1].fetch("q", 1))
+	m.requireCopies([]ID{id}, 2)
+}

@@ -145,8 +145,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
 	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
-	holdsSlot := s.view.Role.leads() && s.queues[j.queue].gate != nil
-	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) && !holdsSlot {
+	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) && !s.countsForLimits(j) {
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
 	if a.kind == locationQueued {

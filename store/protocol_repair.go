@@ -331,10 +331,17 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	}
 }
 
-// onlyHolds reports whether this node has a copy of a job that is queued, delayed or leased elsewhere.
+// onlyHolds reports whether this node has a copy of a job that is queued, delayed or leased elsewhere, and has no other use
+// for it.
 func (s *protocol) onlyHolds(h uint32) bool {
 	j := s.slots.get(h)
-	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h))
+	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !s.countsForLimits(j)
+}
+
+// countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot
+// and its place in its group, wherever the job is.
+func (s *protocol) countsForLimits(j *slot) bool {
+	return s.view.Role.leads() && s.queues[j.queue].gate != nil
 }
 
 // dropCopy forgets a job that other nodes hold, and tells them.
