@@ -27,7 +27,7 @@ func (n *Node) Add(spec *store.Spec, async bool, logged *LogPos) (id store.ID, w
 	}
 	if spec.External && n.Rules().For(spec.Queue).Ordered() { // later jobs must wait for this one, so this node must hold it
 		if spec.External = false; lowMemory {
-			return store.ID{}, false, ErrMemory
+			return store.ID{}, false, ErrNoMemoryForOrder
 		}
 	}
 	spec.ID = n.newID(store.Hash16(spec.Queue), spec.TTL, spec.Retry == 0)

@@ -39,7 +39,7 @@ type reservedJob struct {
 
 // takeHandover lets a shard receive a YOURJOB. It returns false if the node has no space for the job, or leaves.
 func (n *Node) takeHandover(sh *shard, from uint16, e wire.Envelope, m *wire.YourJob) bool {
-	if m.ForLeader && m.Job.Pushed != 0 && n.Leads() {
+	if m.ForLeader && n.Leads() && (m.Job.Pushed != 0 || n.Rules().For([]byte(m.Job.Queue)).Ordered()) { // a gap would break the order
 		return n.takeElement(sh, from, e, &m.Copy)
 	}
 	if n.Leaving() {

@@ -29,6 +29,7 @@ type ruling struct {
 var (
 	ErrOldPeer           = errors.New("a node of version 0.2 is in the cluster, and would ignore the settings of queues: upgrade all nodes first")
 	ErrNoMemoryForGroups = errors.New("the groups of the present jobs would exceed maxmemory, with about 220 bytes each: raise it, or drain the queue first")
+	ErrNoMemoryForOrder  = errors.New("the leader must hold all jobs of an ORDERED queue, and is above 75% of its maxmemory: raise that, or consume jobs")
 )
 
 // Rules returns the settings of all queues. The result may be nil, which is an empty book.

@@ -52,6 +52,7 @@ var nodeErrors = []struct{ err, fault error }{
 	{node.ErrMemory, errOOM},
 	{node.ErrNoMemory, LimitFault("OOM " + node.ErrNoMemory.Error())},
 	{node.ErrNoMemoryForGroups, LimitFault("OOM " + node.ErrNoMemoryForGroups.Error())},
+	{node.ErrNoMemoryForOrder, LimitFault("OOM " + node.ErrNoMemoryForOrder.Error())},
 	{node.ErrTooManyAcks, Fault("TRYAGAIN " + node.ErrTooManyAcks.Error())},
 	{node.ErrNoJob, Fault("NOJOB Job not known in the context of this node.")},
 	{node.ErrTooLate, Fault("TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery.")},

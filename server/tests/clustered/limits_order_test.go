@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,4 +58,42 @@ func TestLimitsOutlastAKilledLeader(t *testing.T) {
 	getNone(t, others[1], "q")
 	requireReplies(t, others[0], "1", "ACKJOB "+ids["a1"])
 	require.Equal(t, "a2", getOne(t, others[1], "q").body)
+}
+
+// A successor takes all jobs of an ORDERED queue, even above its maxmemory. It cannot know what a missing job would hold up.
+func TestLimitsOrderAtAFullSuccessor(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	leader := s.leader()
+	old, next := s.c[leader], s.c[1-leader]
+	requireReplies(t, next, "OK", "CONFIG SET maxmemory 2mb")
+	requireReplies(t, old, "OK", "QSET q ORDERED")
+	const jobs = 40
+	body := func(i int) string { return strconv.Itoa(i) + strings.Repeat("x", 256<<10) }
+	for i := range jobs {
+		old.Job("q", body(i), "GROUP", "g", "REPLICATE", "1")
+	}
+	requireReplies(t, old, "OK", "CLUSTER LEAVING yes")
+	successor := s.nodes[1-leader].Broker.Node
+	s.eventually("the successor leads", func() bool { return successor.Leads() && successor.LeaderlessSince() == 0 })
+	require.Equal(t, strconv.Itoa(jobs), next.Info("jobs", "registered_jobs"))
+	for i := range jobs {
+		j := getOne(t, next, "q")
+		require.True(t, body(i) == j.body, "job %.3s came in place of %d", j.body, i)
+		requireReplies(t, next, "1", "ACKJOB "+j.id)
+	}
+}
+
+// The error names the node that is full, because the client may use another one.
+func TestLimitsOrderAtAFullLeader(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	leader := s.leader()
+	requireReplies(t, s.c[leader], "OK", "CONFIG SET maxmemory 4mb")
+	requireReplies(t, s.c[leader], "OK", "QSET q ORDERED")
+	var reply string
+	for i := 0; i < 100 && !strings.HasPrefix(reply, "-"); i++ {
+		reply = s.c[1-leader].Do("ADDJOB", "q", strings.Repeat("x", 64<<10), "0", "REPLICATE", "1")
+	}
+	require.Contains(t, reply, "-OOM the leader must hold all jobs of an ORDERED queue")
 }
