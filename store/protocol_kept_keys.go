@@ -33,7 +33,7 @@ type KeyRound struct {
 func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
 	done, batch := true, n
 	s.keys.kept.Ascend(&r.after, func(o *keyOwner) bool {
-		if n--; n < 0 {
+		if n--; n < 0 || len(fx.Outbox.Buf) >= passBytes {
 			done = false
 			return false
 		}

@@ -197,7 +197,8 @@ func (s *protocol) isTakingOver(q *queue) bool {
 // hasStrays reports whether a list has jobs in its queue here. The node must not be the leader.
 func (s *jobTable) hasStrays(q *queue) bool { return q.live && q.jobs.Len() > 0 && s.isList(q) }
 
-// passBytes is how many bytes of messages a change may have before it hands no further job over to the leader.
+// passBytes is how many bytes of messages a change may have before it passes no further job to the leader, and no further
+// key to its keepers.
 const passBytes = 16 << 10
 
 // passToLeader hands some jobs of a list over to the leader. PassStrays goes on with the rest. It gives none while much waits

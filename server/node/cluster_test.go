@@ -35,6 +35,7 @@ type testNode struct {
 	boot      uint64 // how often it was started
 	resets    uint64 // how often the links to it were closed and opened again
 	stopped   bool
+	cut       bool // the links to it are down, and lose what is on its way
 	refuses   bool // its machine refuses connections
 	waiting   int  // bytes in the outboxes of other nodes for this one
 	congested bool // these outboxes are half full
@@ -125,7 +126,7 @@ func (m *testNode) peer(id store.NodeID) *testNode {
 // State implements Links.
 func (m *testNode) State(id store.NodeID) replication.LinkState {
 	o := m.peer(id)
-	return replication.LinkState{Up: !o.stopped, Pong: m.c.now, Session: o.boot + o.resets, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting, Refused: o.refuses}
+	return replication.LinkState{Up: !o.stopped && !o.cut, Pong: m.c.now, Session: o.boot + o.resets, Boot: o.boot, Kinds: o.kinds, Outbox: o.waiting, Refused: o.refuses}
 }
 
 // Post implements Links.
@@ -143,7 +144,7 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 	}
 	require.LessOrEqual(m.c.t, typ, o.kinds)
 	m.c.wire = append(m.c.wire, func() {
-		if !o.stopped {
+		if !o.stopped && !o.cut {
 			o.receive(nodeID(m.ID()), 1, typ, data[replication.FrameOverhead:])
 		}
 	})

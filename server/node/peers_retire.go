@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -26,6 +27,8 @@ type handOver struct {
 	askedAgain bool      // the roll call was repeated after a round without remaining jobs
 	copies     store.LastCopies
 	keys       store.KeyRound
+	sessions   uint64 // the sum of those of the links to the peers that may stay
+	brokeAt    int64  // since when such a link is down, or 0
 }
 
 // handOverRound says how far a round is.
@@ -91,6 +94,10 @@ func (n *Node) HandOverSome() (remaining int, complete bool) {
 		r.begun = true
 		h.stay, r.rollOver = n.callRoll()
 	}
+	if n.awaitsLink() {
+		remaining, h.round = r.remaining, handOverRound{}
+		return remaining, false
+	}
 	keysReturn := keeps && n.drain.since.Load() == 0 // a node that leaves the cluster does not come back
 	if !n.handOverJobs(keeps) || r.rollOver && !keysReturn && !n.handOverKeys() {
 		return r.remaining, false
@@ -102,6 +109,29 @@ func (n *Node) HandOverSome() (remaining int, complete bool) {
 	}
 	h.round, h.laterRound, h.keys.Sent = handOverRound{}, true, 0
 	return remaining, complete
+}
+
+// awaitsLink reports whether the link to a peer that may stay has broken, and may come back in a moment. Keys have no
+// receipts, so they are all sent again over a new link.
+func (n *Node) awaitsLink() bool {
+	n.updateView()
+	h, p, now := &n.handOver, &n.peers, n.clock.Now()
+	v, sessions, down := p.view.Load(), uint64(0), false
+	for number := range h.roll.mayStay().And(v.Reachable).Minus(v.Gone).Each {
+		link := p.links.State(p.index.ID(number))
+		sessions, down = sessions+link.Session, down || !link.Up
+	}
+	if !down {
+		h.brokeAt = 0
+	} else if h.brokeAt = cmp.Or(h.brokeAt, now); now-h.brokeAt < rollCallWait {
+		return true
+	}
+	if sessions != h.sessions && h.keys.Attempt > 0 {
+		h.keys.NextAttempt(h.keys.Nodes)
+		h.round.keyShard = 0
+	}
+	h.sessions = sessions
+	return false
 }
 
 // mustAskAgain reports whether what a round has done is certain only after another roll call. A keeper of keys may have

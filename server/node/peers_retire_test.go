@@ -288,6 +288,30 @@ func TestKeysOfNodesThatStopTogether(t *testing.T) {
 	}
 }
 
+// The link to the only other node breaks while a node stops, and comes back. No key is lost.
+func TestLinkBreaksDuringAStop(t *testing.T) {
+	t.Parallel()
+	for i := range 6 {
+		after, down := time.Duration(i/2)*50*time.Millisecond, time.Duration(i%2)*time.Second // it takes 100 ms until b's answer is back
+		c := newTestCluster(t, 2)
+		a, b := c.nodes[0], c.nodes[1]
+		c.run(time.Second)
+		first := a.addUnique(20, 1)
+		a.poll(time.Second, true)
+		a.Retire()
+		a.HandOverSome()
+		c.run(after)
+		b.cut = true
+		for end := c.now + down.Milliseconds(); c.now <= end; c.run(50 * time.Millisecond) {
+			_, complete := a.HandOverSome()
+			require.False(t, complete)
+		}
+		b.cut, b.resets = false, b.resets+1
+		c.stop(a)
+		require.Equal(t, first, b.addUnique(len(first), 1), "down after %s for %s", after, down)
+	}
+}
+
 // The key of a job that lives goes only where the job goes. So deleting the job frees it.
 func TestKeyOfADeletedJobStaysFree(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,8 @@ type rollCall struct {
 	askedAt  int64     // ms
 	answered store.Set // in this round
 	stay     store.Set // by their latest answers
+	asked    store.Set // in any round
+	stopping store.Set // by an answer in any round
 	echo     store.ID  // for peers of version 0.2; see store.Shard.AskForEcho
 }
 
@@ -50,7 +52,7 @@ func (n *Node) callRoll() (stay store.Set, over bool) {
 	round, echo, silent := r.round, r.echo, all.Minus(r.answered)
 	due := !silent.Empty() && now-r.askedAt >= rollCallAgain
 	if due {
-		r.askedAt = now
+		r.askedAt, r.asked = now, r.asked.Or(silent)
 	}
 	stay, over = r.stay.Or(v.Linked.Minus(asked)).And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
 	r.mu.Unlock()
@@ -77,6 +79,13 @@ func (n *Node) awaitRollCall() {
 	}
 }
 
+// mayStay returns the peers that were asked, and have not said that they stop.
+func (r *rollCall) mayStay() store.Set {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.asked.Minus(r.stopping)
+}
+
 // repeat makes callRoll ask all peers again. Those that stay then have read everything that was sent before.
 func (r *rollCall) repeat() {
 	r.mu.Lock()
@@ -99,6 +108,8 @@ func (r *rollCall) note(from uint16, m *wire.Staying) {
 	}
 	if r.answered, r.stay = r.answered.With(from), r.stay.Without(from); m.Stays {
 		r.stay = r.stay.With(from)
+	} else {
+		r.stopping = r.stopping.With(from)
 	}
 }
 
