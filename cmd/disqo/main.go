@@ -26,7 +26,12 @@ import (
 // version is the release. The linker sets it.
 var version = "0.3.0"
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() {
+	if c, _ := findCommand(os.Args[1:]); c == nil {
+		calmMonitor()
+	}
+	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+}
 
 // exitLogFailed is the exit code if the append-only file failed.
 const exitLogFailed = 2
@@ -80,7 +85,6 @@ func serve(set *config.Set, build server.Build, out *output) error {
 	if cfg.Procs > 0 {
 		setProcs(cfg.Procs)
 	}
-	calmMonitor()
 	if cfg.LogFile != "" {
 		file, err := toFile(cfg.Path(cfg.LogFile), out)
 		if err != nil {

@@ -30,8 +30,8 @@ const (
 // system calls, which wakes further threads. With three nodes, that is a fifth of the CPU time.
 //
 // Go has no setting for this, and a thread can only change its own timer slack. So all threads raise it, and then those
-// that run goroutines lower it again. If one cannot be reached, all go back. Nothing changes in a program with cgo, or
-// where the kernel refuses.
+// that run goroutines lower it again. If one cannot be reached, all go back; so call it before other goroutines start.
+// Nothing changes in a program with cgo, or where the kernel refuses.
 func calmMonitor() {
 	usual, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
 	if err == nil && setSlackOfAll(uintptr(monitorSlack)) && !restoreSlack(uintptr(usual)) {
