@@ -130,16 +130,19 @@ func (p *producer) waitForPushes(t *testing.T) {
 }
 
 // check compares the list with what was confirmed. A push that failed may be in it, and one that the library has sent
-// again may be in it twice.
+// again may be in it twice. The try that the library gave up may take effect after later pushes.
 func (p *producer) check(t *testing.T, c *servertest.Client) {
 	var got []string
+	repeated := 0
 	for _, element := range servertest.Decode(t, c.Do("LRANGE", p.list, "0", "-1")).([]any) {
-		if slices.Contains(p.confirmed, element.(string)) {
+		if slices.Contains(got, element.(string)) {
+			repeated++
+		} else if slices.Contains(p.confirmed, element.(string)) {
 			got = append(got, element.(string))
 		}
 	}
-	t.Logf("%s: %d confirmed, %d repeated, %d errors %v", p.list, len(p.confirmed), len(got)-len(p.confirmed), len(p.errs), p.errs[:min(1, len(p.errs))])
-	require.Equal(t, p.confirmed, slices.Compact(got), p.list)
+	t.Logf("%s: %d confirmed, %d repeated, %d errors %v", p.list, len(p.confirmed), repeated, len(p.errs), p.errs[:min(1, len(p.errs))])
+	require.Equal(t, p.confirmed, got, p.list)
 }
 
 func goRedis(t *testing.T, sentinels []string) push {
