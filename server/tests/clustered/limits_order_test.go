@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // A job with UNIQUE waits for the other nodes. Later jobs of the same pipeline do not overtake it.
@@ -31,6 +33,15 @@ func TestLimitsOrderInAPipeline(t *testing.T) {
 	}
 }
 
+// awaitNewsOfLeases waits until the two other nodes have heard of the deliveries of a node. It tells them within 150 ms. Its
+// timers and a round through its links take longer.
+func awaitNewsOfLeases(t *testing.T, c *servertest.Client) {
+	t.Helper()
+	c.Job("timer", "", "DELAY", "1", "REPLICATE", "1")
+	getOne(t, c, "timer")
+	c.Job("round", "", "REPLICATE", "3")
+}
+
 // The next leader knows the leases, and the groups that rest.
 func TestLimitsOutlastAKilledLeader(t *testing.T) {
 	t.Parallel()
@@ -49,10 +60,7 @@ func TestLimitsOutlastAKilledLeader(t *testing.T) {
 		return leader >= 0
 	})
 	others := slices.Delete(slices.Clone(s.c), leader, leader+1)
-	// Holders hear of a delivery within 150 ms. The leader's timers and a round through its links take longer.
-	s.c[leader].Job("timer", "", "DELAY", "1", "REPLICATE", "1")
-	getOne(t, s.c[leader], "timer")
-	s.c[leader].Job("round", "", "REPLICATE", "3")
+	awaitNewsOfLeases(t, s.c[leader])
 	list[leader].Kill(t)
 	awaitReplies(t, others[0], "[[group a len 1 active 1 jobs 2 waits-for order] [group b len 1 active 0 jobs 2 waits-for rest]]", "QGROUPS q")
 	getNone(t, others[1], "q")

@@ -27,6 +27,7 @@ func TestLimitsWithASickLeader(t *testing.T) {
 	requireReplies(t, c, "OK", "QSET q ORDERED")
 	first, second, third := c.Job("q", "first"), c.Job("q", "second"), c.Job("q", "third")
 	require.Equal(t, first, getOne(t, c, "q").id)
+	awaitNewsOfLeases(t, s.c[old])
 
 	heal := disks[old].stall()
 	t.Cleanup(heal)
