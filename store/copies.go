@@ -10,7 +10,7 @@ type copies struct {
 	holders   uint64 // nodes that may hold the job, by number; jobTable.wide has those from 64 on
 	pending   uint64 // of these, those that do not count as copies; see jobTable.pending
 	actAt     int64  // when the protocol has something to do for the job, milliseconds; 0: never
-	until     int64  // until when the location is valid, if it is that of another node
+	until     int64  // until when the location is valid, if it is that of another node; of an acknowledged job: since when it is
 	node      uint16 // the node that has the job, if the location is known
 	sync      uint16 // the number of copies that ADDJOB waits for
 	number    uint32 // of the latest announcement that this node made or heard

@@ -242,6 +242,26 @@ func TestSurplusCopyOfAMovedJob(t *testing.T) {
 	require.Equal(t, map[string]int{"a": 1, "b": 1}, m.where())
 }
 
+// A node has left jobs to others, and stays after all. That does not keep it from telling a holder about a later move.
+func TestMoveAfterLeavingWasCancelled(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	n.s.drainedAt = m.now
+	old, _ := n.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	m.partition([]int{0}, []int{1})
+	require.True(t, n.move("a", "b"))
+	m.pass(5)
+	n.apply(func(s *Shard) { // as if the job had ended, or was moved again, and all holders knew that
+		id, _ := s.Successor(&old)
+		s.drop(m.now, s.index.Find(&id), &n.fx)
+	})
+	m.heal()
+	m.pass(5000)
+	require.Empty(t, m.where())
+}
+
 // A node that only looks for holders of a new job hears that one of them has moved it. It takes the new id like a holder.
 // Otherwise it would tell the others that the job is finished.
 func TestMoveWhileAnExternalNodeWaits(t *testing.T) {

@@ -71,8 +71,8 @@ type protocol struct {
 	catchUp       catchUp
 	expiry        entryExpiry
 	strays        []*queue   // queues whose jobs must go to the leader
-	drainedUntil  int64      // until then, a job that this node does not know may be one that it has left to others
-	droppedCopies Deliveries // so are these, whose copies were surplus
+	drainedAt     int64      // when this node has last left a job to others because it was leaving, or 0
+	droppedCopies Deliveries // the jobs that it has left to others because their copies were surplus
 	passAt        int64      // the leader has refused a job, and gets none before this time
 }
 

@@ -88,7 +88,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	c := s.slots.copies(h)
 	s.reschedule(h, func() {
 		c.flags = c.flags&(flagPresent|flagWide|flagExternal|flagDeleted) | deleted
-		c.tries, c.actAt, c.location = 0, now+2*collectFirst+s.jitter(), locationUnknown
+		c.tries, c.actAt, c.location, c.until = 0, now+2*collectFirst+s.jitter(), locationUnknown, now
 	})
 	s.setPending(h, s.others(h))
 	s.toAcked(h, j, successor, fx)

@@ -95,7 +95,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 		s.sendAfterLog(SetOf(to), s.enqueueMessage(h, left), fx)
 	}
 	s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
-	s.drainedUntil = now + 2*collectMax
+	s.drainedAt = now
 	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
 }

@@ -207,7 +207,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
 		return // the timer of the old id repeats the message
 	}
-	if newH == 0 && (now < to.drainedUntil || to.droppedCopies.Has(&m.New, 0)) { // it may not be finished, and in two lists is better than in none
+	if newH == 0 && to.mayHaveLeft(now, &m.New, from.slots.copies(h).until) { // it may not be finished, and in two lists is better than in none
 		from.drop(now, h, fx)
 		return
 	}
@@ -224,6 +224,12 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
 		to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
 	}
+}
+
+// mayHaveLeft reports whether this node may have left a job to others since a time. Otherwise, a job that it does not know any
+// more is finished, or was moved on.
+func (s *protocol) mayHaveLeft(now int64, id *ID, since int64) bool {
+	return s.drainedAt != 0 && s.drainedAt >= since && now < s.drainedAt+2*collectMax || s.droppedCopies.Has(id, 0)
 }
 
 // sendMissed sends a whole copy to a node that knows neither id of a move. That node may still have an earlier id, which would
