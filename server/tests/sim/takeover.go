@@ -35,10 +35,10 @@ func (s *sim) checkTakeover() {
 	draw := func(k uint64, n int) int { return int(mix(s.o.Seed, 96, k) % uint64(n)) }
 	at := draw(0, len(s.procs))
 	f := &failover{s: s, victim: s.procs[at], others: slices.Delete(slices.Clone(s.procs), at, at+1)}
-	s.advance(s.now + recoveryTime)
-	copies, began := min(len(s.procs), 2+draw(1, 3)), s.now
 	loss := s.profile.loss
-	s.profile.loss = 0 // a late copy would be a second fault: then the holders may disagree on who they are
+	s.profile.loss = 0              // a late copy would be a second fault: then the holders may disagree on who they are
+	s.advance(s.now + recoveryTime) // a packet that is lost already holds up its link for a while
+	copies, began := min(len(s.procs), 2+draw(1, 3)), s.now
 	f.delayed = f.add(copies, store.DefaultPriority, strandedDelay)
 	f.fill(copies)
 	s.profile.loss = loss
