@@ -76,9 +76,9 @@ func (s *testCluster) requireOthersGoOn() {
 	for range backlogJobs {
 		getOne(t, s.c[0], "backlog")
 	}
-	ticks := func() any { return servertest.Decode(t, s.c[2].Do("QLEN", "ticks")) }
-	own := ticks()
-	for range 3 {
+	ticks := func() int64 { return servertest.Decode(t, s.c[2].Do("QLEN", "ticks")).(int64) }
+	own := ticks() + 1 // a run that began before the node was sick may still wait for the others
+	for range 4 {
 		for strings.HasPrefix(s.c[0].Do("GETJOB", "NOHANG", "FROM", "ticks"), "*1") {
 		}
 		getOne(t, s.c[0], "ticks")
