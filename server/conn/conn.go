@@ -247,7 +247,7 @@ func (c *Conn) flush() bool {
 	}
 	switch n := c.s.Unconfirmed(); {
 	case n >= c.confirmAt:
-		c.confirm(c.batchStart)
+		c.confirm(time.Now()) // the batch may have begun longer ago than client-write-timeout
 	case n > 0 && c.receipt.since.IsZero():
 		c.receipt.since = c.batchStart
 	}
