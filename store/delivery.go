@@ -275,11 +275,11 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	asked := c != nil && c.asked != askNever
 	othersMayExpectIt := again || asked || why == byNack
 	// A leader that is gathering would claim an element that is said to be queued here, though a consumer may get it first.
-	// So the others hear only what comes next: the lease, or the handover to the leader.
-	inPassing := why == byTimer && s.follows(s.view.Leader) && s.isGathered(h)
+	// So the others hear of that lease at once, and of the queue only if a client's command must reach them.
+	inPassing := why <= byNack && s.follows(s.view.Leader) && s.isGathered(h)
 	others := s.others(h)
 	switch {
-	case others.Empty(), inPassing:
+	case others.Empty(), inPassing && why == byTimer:
 	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
 	case why == byTakeover, why == byMove && s.requeued(h):

@@ -213,6 +213,30 @@ func TestElementThatAFollowerDeliversAgainIsNotClaimed(t *testing.T) {
 	}
 }
 
+// The same if a client refuses the element at the follower.
+func TestElementThatIsRefusedAtAFollowerIsNotClaimed(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	follower, leader := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "element", 2, 2, 300)
+	sp.TTL = Forever
+	id, _ := follower.add(sp)
+	m.pass(5)
+	require.Len(t, follower.fetch("q", 1), 1)
+	follower.apply(func(s *Shard) {
+		_, err := s.Block(m.now, listName, Taking{}, &testWaiter{}, &follower.fx)
+		require.NoError(t, err)
+	})
+	m.pass(500)
+	m.lead(1)
+	require.True(t, follower.nack(id, nil))
+	for range 200 {
+		m.pass(1)
+		leader.apply(func(s *Shard) { s.Claim(m.now, 0, 1<<20, &leader.fx) })
+		require.Equal(t, []string{"active", "active"}, m.states(id))
+	}
+}
+
 // The same if the follower cannot hand the element over at once, and a consumer comes a moment later.
 func TestElementThatWaitsAtAFollowerIsNotClaimed(t *testing.T) {
 	t.Parallel()
