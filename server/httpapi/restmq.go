@@ -237,7 +237,11 @@ func (g gateway) mqPolicy(w http.ResponseWriter, r *http.Request) {
 		mqWriteError(w, err)
 		return
 	}
-	g.readers.interrupt(queue)
+	if policy == "broadcast" {
+		g.readers.interrupt(queue)
+	} else {
+		g.readers.wake(queue)
+	}
 	mqWriteText(w, "OK")
 }
 

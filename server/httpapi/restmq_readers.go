@@ -71,7 +71,20 @@ func (l *readers) leave(rd *reader) {
 	}
 }
 
-// interrupt ends the waits of all readers of a queue, because its policy has changed.
+// wake ends the waits for a turn, because the policy has become roundrobin. A reader that waits for an element keeps its
+// place in line.
+func (l *readers) wake(queue string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, rd := range l.queues[queue] {
+		select {
+		case rd.copies <- line{}:
+		default: // it has copies, so it does not wait
+		}
+	}
+}
+
+// interrupt ends all waits of the readers of a queue, because the policy has become broadcast.
 func (l *readers) interrupt(queue string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,7 +123,7 @@ func (g gateway) next(rd *reader) (line, error) {
 		}
 		select {
 		case l := <-rd.copies:
-			if l.text == nil { // it only takes space for a large element
+			if l.text == nil { // it only wakes the reader, or takes space for a large element
 				continue
 			}
 			return l, g.mayRead(rd.request) // the reader that has fetched it may have other rights
@@ -124,6 +137,9 @@ func (g gateway) next(rd *reader) (line, error) {
 		}
 		if err == nil && g.broker.Broadcasts(rd.queue) { // the policy may have changed meanwhile
 			g.share(rd, l)
+			if !inTurn { // the reader that has the turn would not look at its copy
+				g.readers.interrupt(rd.queue)
+			}
 		}
 		if inTurn {
 			turn <- struct{}{}

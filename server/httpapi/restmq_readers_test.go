@@ -163,6 +163,28 @@ func TestRestMQPolicies(t *testing.T) {
 	s.restMQ(400, "POST", "/p/q", form, "")
 }
 
+// The reader that has waited for all keeps its place when the policy becomes roundrobin.
+func TestRestMQReaderKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for i := range 20 {
+		queue := fmt.Sprint("q", i)
+		s.setPolicy(queue, "broadcast")
+		first := s.socket(queue)
+		s.waitForBlocked(1)
+		others := []mqReader{s.socket(queue), s.socket(queue)}
+		s.setPolicy(queue, "roundrobin")
+		s.waitForBlocked(3)
+		s.restMQ(200, "POST", "/q/"+queue, form, "value=a")
+		first.gets(t, "a")
+		s.noJobs()
+		for _, r := range append(others, first) {
+			r.leave()
+		}
+		s.waitForBlocked(0)
+	}
+}
+
 // Without a reader, elements stay in the queue. The first reader gets them.
 func TestRestMQBroadcastWithoutReaders(t *testing.T) {
 	t.Parallel()
