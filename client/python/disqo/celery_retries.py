@@ -114,20 +114,22 @@ def withhold(channel: Any, queue: str, message: Dict[str, Any], add: Callable[[]
     request = celery_tasks.running()
     if _ARGUMENTS not in request.properties:
         add()
-    elif request.properties[_QUEUE] == queue and request.properties[_ARGUMENTS] == _digest_of(channel, message):
-        request.disqo_withheld = add
-        task_postrun.connect(_on_postrun)
+        return True
+    task_postrun.connect(_on_postrun)
+    same = request.properties[_QUEUE] == queue and request.properties[_ARGUMENTS] == _digest_of(channel, message)
+    if same and celery_tasks.retry_throws():
+        request.disqo_unless_retried = add  # the task may catch the exception
     else:
         add()
-        channel._client.tell("ACKJOB", [request.properties["delivery_tag"]])
+        request.disqo_if_retried = lambda: channel._client.tell("ACKJOB", [request.properties["delivery_tag"]])
     return True
 
 
 def _on_postrun(task: Any, state: str, **_: Any) -> None:
-    """Add a withheld retry if the task has not ended with it, as after throw=False."""
-    add = getattr(task.request, "disqo_withheld", None)
-    if add and state != "RETRY":
-        add()
+    """Do what withhold has left for the end of a task."""
+    action = getattr(task.request, "disqo_if_retried" if state == "RETRY" else "disqo_unless_retried", None)
+    if action:
+        action()
 
 
 def _digest_of(channel: Any, message: Dict[str, Any]) -> str:

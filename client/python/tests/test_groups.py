@@ -142,7 +142,8 @@ def test_celery_loses_no_task_to_a_quota(broker: Broker, celery: Callable[..., A
     tasks = celery(broker, broker)
     tasks.step.apply_async(("a", 1), MessageGroupId="ann")
     tasks.step.apply_async(("a", 1), {"args": ["changed", 1]}, MessageGroupId="bob")
+    tasks.step.apply_async(("a", 1, False), MessageGroupId="cat")
     (tasks.step.si("a") | tasks.step.si("b")).apply_async(MessageGroupId="eve")
-    until(lambda: "a done" in notes("ann") and "a done" in notes("bob"), "both were retried")
+    until(lambda: all("a done" in notes(group) for group in ("ann", "bob", "cat")), "all were retried")
     [dead] = job_ids(broker, "celery", "STATE", "dead")
     assert b"the next one was refused" in broker.show(dead)[b"reason"]
