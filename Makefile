@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance pictures notices release ci clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance profile pictures notices release ci clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -66,6 +66,9 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 
 performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
+
+profile: build ## write bench/profile.tsv: where the CPU time of a job goes (5 minutes, root, perf)
+	bash .ci/profile
 
 pictures: ## take the screenshots in docs/dashboard, of a cluster that has worked for 15 minutes
 	go test -tags integration ./server/tests/browser -v -run Looks -pictures $(CURDIR)/docs/dashboard -lead 16m -timeout 30m
