@@ -141,9 +141,7 @@ func (h *Hold) apply(sh, second *shard, need reservation, do change) error {
 }
 
 // unlogged returns the size of the records that are not appended yet.
-func (h *Hold) unlogged() int {
-	return len(h.fx.Journal.Buf) + len(h.fx.Journal.Ends)*aof.RecordOverhead
-}
+func (h *Hold) unlogged() int { return framedSize(&h.fx.Journal) }
 
 // reserve makes sure that the log has space for the records so far, and for need. A caller may have only one reservation,
 // so it is replaced by a larger one, which doubles for a long series of changes. After an error, the records so far

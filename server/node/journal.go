@@ -67,6 +67,9 @@ type reservation struct {
 // handing the job over to another node, which the change may cause.
 const changeSize = 2*(store.StateSize+aof.RecordOverhead) + store.TokenSize + aof.RecordOverhead
 
+// framedSize returns how many bytes records take in the log.
+func framedSize(j *store.Journal) int { return len(j.Buf) + len(j.Ends)*aof.RecordOverhead }
+
 // forJobs returns the reservation for a change of n jobs that adds none.
 func forJobs(n int) reservation { return reservation{n * changeSize, aof.Urgent} }
 

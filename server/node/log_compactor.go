@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type compactor struct {
 	wg       sync.WaitGroup
 
 	thinning thinning
+	excess   map[uint32]int64 // by segment: bytes that rewrites have written beyond what the store counts as live
 
 	imageEnded chan struct{} // closed when the image is complete, or has failed
 
@@ -41,7 +43,7 @@ var ErrStopped = errors.New("node: the log was switched off, or the node stopped
 
 func (c *compactor) init(n *Node, j *journal, hasImage bool) {
 	c.node, c.journal, c.hasImage, c.lastRewrite = n, j, hasImage, -1
-	c.quit, c.imageEnded = make(chan struct{}), make(chan struct{})
+	c.quit, c.imageEnded, c.excess = make(chan struct{}), make(chan struct{}), map[uint32]int64{}
 	if hasImage {
 		close(c.imageEnded)
 	}
@@ -201,12 +203,13 @@ func (c *compactor) reclaim() bool {
 		return log.Drop(oldest) == nil
 	}
 	sizes := log.Sizes()
-	garbage := sizes.Sealed + sizes.HeadUsed - live - int64(c.node.Jobs()*aof.RecordOverhead)
+	garbage := sizes.Sealed + sizes.HeadUsed - live - c.overhead(sealed)
 	percent := rule.percent.Load()
 	switch {
-	case log.Full() != nil && garbage > sizes.Leeway/2:
-		// The disk is full, so free space whatever the rule says. There is more garbage than the rewrite itself can
-		// waste: see aof/DESIGN.md.
+	case garbage <= sizes.Leeway/2:
+		return false // the rewrite itself can waste that much: see aof/DESIGN.md
+	case log.Full() != nil:
+		// The disk is full, so free space whatever the rule says.
 		if len(sealed) == 0 {
 			return log.Rotate() == nil // only a sealed segment can be deleted
 		}
@@ -222,6 +225,20 @@ func (c *compactor) reclaim() bool {
 		return true
 	}
 	return c.trackRewrite(func() error { return c.rewriteOldest(sealed) }) == nil
+}
+
+// overhead returns the bytes that are neither live nor garbage. The store only estimates the sizes of its records. If the
+// difference counted as garbage, a log could be rewritten without end.
+func (c *compactor) overhead(sealed []aof.SealedSegment) int64 {
+	oldest, measured := c.journal.log.Head(), int64(0)
+	if len(sealed) > 0 {
+		oldest = sealed[0].Number
+	}
+	maps.DeleteFunc(c.excess, func(segment uint32, _ int64) bool { return segment < oldest })
+	for _, bytes := range c.excess {
+		measured += bytes
+	}
+	return max(measured, int64(c.node.Jobs()*aof.RecordOverhead))
 }
 
 // trackRewrite runs do, which INFO shows as a rewrite.

@@ -112,9 +112,13 @@ func (c *compactor) rewriteShard(sh *shard, below uint32) error {
 			return ErrStopped
 		}
 		need := 0 // bytes of the next record if it is larger than a step
+		var excess int64
 		err := c.node.apply(sh, forRewrite(bytes), &logged, func(s *store.Shard, _ int64, fx *store.Effects) {
+			before := int64(framedSize(&fx.Journal)) - liveFrom(s, below)
 			pos, need = s.Rewrite(pos, rewritePositions, below, bytes, fx)
+			excess = int64(framedSize(&fx.Journal)) - liveFrom(s, below) - before
 		})
+		c.excess[c.journal.log.Head()] += excess
 		if err := c.waitIfBusy(err); err != nil {
 			return err
 		}
@@ -127,6 +131,16 @@ func (c *compactor) rewriteShard(sh *shard, below uint32) error {
 		bytes = max(least, need)
 	}
 	return nil
+}
+
+// liveFrom returns the live bytes of a shard in the segments from first on.
+func liveFrom(s *store.Shard, first uint32) (bytes int64) {
+	s.Live(func(segment uint32, b int64) {
+		if segment >= first {
+			bytes += b
+		}
+	})
+	return bytes
 }
 
 // stepBytes returns how many bytes a step of a rewrite writes.

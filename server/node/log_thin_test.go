@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -116,4 +117,30 @@ func TestPowerLossWhileThinning(t *testing.T) {
 		}
 	}
 	require.GreaterOrEqual(t, thinned, 3)
+}
+
+// Records take more space than the store counts for them. That is no garbage, so they are not rewritten again and again.
+func TestOverheadIsNoGarbage(t *testing.T) {
+	t.Parallel()
+	p := newPassage(t, 0)
+	p.n.SetReclaim(5, 1)
+	var logged LogPos
+	for i := range 10_000 {
+		require.NoError(t, p.n.SetPause(fmt.Append(nil, i), store.PauseOut, false, &logged))
+		if i%50 == 0 {
+			require.NoError(t, logged.Wait())
+		}
+	}
+	log := p.n.journal.Load().log
+	last := log.Head() + 60
+	p.fs.OnOp(func(op memfs.Op) error {
+		if op.Kind == memfs.Create {
+			require.Less(t, log.Head(), last)
+		}
+		return nil
+	})
+	for range 20 { // the compactor rests while the head is nearly empty
+		p.ack(p.add("q"))
+		p.n.RunLog()
+	}
 }
