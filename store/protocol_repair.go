@@ -335,7 +335,8 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 // for it.
 func (s *protocol) onlyHolds(h uint32) bool {
 	j := s.slots.get(h)
-	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !s.countsForLimits(j)
+	gathers := s.view.Role.leads() && j.isElement() // it may be about to queue its copy
+	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !s.countsForLimits(j) && !gathers
 }
 
 // countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot
