@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +38,9 @@ func (t *Total) String() string {
 // Rate returns how many times faster than real time the simulations ran.
 func (t *Total) Rate() float64 { return t.Simulated.Seconds() / max(t.Took.Seconds(), 1e-3) }
 
+// seedPatience is the real time after which a simulation counts as an endless loop. One takes seconds.
+const seedPatience = 15 * time.Minute
+
 // Many simulates the seeds from o.Seed on, and runs workers simulations at a time. It ends after a number of seeds,
 // when ctx ends, or at the first failure. If seeds is 0, their number is unlimited. After each simulation it calls
 // progress with the sums so far, never two calls at a time.
@@ -59,7 +63,12 @@ func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Tot
 				}
 				one := o
 				one.Seed += uint64(k)
+				watchdog := time.AfterFunc(max(seedPatience, o.Time), func() {
+					debug.SetTraceback("all")
+					panic(fmt.Sprintf("sim: seed %d does not end", one.Seed))
+				})
 				r := Run(one)
+				watchdog.Stop()
 				mu.Lock()
 				total.add(r)
 				total.Took = time.Since(began)
