@@ -42,6 +42,28 @@ func TestRequestOfAListEndsWithItsWaiter(t *testing.T) {
 	require.Equal(t, 1, next.s.Len(listName))
 }
 
+// The leader may be about to queue its copy of an element. So if there is a copy too many, another node drops one.
+func TestLeaderKeepsItsCopyOfAnElement(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.lead(0)
+	sp := m.spec("q", "element", 3, 3, 300)
+	sp.TTL = Forever
+	id, _ := m.nodes[0].add(sp)
+	m.pass(10)
+	for _, n := range m.nodes {
+		n.s.slots.get(n.s.index.Find(&id)).repl = 2
+	}
+	m.lead(1)
+	n := m.nodes[2]
+	n.apply(func(s *Shard) {
+		s.send(SetOf(n.numberOf(1)), &wire.Surplus{ID: id, Holders: SetOf(Self, n.numberOf(0))}, &n.fx)
+	})
+	m.pass(10)
+	require.True(t, m.nodes[1].s.lives(&id))
+	require.False(t, n.s.lives(&id))
+}
+
 // queueAtFollower queues jobs of 1 KiB at node 1, before that follows node 0.
 func (m *mesh) queueAtFollower(jobs int) {
 	for range jobs {

@@ -134,8 +134,8 @@ func TestOverheadIsNoGarbage(t *testing.T) {
 	log := p.n.journal.Load().log
 	last := log.Head() + 60
 	p.fs.OnOp(func(op memfs.Op) error {
-		if op.Kind == memfs.Create {
-			require.Less(t, log.Head(), last)
+		if op.Kind == memfs.Create && log.Head() >= last {
+			p.n.SetReclaim(0, 1) // so that RunLog returns
 		}
 		return nil
 	})
@@ -143,4 +143,5 @@ func TestOverheadIsNoGarbage(t *testing.T) {
 		p.ack(p.add("q"))
 		p.n.RunLog()
 	}
+	require.Less(t, log.Head(), last)
 }
