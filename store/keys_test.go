@@ -448,3 +448,33 @@ func TestKeyAfterAnAckWithAnUncheckedToken(t *testing.T) {
 		}
 	}
 }
+
+// A node has missed that a job was deleted, and still keeps its key. That does not hide the next job with the key.
+func TestOutdatedKeyHidesNoOther(t *testing.T) {
+	t.Parallel()
+	for stale := range 3 {
+		for _, knowsBoth := range []bool{false, true} {
+			m := newMesh(t, 4)
+			asker, outdated, holder := m.nodes[3], m.nodes[stale], m.nodes[(stale+1)%3]
+			deleted := holder.addUnique(m.unique("a", 4, 60))
+			m.pass(10)
+			old := deleted()
+			m.partition([]int{stale}, []int{(stale + 1) % 3, (stale + 2) % 3, 3})
+			holder.apply(func(s *Shard) { require.True(t, s.Discard(m.now, &old, &holder.fx)) })
+			m.pass(10)
+			sp := m.unique("a", 1, 60)
+			for _, n := range m.nodes[:3] {
+				if n == outdated && knowsBoth || n == holder && !knowsBoth {
+					n.apply(func(s *Shard) {
+						_, err := s.addClaimed(m.now, sp, keyName{"q", "a"}, &n.fx)
+						require.NoError(t, err)
+					})
+				}
+			}
+			m.heal()
+			answer := asker.addUnique(m.unique("a", 1, 0))
+			m.pass(50)
+			require.Equal(t, sp.ID, answer(), "outdated node %d, knows both: %v", stale, knowsBoth)
+		}
+	}
+}

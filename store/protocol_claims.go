@@ -82,16 +82,17 @@ type keyState struct {
 	busy  bool // a job with it is about to be added
 	quiet bool // no node knows of a job with it that ended recently
 	more  bool // a node knows more jobs with it than the one that it has named
-	kept  ID   // a job that has it for a time, also if that is done
-	freed ID   // a job that was deleted
+	kept  []ID // jobs that have it for a time, also if they are done: the latest one of each node
+	freed []ID // jobs that were deleted
 	taken []ID // jobs that have it
 	done  []ID // jobs that had it, and are done
 }
 
 // owner returns the job that has the key, if there is one. Some nodes may not know yet that a job is done.
 func (k *keyState) owner() (id ID, ok bool) {
-	if k.kept != k.freed && k.kept != (ID{}) {
-		return k.kept, true
+	slices.SortFunc(k.kept, jobid.Compare) // the same owner in each round
+	if i := slices.IndexFunc(k.kept, func(id ID) bool { return !slices.Contains(k.freed, id) }); i >= 0 {
+		return k.kept[i], true
 	}
 	i := slices.IndexFunc(k.taken, func(id ID) bool { return !slices.Contains(k.done, id) })
 	if i < 0 {
@@ -100,8 +101,15 @@ func (k *keyState) owner() (id ID, ok bool) {
 	return k.taken[i], true
 }
 
+func (k *keyState) noteFreed(id ID) {
+	if !slices.Contains(k.freed, id) {
+		k.freed = append(k.freed, id)
+	}
+}
+
 // keyState returns what this node knows about a key, without the job but.
 func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
+	var latest int64
 	for o := s.keys.byName[name]; o != nil; o = o.next {
 		switch {
 		case o.id == but, o.over && o.until <= now && s.index.Find(&o.id) == 0:
@@ -112,7 +120,9 @@ func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 		case s.is(&o.id, WaitRepl): // if its producer gives up, the job is removed
 			k.busy = true
 		case o.until > now:
-			k.kept = o.id
+			if k.kept == nil || o.added > latest { // this node may not know that the earlier one was deleted
+				k.kept, latest = []ID{o.id}, o.added
+			}
 		case s.lives(&o.id) && s.handedOver(s.index.Find(&o.id)): // its receiver may have done it, and does not tell this node
 			k.busy = true
 		default:
@@ -185,10 +195,12 @@ func (s *protocol) claimKey(now int64, c *claim, fx *Effects) {
 		c.before = len(c.next)
 	}
 	c.round = c.round%math.MaxUint8 + 1 // never 0; see onClaim
+	// A deletion is final, and only the round that asks about the job hears of it.
+	freed := c.answers.freed
 	c.stage, c.told, c.waiting, c.answers = claimAsks, Set{}, s.claimable(), s.keyState(now, c.name, ID{})
-	c.began = now
+	c.began, c.answers.freed = now, freed
 	if s.deleted(&c.owner) {
-		c.answers.freed = c.owner
+		c.answers.noteFreed(c.owner)
 	}
 	s.askClaim(now, c, fx)
 }
@@ -201,7 +213,7 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 		return
 	}
 	id, taken := c.answers.owner()
-	kept := id == c.answers.kept
+	kept := slices.Contains(c.answers.kept, id)
 	justChanged := !kept && len(c.answers.done) > 0 && c.tries < claimTries // its new owner may be done by now, too
 	switch {
 	case c.answers.busy, taken && s.mayBeAcked(id):
@@ -338,7 +350,7 @@ func (s *protocol) onClaim(now int64, from uint16, m *wire.Claim, fx *Effects) {
 	}
 	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
 	if id, taken := known.owner(); taken {
-		answer.Owner, answer.Kept = id, id == known.kept
+		answer.Owner, answer.Kept = id, slices.Contains(known.kept, id)
 		answer.More = slices.ContainsFunc(known.taken, func(other ID) bool { return other != id })
 	}
 	switch {
@@ -376,7 +388,7 @@ func (s *protocol) onClaimed(now int64, from uint16, m *wire.Claimed, fx *Effect
 	}
 	switch {
 	case m.Kept:
-		c.answers.kept = m.Owner
+		c.answers.kept = append(c.answers.kept, m.Owner)
 	case m.Owner != ID{}:
 		c.answers.taken = append(c.answers.taken, m.Owner)
 	}
@@ -384,7 +396,7 @@ func (s *protocol) onClaimed(now int64, from uint16, m *wire.Claimed, fx *Effect
 		c.answers.done = append(c.answers.done, m.Ended)
 	}
 	if m.Freed {
-		c.answers.freed = m.Ended
+		c.answers.noteFreed(m.Ended)
 	}
 	c.answers.quiet, c.answers.busy, c.answers.more = c.answers.quiet && m.Quiet, c.answers.busy || m.Busy, c.answers.more || m.More
 	if c.told, c.waiting = c.told.With(from), c.waiting.Without(from); c.waiting.Empty() {
