@@ -67,7 +67,7 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
 
-profile: build ## write bench/profile.tsv: where the CPU time of a job goes (5 minutes, root, perf)
+profile: build ## write bench/profile.tsv: where the CPU time of a job goes (3 minutes, root, perf)
 	bash .ci/profile
 
 pictures: ## take the screenshots in docs/dashboard, of a cluster that has worked for 15 minutes
