@@ -83,6 +83,8 @@ func details(m wire.Envelope) string {
 		case value.IsZero(), field.Name == "Node": // its number is not that of the simulation
 		case value.Kind() == reflect.Bool:
 			list = append(list, field.Name)
+		case field.Name == "Queue":
+			list = append(list, fmt.Sprintf("Queue %q", value))
 		case value.CanInt(), value.CanUint(), value.Kind() == reflect.String, value.Type() == reflect.TypeOf(m.ID) && field.Name != "ID":
 			list = append(list, fmt.Sprint(field.Name, " ", value))
 		}

@@ -65,7 +65,7 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	if j == nil {
 		return
 	}
-	if w := (wait{j.queue, to, from}); kind == wire.KindYourJob && c.lostRequests[w] {
+	if w, ok := waitEndedBy(m, from, to); ok && c.lostRequests[w] {
 		delete(c.lostRequests, w)
 		delete(c.waitsSince, w) // the wait so far was for the lost job
 	}
@@ -322,7 +322,8 @@ func (c *clients) noteMisdelivery(l *link, frame []byte) {
 	}
 	c.writeHistory(j, "fault: %v from node %d to node %d is misdelivered", frameKind(frame), l.from.num, l.to.num)
 	j.faults.note(misdelivery, c.s.now+longestMisdelivery+newsTime)
-	if frameKind(frame) == wire.KindYourJob {
-		c.lostRequests[wait{j.queue, l.to, l.from}] = true
+	m, _ := decodeFrame(frame)
+	if w, ok := waitEndedBy(m, l.from, l.to); ok {
+		c.lostRequests[w] = true
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file checks that a consumer does not wait while another node has a job for it.
@@ -18,6 +19,16 @@ const (
 type wait struct {
 	queue      string
 	waits, has *proc
+}
+
+// waitEndedBy returns the wait that a message ends, if it is a YOURJOB. The queue is that of the message, because a job that was
+// moved has had several.
+func waitEndedBy(m wire.Envelope, from, to *proc) (w wait, ok bool) {
+	given, ok := m.Message.(*wire.YourJob)
+	if !ok {
+		return wait{}, false
+	}
+	return wait{given.Job.Queue, to, from}, true
 }
 
 // watchWaits checks the waiting consumers every waitCheckTime.
