@@ -424,6 +424,29 @@ func TestKeyOfTwoJobsAtOneNode(t *testing.T) {
 	require.Equal(t, stays.ID, answer())
 }
 
+// One of two jobs with a key is acknowledged at a node without a copy, and the key is claimed there before the holder knows.
+func TestAckOfOneJobLeavesTheKeyToTheOther(t *testing.T) {
+	t.Parallel()
+	for done := range 2 {
+		m := newMesh(t, 2)
+		holder, stranger := m.nodes[0], m.nodes[1]
+		jobs := []*Spec{m.unique("a", 1, 0), m.unique("a", 1, 0)}
+		for _, sp := range jobs {
+			holder.apply(func(s *Shard) {
+				_, err := s.addClaimed(m.now, sp, keyName{"q", "a"}, &holder.fx)
+				require.NoError(t, err)
+			})
+		}
+		m.pass(10)
+		m.partition([]int{0}, []int{1})
+		stranger.ack(jobs[done].ID)
+		m.heal()
+		answer := stranger.addUnique(m.unique("a", 1, 0))
+		m.pass(3000)
+		require.Equal(t, jobs[1-done].ID, answer(), "job %d is done", done)
+	}
+}
+
 // A consumer acknowledges a job at a node without a copy, and the key is claimed before a holder has checked its token.
 func TestKeyAfterAnAckWithAnUncheckedToken(t *testing.T) {
 	t.Parallel()
@@ -476,5 +499,29 @@ func TestOutdatedKeyHidesNoOther(t *testing.T) {
 			m.pass(50)
 			require.Equal(t, sp.ID, answer(), "outdated node %d, knows both: %v", stale, knowsBoth)
 		}
+	}
+}
+
+// A node has two jobs with one FOR key, and has not heard yet that the later one is deleted. The earlier one keeps the key.
+func TestDeletionOfOneJobLeavesTheKeyToTheOther(t *testing.T) {
+	t.Parallel()
+	for claimant := range 2 {
+		m := newMesh(t, 2)
+		a, b := m.nodes[0], m.nodes[1]
+		stays, deleted := m.unique("a", 1, 60), m.unique("a", 2, 60)
+		a.addUnique(stays)
+		m.pass(10)
+		b.s.view.Linked = Set{} // so it does not ask about the key
+		b.addUnique(deleted)
+		m.updateViews()
+		m.pass(100)
+		require.Equal(t, 2, m.copiesOf(deleted.ID))
+
+		m.partition([]int{0}, []int{1})
+		b.apply(func(s *Shard) { require.True(t, s.Discard(m.now, &deleted.ID, &b.fx)) })
+		m.heal()
+		answer := m.nodes[claimant].addUnique(m.unique("a", 1, 0))
+		m.pass(3000)
+		require.Equal(t, stays.ID, answer(), "claimed at node %d", claimant)
 	}
 }

@@ -94,7 +94,7 @@ func (k *keyState) owner() (id ID, ok bool) {
 	if i := slices.IndexFunc(k.kept, func(id ID) bool { return !slices.Contains(k.freed, id) }); i >= 0 {
 		return k.kept[i], true
 	}
-	i := slices.IndexFunc(k.taken, func(id ID) bool { return !slices.Contains(k.done, id) })
+	i := slices.IndexFunc(k.taken, func(id ID) bool { return !slices.Contains(k.done, id) && !slices.Contains(k.freed, id) })
 	if i < 0 {
 		return ID{}, false
 	}
@@ -122,6 +122,9 @@ func (s *protocol) keyState(now int64, name keyName, but ID) (k keyState) {
 		case o.until > now:
 			if k.kept == nil || o.added > latest { // this node may not know that the earlier one was deleted
 				k.kept, latest = []ID{o.id}, o.added
+			}
+			if s.lives(&o.id) { // it has the key also if the latest one turns out to be deleted
+				k.taken = append(k.taken, o.id)
 			}
 		case s.lives(&o.id) && s.handedOver(s.index.Find(&o.id)): // its receiver may have done it, and does not tell this node
 			k.busy = true
@@ -212,6 +215,11 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 		s.wakeClaim(c, now+claimAgain)
 		return
 	}
+	for _, id := range c.answers.taken {
+		if s.orphanAcks[id] != nil && !s.mayBeAcked(id) { // its holders have not heard of that yet
+			c.answers.done = append(c.answers.done, id)
+		}
+	}
 	id, taken := c.answers.owner()
 	kept := slices.Contains(c.answers.kept, id)
 	justChanged := !kept && len(c.answers.done) > 0 && c.tries < claimTries // its new owner may be done by now, too
@@ -221,7 +229,7 @@ func (s *protocol) askClaim(now int64, c *claim, fx *Effects) {
 		s.postponeClaim(now, c)
 	case !taken && c.answers.more, taken && s.mayBeDone(now, c.told), taken && justChanged:
 		s.postponeClaim(now, c)
-	case taken && (kept || s.orphanAcks[id] == nil):
+	case taken:
 		if id != c.owner {
 			c.owner, c.sure = id, 0
 		}
