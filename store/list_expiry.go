@@ -29,6 +29,7 @@ type expiry struct {
 type expiries struct {
 	lists *btree.BTreeG[*queue] // the next one first; nil until there is one
 	next  int64                 // its time; 0: there is none
+	held  []*queue              // their time has come, and the leader may still gather elements of them
 
 	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
@@ -48,10 +49,35 @@ func (x *expiries) set(q *queue, at int64) {
 	if e.at, e.spared = at, 0; at != 0 {
 		x.lists.Set(q)
 	}
+	x.findNext()
+}
+
+func (x *expiries) findNext() {
 	x.next = 0
 	if first, ok := x.lists.Min(); ok {
 		x.next = first.list.expiry.at
 	}
+}
+
+// hold sets a list aside whose queued jobs have expired. It keeps its time.
+func (x *expiries) hold(q *queue) {
+	x.lists.Delete(q)
+	x.held = append(x.held, q)
+	x.findNext()
+}
+
+// resume undoes hold. It does no harm to other queues.
+func (x *expiries) resume(q *queue) {
+	if at := q.list.expiresAt(); at != 0 {
+		x.set(q, at)
+	}
+}
+
+func (x *expiries) resumeAll() {
+	for _, q := range x.held {
+		x.resume(q)
+	}
+	x.held = nil
 }
 
 func (l *list) expiresAt() int64 {
@@ -134,7 +160,11 @@ func (s *Shard) ExpireLists(now int64, n int, fx *Effects) (more bool) {
 		q, _ := s.expiries.lists.Min()
 		e := q.list.expiry
 		if !q.live || e.spared >= q.jobs.Len() {
-			s.changeExpiry(now, q, 0, fx)
+			if s.view.Gathering {
+				s.expiries.hold(q)
+			} else {
+				s.changeExpiry(now, q, 0, fx)
+			}
 			continue
 		}
 		if h, _ := q.jobs.GetAt(e.spared); s.slots.get(h).added()/1e6 <= max(e.at, e.stamp) {

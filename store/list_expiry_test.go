@@ -77,6 +77,38 @@ func TestOldExpiryDeletesNoLaterElement(t *testing.T) {
 	require.Zero(t, r.s.ExpiresAt(listName))
 }
 
+// The time of a list comes while the leader gathers, and has a copy of an element that it has not queued yet.
+func TestExpiryWhileTheLeaderGathers(t *testing.T) {
+	t.Parallel()
+	for _, claims := range []bool{true, false} {
+		m := newMesh(t, 2)
+		m.lead(0)
+		former, next := m.nodes[0], m.nodes[1]
+		sp := m.spec("q", "element", 2, 2, 300)
+		sp.TTL = Forever
+		id, _ := former.add(sp)
+		m.pass(10)
+		former.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+100, &former.fx) })
+		m.pass(10)
+		m.lead(1)
+		done, gathering := next.s.view, *next.s.view
+		gathering.Gathering = true
+		next.s.SetView(&gathering)
+		m.pass(200)
+		require.Zero(t, next.s.NextExpiry(), "the timers have nothing to do meanwhile")
+		if claims {
+			next.apply(func(s *Shard) { s.Claim(m.now, 0, 100, &next.fx) })
+			require.Equal(t, 1, next.s.Len(listName))
+			m.pass(10)
+			require.False(t, next.s.lives(&id))
+			continue
+		}
+		next.s.SetView(done)
+		m.pass(10)
+		require.Zero(t, next.s.lookup(listName).list.expiresAt(), "the time ends with the gathering")
+	}
+}
+
 func TestExpiryFromAnotherClock(t *testing.T) {
 	t.Parallel()
 	r := newTestShard(t)

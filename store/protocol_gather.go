@@ -166,6 +166,7 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 			q := s.putInQueue(now, h, j)
 			q.unserved = q.waiters.len > 0
 			s.newest = max(s.newest, j.ctime)
+			s.expiries.resume(q)
 			s.logState(h, false, fx)
 		}
 	})

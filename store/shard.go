@@ -83,7 +83,11 @@ func NewShard(now int64, limits Limits) *Shard {
 }
 
 // SetView says what is known of the other nodes from now on.
-func (s *Shard) SetView(v *View) { s.view = v }
+func (s *Shard) SetView(v *View) {
+	if s.view = v; s.expiries.held != nil && !v.Gathering {
+		s.expiries.resumeAll()
+	}
+}
 
 // Jobs returns the number of jobs that the shard knows, in whatever state, with acknowledgements of unknown jobs.
 func (s *Shard) Jobs() int { return s.slots.live + len(s.orphanAcks) }
