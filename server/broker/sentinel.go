@@ -20,6 +20,13 @@ const switchChannel = "+switch-master"
 // addressCheckEvery is how soon subscribers learn that the same leader has another address.
 const addressCheckEvery = 250 * time.Millisecond
 
+// go-redis closes its connections to a deputy when it hears of the leader, and repeats the commands that have no reply yet. So
+// a follower that has named a deputy announces the leader only when the commands that waited for the election have run.
+const (
+	deputyReplyTime = time.Second     // from when commands go on
+	longestDeputy   = 5 * time.Second // from when the leader is known, if they do not
+)
+
 // Sentinel has what sentinel-port tells its clients. Its methods are safe for concurrent use.
 type Sentinel struct {
 	Port int // 0: none
@@ -127,9 +134,18 @@ func (s *Sentinel) Watch() {
 	tick := time.NewTicker(addressCheckEvery)
 	defer tick.Stop()
 	last := s.b.Cluster.Self()
+	var vacant, waited time.Time // when this node last knew no leader, and when commands last had to wait for one
 	for {
 		changed, ended := s.b.LeaderChanged(), s.b.ending.Err() != nil
-		if leader, ok := s.leader(); ok {
+		leader, ok := s.leader()
+		if !ok {
+			vacant = time.Now()
+		}
+		if !ok || s.b.Node.LeaderlessSince() != 0 {
+			waited = time.Now()
+		}
+		deputyIsBusy := s.namedDeputy.Load() && !leader.Self && time.Since(waited) < deputyReplyTime && time.Since(vacant) < longestDeputy
+		if ok && (ended || !deputyIsBusy) {
 			s.announce(last, leader)
 			last = leader
 		}

@@ -131,7 +131,14 @@ func checkSentinel(t *testing.T, f *cluster) {
 	defer func() { _ = c.Close() }()
 	ctx := t.Context()
 	require.NoError(t, c.RPush(ctx, "sentinel", "element").Err())
-	id, nodes := c.Do(ctx, "CLUSTER", "MYID").Val(), f.refresh()
+	var id any
+	eventually(t, failTimeout, "the client uses the leader", func() string {
+		if id = c.Do(ctx, "CLUSTER", "MYID").Val(); id != field(c.ClusterInfo(ctx).Val(), "cluster_leader") {
+			return fmt.Sprint("it uses ", id)
+		}
+		return ""
+	})
+	nodes := f.refresh()
 	i := slices.IndexFunc(nodes, func(n container) bool { return must(t, n.addr, "CLUSTER", "MYID") == id })
 	require.GreaterOrEqual(t, i, 0)
 	f.p.docker("kill", nodes[i].id)

@@ -4,8 +4,11 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server"
@@ -98,6 +101,25 @@ func TestDeputy(t *testing.T) {
 	require.Contains(t, c.Do("SUBSCRIBE", "+switch-master"), ":1\r\n")
 	servertest.Join(t, leader, srv)
 	require.Equal(t, bulks("message", "+switch-master", switched(srv.Addr, leader.Addr)), c.Raw())
+}
+
+// go-redis closes its connections to a deputy when it hears of the leader, and repeats the commands that have no reply. So a push
+// that has waited for the election must have its reply before.
+func TestPushThatWaitsAtADeputyRunsOnce(t *testing.T) {
+	t.Parallel()
+	leader, _ := start(t)
+	stranger := servertest.Start(t, "--cluster-name", "another").Dial(t).Self()
+	srv, addr := start(t, "--join", stranger.Host+":"+stranger.Port+"@"+stranger.Bus, "--cluster-node-timeout", "600000")
+	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{addr}, ReadTimeout: waitTimeout})
+	defer func() { _ = c.Close() }()
+	require.NoError(t, c.Ping(t.Context()).Err())
+	events := subscribe(t, node{sentinel: addr})
+	var pushing sync.WaitGroup
+	pushing.Go(func() { assert.NoError(t, c.RPush(t.Context(), "list", "element").Err()) })
+	servertest.Join(t, leader, srv)
+	pushing.Wait()
+	require.Equal(t, bulks("message", "+switch-master", switched(srv.Addr, leader.Addr)), events.Raw())
+	require.Equal(t, []string{"element"}, c.LRange(t.Context(), "list", 0, -1).Val())
 }
 
 // A node that loads its log knows no leader, and must not draw clients away from it.
