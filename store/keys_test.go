@@ -402,19 +402,26 @@ func TestClaimOfAnAddedJob(t *testing.T) {
 	require.True(t, n.s.is(new(answer()), Queued))
 }
 
+// addTwoWithOneKey adds a job at the first of two nodes, and then one with the same key and a copy at both.
+func (m *mesh) addTwoWithOneKey(stays uint32) (first, second *Spec) {
+	a, b := m.nodes[0], m.nodes[1]
+	first, second = m.unique("a", 1, stays), m.unique("a", 2, stays)
+	a.addUnique(first)
+	m.pass(10)
+	b.s.view.Linked = Set{} // so it does not ask about the key
+	b.addUnique(second)
+	m.updateViews()
+	m.pass(100)
+	require.Equal(a.t, 2, m.copiesOf(second.ID))
+	return first, second
+}
+
 // A node has two jobs with one key, and has not heard yet that one of them is done. The other one keeps the key.
 func TestKeyOfTwoJobsAtOneNode(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 2)
-	a, b := m.nodes[0], m.nodes[1]
-	stays, done := m.unique("a", 1, 0), m.unique("a", 2, 0)
-	a.addUnique(stays)
-	m.pass(10)
-	b.s.view.Linked = Set{} // so it does not ask about the key
-	b.addUnique(done)
-	m.updateViews()
-	m.pass(100)
-	require.Equal(t, 2, m.copiesOf(done.ID))
+	b := m.nodes[1]
+	stays, done := m.addTwoWithOneKey(0)
 
 	m.partition([]int{0}, []int{1})
 	require.True(t, b.ack(done.ID))
@@ -507,15 +514,8 @@ func TestDeletionOfOneJobLeavesTheKeyToTheOther(t *testing.T) {
 	t.Parallel()
 	for claimant := range 2 {
 		m := newMesh(t, 2)
-		a, b := m.nodes[0], m.nodes[1]
-		stays, deleted := m.unique("a", 1, 60), m.unique("a", 2, 60)
-		a.addUnique(stays)
-		m.pass(10)
-		b.s.view.Linked = Set{} // so it does not ask about the key
-		b.addUnique(deleted)
-		m.updateViews()
-		m.pass(100)
-		require.Equal(t, 2, m.copiesOf(deleted.ID))
+		b := m.nodes[1]
+		stays, deleted := m.addTwoWithOneKey(60)
 
 		m.partition([]int{0}, []int{1})
 		b.apply(func(s *Shard) { require.True(t, s.Discard(m.now, &deleted.ID, &b.fx)) })

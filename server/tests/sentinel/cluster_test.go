@@ -89,12 +89,18 @@ func TestOtherSentinels(t *testing.T) {
 	servertest.Until(t, "the node is down", waitTimeout, func() bool { return flags()[first] == "s_down,sentinel,disconnected" })
 }
 
+// startLeaderless starts a node that elects no leader, because it waits for a node of another cluster.
+func startLeaderless(t *testing.T) (srv *servertest.Server, sentinel string) {
+	t.Helper()
+	stranger := servertest.Start(t, "--cluster-name", "another").Dial(t).Self()
+	return start(t, "--join", stranger.Host+":"+stranger.Port+"@"+stranger.Bus, "--cluster-node-timeout", "600000")
+}
+
 // A node that has no leader names itself. When it has one, it tells the clients that it may have sent there.
 func TestDeputy(t *testing.T) {
 	t.Parallel()
 	leader, _ := start(t)
-	stranger := servertest.Start(t, "--cluster-name", "another").Dial(t).Self()
-	srv, addr := start(t, "--join", stranger.Host+":"+stranger.Port+"@"+stranger.Bus, "--cluster-node-timeout", "600000")
+	srv, addr := startLeaderless(t)
 	data, c := srv.Dial(t), servertest.Dial(t, addr)
 	require.Empty(t, data.ClusterInfo("cluster_leader"))
 	require.Equal(t, srv.Addr, master(t, c))
@@ -108,8 +114,7 @@ func TestDeputy(t *testing.T) {
 func TestPushThatWaitsAtADeputyRunsOnce(t *testing.T) {
 	t.Parallel()
 	leader, _ := start(t)
-	stranger := servertest.Start(t, "--cluster-name", "another").Dial(t).Self()
-	srv, addr := start(t, "--join", stranger.Host+":"+stranger.Port+"@"+stranger.Bus, "--cluster-node-timeout", "600000")
+	srv, addr := startLeaderless(t)
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: []string{addr}, ReadTimeout: waitTimeout})
 	defer func() { _ = c.Close() }()
 	require.NoError(t, c.Ping(t.Context()).Err())
