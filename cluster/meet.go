@@ -42,7 +42,7 @@ type handshake struct {
 	until      time.Time // when to give up
 	answeredBy []string  // ids of the nodes that replied; guarded by Cluster.mu
 
-	outdated atomic.Bool   // a node of version 0.1 replied
+	outdated atomic.Bool   // an outdated node replied
 	tried    chan struct{} // capacity 1; signals a reply, or a failed try
 }
 

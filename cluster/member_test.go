@@ -108,6 +108,7 @@ func TestZoneInMeta(t *testing.T) {
 	previous := string(b[:len(b)-len("ZSP")])
 	got, err := decodeMeta([]byte(previous))
 	require.NoError(t, err)
+	m.outdated = true
 	require.Equal(t, m, got, "version 0.2 has no zone")
 	for _, bad := range []string{"\x02a", "\x03a b", "\x02a\n", "\x40" + strings.Repeat("a", 64)} {
 		_, err := decodeMeta([]byte(previous + bad))

@@ -24,13 +24,13 @@ const (
 //	low u8 | high u8 | flags u8 | client port u16 | bus port u16 | epoch u64 | address length u8 (0, 4, 16) | address |
 //	TLS port u16 | zone length u8 | zone | sentinel port u16
 //
-// The address is empty if the node does not know it. Version 0.1 ends with the address, and is recognized by that.
-// Version 0.2 ends with the TLS port. Later versions may add bytes at the end, which are ignored.
+// The address is empty if the node does not know it. Version 0.1 ends with the address, and version 0.2 with the TLS port.
+// They are recognized by that. Later versions may add bytes at the end, which are ignored.
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
 	met               bool // nodes that have forgotten this node in an older epoch show it again at once
-	outdated          bool // the node runs version 0.1; see outdated.go
+	outdated          bool // the node runs version 0.1 or 0.2; see outdated.go
 	port, bus, tls    int
 	sentinel          int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
@@ -97,7 +97,7 @@ func decodeMeta(b []byte) (meta, error) {
 	case 1:
 		return meta{}, errMeta
 	case 2:
-		m.tls = int(binary.BigEndian.Uint16(rest))
+		m.outdated, m.tls = true, int(binary.BigEndian.Uint16(rest))
 	default:
 		zone := rest[3:]
 		if size = int(rest[2]); size > len(zone) || !validZone(string(zone[:size])) {

@@ -10,13 +10,13 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 )
 
-// The tests in server/tests/released run the real version 0.1. These give a node the gossip about one.
+// The tests in server/tests/released run the real versions 0.1 and 0.2. These give a node the gossip about one.
 
 // gossipAbout returns what gossip says about a node without an address, which is never contacted.
 func gossipAbout(id string, epoch int64, outdated bool) *memberlist.Node {
 	b := meta{low: versionLow, high: versionHigh, epoch: epoch}.append(nil)
 	if outdated {
-		b = b[:len(b)-5] // no TLS port, zone or sentinel port
+		b = b[:len(b)-3] // as version 0.2: no zone or sentinel port
 	}
 	return &memberlist.Node{Name: id, Meta: b}
 }
@@ -54,7 +54,7 @@ func TestOutdatedMemberCountsAsFailed(t *testing.T) {
 		m, ok := a.find(id)
 		require.True(t, ok && m.Failed && m.Outdated, "%+v", m)
 	}
-	eventually(t, "logged", func() bool { return a.log.count("upgrade every 0.1 node to 0.2 first") == 1 })
+	eventually(t, "logged", func() bool { return a.log.count("upgrade every node to 0.3 first") == 1 })
 	require.Zero(t, a.log.count("node failed"))
 	require.NoError(t, a.Save())
 	require.Len(t, a.ident.Peers(), 1, "it stays in nodes.conf")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Hello is how nodes introduce themselves when a link begins.
@@ -20,7 +21,7 @@ type Hello struct {
 	Session  uint64       // identifies the connection; the dialling node chooses it, and the other repeats it
 	Leaving  bool         // the node is leaving the cluster
 	Boot     uint64       // identifies the process; changes at each start
-	Kinds    uint8        // the highest frame type that the node knows; 0 marks version 0.1, which is refused
+	Kinds    uint8        // the highest frame type that the node knows; versions 0.1 and 0.2 know too few, and are refused
 	To       store.NodeID // the node that was dialled; zeros in an answer
 }
 
@@ -109,7 +110,7 @@ func (h *Hello) checkPeer(other *Hello) error {
 		return fmt.Errorf("it looks for node %x", other.To)
 	case other.Cluster != h.Cluster:
 		return fmt.Errorf("node %x is of the cluster %q, not %q", other.ID, other.Cluster, h.Cluster)
-	case other.Kinds == 0:
+	case other.Kinds < uint8(wire.CommonKinds):
 		return admission.ErrOutdated
 	case max(h.Versions[0], other.Versions[0]) > min(h.Versions[1], other.Versions[1]):
 		return fmt.Errorf("node %x speaks the versions %d to %d, not %d to %d",

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 func TestHelloRoundTrip(t *testing.T) {
@@ -36,23 +37,24 @@ func TestHelloRoundTrip(t *testing.T) {
 
 func TestHelloCheckPeer(t *testing.T) {
 	t.Parallel()
-	self := Hello{ID: store.NodeID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}
+	self := Hello{ID: store.NodeID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}
 	for name, c := range map[string]struct {
 		other Hello
 		err   string
 	}{
-		"same":             {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}, ""},
-		"older overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}, Kinds: 9}, ""},
-		"newer overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}, Kinds: 9}, ""},
-		"too old":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}, Kinds: 9}, "speaks the versions 1 to 1, not 2 to 4"},
-		"too new":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}, Kinds: 9}, "speaks the versions 5 to 9, not 2 to 4"},
-		"upside down":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}, Kinds: 9}, "speaks the versions"},
-		"version 0.1":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}}, "upgrade every 0.1 node to 0.2"},
+		"same":             {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}, ""},
+		"older overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}, Kinds: testKinds}, ""},
+		"newer overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}, Kinds: testKinds}, ""},
+		"too old":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}, Kinds: testKinds}, "speaks the versions 1 to 1, not 2 to 4"},
+		"too new":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}, Kinds: testKinds}, "speaks the versions 5 to 9, not 2 to 4"},
+		"upside down":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}, Kinds: testKinds}, "speaks the versions"},
+		"version 0.1":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}}, "from 0.1 by way of 0.2"},
+		"version 0.2":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}, Kinds: uint8(wire.KindSchedule)}, "upgrade every node to 0.3 first"},
 		"itself":           {self, "met itself"},
-		"not dialled":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9, To: store.NodeID{9}}, "it looks for node 09"},
-		"nobody":           {Hello{Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: 9}, "without an id"},
-		"another cluster":  {Hello{ID: store.NodeID{2}, Cluster: "red", Versions: [2]uint8{2, 4}, Kinds: 9}, `is of the cluster "red", not "blue"`},
-		"a nameless other": {Hello{ID: store.NodeID{2}, Versions: [2]uint8{2, 4}, Kinds: 9}, `is of the cluster "", not "blue"`},
+		"not dialled":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds, To: store.NodeID{9}}, "it looks for node 09"},
+		"nobody":           {Hello{Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}, "without an id"},
+		"another cluster":  {Hello{ID: store.NodeID{2}, Cluster: "red", Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "red", not "blue"`},
+		"a nameless other": {Hello{ID: store.NodeID{2}, Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "", not "blue"`},
 	} {
 		err := self.checkPeer(&c.other)
 		if c.err == "" {

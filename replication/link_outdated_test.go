@@ -25,7 +25,7 @@ func outdatedHello(i byte) []byte {
 // A node of version 0.1 gets no link in either direction. It is told why, and the log names it once a minute.
 func TestOutdatedNodeIsRefused(t *testing.T) {
 	t.Parallel()
-	const path = "upgrade every 0.1 node to 0.2 first"
+	const path = "upgrade every node to 0.3 first"
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &testNet{}

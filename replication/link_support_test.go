@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // testNet connects nodes by pipes. If failing is set, every dial fails.
@@ -60,7 +61,7 @@ type testNode struct {
 }
 
 // testKinds is the highest frame type that the nodes of the tests say they know.
-const testKinds = 40
+const testKinds = uint8(wire.CommonKinds)
 
 func nodeID(i byte) store.NodeID { return store.NodeID{0: i, 19: i} }
 

@@ -16,7 +16,6 @@ import (
 // version refuses such a hello without any effect on its links. The reason of the refusal is the answer.
 const (
 	answerTwin     = "this node has that id since %d" // Unix nanoseconds
-	answerOldTwin  = "this node met itself"           // from version 0.2
 	answerLinked   = "that node is at "               // and the address of its bus
 	answerUnlinked = "this node has no link to that node"
 )
@@ -24,7 +23,7 @@ const (
 // TwinAnswer is what a node says about an id. It is the zero value if the node's version cannot tell.
 type TwinAnswer struct {
 	Twin     bool           // the node itself has the id
-	Older    bool           // if so: its process started before this one, or is of version 0.2, which never withdraws
+	Older    bool           // if so: its process started before this one
 	At       netip.AddrPort // the node has a link to a process with the id, at this address
 	Unlinked bool           // the node has no such link
 }
@@ -48,13 +47,13 @@ func (l *Links) AskForTwin(ctx context.Context, nc net.Conn) (a TwinAnswer, err 
 	}
 	var started int64
 	_, err = fmt.Sscanf(string(reason), answerTwin, &started)
-	a.Twin, a.Unlinked = err == nil || reason == answerOldTwin, reason == answerUnlinked
+	a.Twin, a.Unlinked = err == nil, reason == answerUnlinked
 	a.Older = a.Twin && started < l.started
 	return a, nil
 }
 
 // asksForTwin reports whether a hello is a question of AskForTwin.
-func (h *Hello) asksForTwin() bool { return h.To == h.ID && h.Kinds != 0 }
+func (h *Hello) asksForTwin() bool { return h.To == h.ID }
 
 // answerForTwin returns the answer to the question of AskForTwin.
 func (l *Links) answerForTwin(question *Hello, from net.Addr) error {

@@ -34,7 +34,7 @@ func (h httpBroker) Ready() error {
 	case s.Node.Leaving():
 		return httpapi.NotReady("it is leaving the cluster")
 	case s.Cluster.CheckVersions() != nil:
-		return httpapi.NotReady("most other nodes run version 0.1: upgrade them to 0.2 first")
+		return httpapi.NotReady("most other nodes run version 0.1 or 0.2: upgrade them to 0.3 first (from 0.1 by way of 0.2)")
 	case len(s.Config.Get().Join) > 0 && s.Node.Size() == 1 && time.Since(s.Started) < joinTimeout:
 		return httpapi.NotReady("it has not found the nodes that it shall join")
 	}

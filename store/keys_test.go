@@ -387,21 +387,6 @@ func TestUniqueAfterPartition(t *testing.T) {
 	require.NotContains(t, ids, answer())
 }
 
-// A node of version 0.2 asks about the key of a job that it has added in a partition. It would delete that job if the
-// answer named another one.
-func TestClaimOfAnAddedJob(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 2)
-	n := m.nodes[0]
-	answer := n.addUnique(m.unique("a", 1, 0))
-	m.pass(20)
-	require.NoError(t, n.s.Receive(m.now, 1, wire.Wrap(&wire.Claim{ID: n.newID("q", false), Queue: []byte("q"), Key: "a"}), &n.fx))
-	reply, err := wire.Decode(n.fx.Outbox.Mail[0].Kind, n.fx.Outbox.Buf, n.s.limits.Nodes)
-	require.NoError(t, err)
-	require.Equal(t, &wire.Claimed{ID: reply.ID}, reply.Message)
-	require.True(t, n.s.is(new(answer()), Queued))
-}
-
 // addTwoWithOneKey adds a job at the first of two nodes, and then one with the same key and a copy at both.
 func (m *mesh) addTwoWithOneKey(stays uint32) (first, second *Spec) {
 	a, b := m.nodes[0], m.nodes[1]

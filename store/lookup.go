@@ -21,7 +21,7 @@ func (s *Shard) QueueOf(id *ID) (queue string, ok bool) {
 	return "", false
 }
 
-// AskQueue asks nodes which queue has a job. Their answers repeat round. The nodes must know LOOKUP.
+// AskQueue asks nodes which queue has a job. Their answers repeat round.
 func (s *Shard) AskQueue(to Set, id *ID, round uint8, fx *Effects) {
 	s.send(to, &wire.Lookup{ID: *id, Round: round}, fx)
 }
@@ -30,9 +30,4 @@ func (s *Shard) AskQueue(to Set, id *ID, round uint8, fx *Effects) {
 func (s *Shard) AnswerQueue(from uint16, m *wire.Lookup, fx *Effects) {
 	queue, known := s.QueueOf(&m.ID)
 	s.send(SetOf(from), &wire.Found{ID: m.ID, Round: m.Round, Known: known, Queue: []byte(queue)}, fx)
-}
-
-// AskOutcome asks a node whether a job has ended there. It answers with ENDED.
-func (s *Shard) AskOutcome(to uint16, id *ID, fx *Effects) {
-	s.send(SetOf(to), &wire.Watch{ID: *id}, fx)
 }

@@ -197,7 +197,7 @@ func (s *protocol) claimKey(now int64, c *claim, fx *Effects) {
 	if c.sure == 0 {
 		c.before = len(c.next)
 	}
-	c.round = c.round%math.MaxUint8 + 1 // never 0; see onClaim
+	c.round = c.round%math.MaxUint8 + 1 // never 0; see wire.Claim
 	// A deletion is final, and only the round that asks about the job hears of it.
 	freed := c.answers.freed
 	c.stage, c.told, c.waiting, c.answers = claimAsks, Set{}, s.claimable(), s.keyState(now, c.name, ID{})
@@ -352,10 +352,6 @@ func (s *protocol) mayBeAcked(id ID) bool {
 // Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed.
 func (s *protocol) onClaim(now int64, from uint16, m *wire.Claim, fx *Effects) {
 	name, answer := keyName{string(m.Queue), m.Key}, &wire.Claimed{ID: m.ID, Round: m.Round}
-	if m.Round == 0 { // version 0.2 asks so about a job that it has added, and would delete it if the key were taken
-		s.send(SetOf(from), answer, fx)
-		return
-	}
 	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
 	if id, taken := known.owner(); taken {
 		answer.Owner, answer.Kept = id, slices.Contains(known.kept, id)

@@ -15,21 +15,6 @@ func (s *Shard) AskWhoStays(to Set, round uint8, fx *Effects) {
 	s.sendAfterLog(to, &wire.Stopping{Round: round}, fx)
 }
 
-// CancelRequests tells the other nodes that this one needs no more jobs.
-func (s *Shard) CancelRequests(fx *Effects) {
-	for _, q := range s.queues {
-		if q != nil {
-			s.cancelRequest(q, fx)
-		}
-	}
-}
-
-// AskForEcho stands in for AskWhoStays with nodes of version 0.2. It acknowledges a job that does not exist. Their GOTACK
-// comes after all jobs that they have given.
-func (s *Shard) AskForEcho(to Set, id ID, fx *Effects) {
-	s.sendAfterLog(to, &wire.SetAck{ID: id, Holders: SetOf(Self)}, fx)
-}
-
 // AnswerStopping tells a node that stops whether this one stays. The answer comes after all messages that wait for the log.
 func (s *Shard) AnswerStopping(to uint16, m *wire.Stopping, fx *Effects) {
 	s.sendAfterLog(SetOf(to), &wire.Staying{Round: m.Round, Stays: !s.view.Leaving}, fx)

@@ -24,7 +24,7 @@ type View struct {
 	Gathering  bool     // the leader is collecting elements
 	Starting   bool     // this node has just started, and the leader may not know it yet
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
-	Current    Set      // nodes with a link that know the messages about lists
+	Current    Set      // nodes with a link, whether they answer or not
 
 	GatheredRules uint64 // the leader knows all leases of queues whose rules have up to this Revision
 	TookOverAt    int64  // when the role or the term of this node last changed, in milliseconds
@@ -39,7 +39,7 @@ func (v *View) opensGate(r *Rules) bool {
 type Role uint8
 
 const (
-	Unled     Role = iota // the node serves its own lists: it has no peers, or one of them cannot follow a leader
+	Unled     Role = iota // the node serves its own lists, because it has no peers
 	Undecided             // it knows no leader
 	Joining               // it follows a leader that has not gathered its elements yet
 	Follower

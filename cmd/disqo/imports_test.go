@@ -102,7 +102,7 @@ var rules = map[string]rule{
 	"store/named":       {others: []string{btree}, never: ioPackages},
 	"store/memory":      {others: []string{sys}},
 	"store/planted":     {},
-	"replication":       {ours: []string{"store", "cluster/admission"}},
+	"replication":       {ours: []string{"store", "store/wire", "cluster/admission"}},
 	"aof":               {ours: []string{"store/planted", "aof/filelock"}, others: []string{sys}, tests: []string{"aof/memfs"}},
 	"aof/memfs":         {ours: []string{"aof"}},
 	"aof/filelock":      {others: []string{sys}},

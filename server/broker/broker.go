@@ -93,7 +93,6 @@ type Broker struct {
 	failed         chan error    // the append-only file has failed
 	logStartFailed chan struct{} // the append-only file could not be switched on
 	diskFull       bool          // as last logged
-	rulesIgnored   bool          // likewise
 	tasks          sync.WaitGroup
 	pausedTo       atomic.Int64 // the end of CLIENT PAUSE, milliseconds of the node's clock
 	stopping       atomic.Bool
@@ -215,20 +214,11 @@ func (b *Broker) WriteTimeout() time.Duration {
 // Sample updates the statistics that are averages or maximum values. It must be called every SampleEvery.
 func (b *Broker) Sample(now time.Time, calls int64) {
 	b.logDiskState()
-	b.logIgnoredRules()
 	b.pruneWaitedQueues(now)
 	b.Workers.sweep()
 	b.Stats.Rate.sample(now, [3]int64{calls, b.Stats.NetInput.Recent(), b.Stats.NetOutput.Recent()})
 	if used := b.Node.Used(); used > b.Stats.PeakMemory.Load() {
 		b.Stats.PeakMemory.Store(used)
-	}
-}
-
-// logIgnoredRules warns when queues have settings and a linked node does not know them.
-func (b *Broker) logIgnoredRules() {
-	was := b.rulesIgnored
-	if b.rulesIgnored = b.Node.Rules() != nil && b.Node.HasOldPeer(); b.rulesIgnored && !was {
-		b.Log.Warn("a node of version 0.2 ignores the settings of queues: limits and the order of groups do not hold until it is upgraded")
 	}
 }
 

@@ -42,12 +42,6 @@ type Facts struct {
 
 	Peers   []Node // those that run and have sent their status
 	Members int    // the number of all peers
-	Old     bool   // a peer runs a version that cannot follow a leader
-}
-
-// Suspended reports whether the cluster has no leader, because some node could not follow one.
-func (f *Facts) Suspended() bool {
-	return f.Old || slices.ContainsFunc(f.Peers, func(p Node) bool { return p.Status.SeesOld })
 }
 
 // Election is the state of one node.
@@ -80,13 +74,13 @@ func (e *Election) Forget(now int64) {
 // Update decides whom the node follows. It must be called when a fact has changed, and several times a second.
 func (e *Election) Update(f *Facts) {
 	own := &e.own
-	own.Fitness, own.SeesOld = f.Fitness, f.Old
+	own.Fitness = f.Fitness
 	own.Searching = own.Searching && !e.hasFound(f)
 	if f.Members == 0 && !own.Searching {
 		e.lead(f)
 		return
 	}
-	if f.Fitness == wire.Sick || f.Suspended() {
+	if f.Fitness == wire.Sick {
 		e.follow(nodeset.ID{}, 0)
 		return
 	}
@@ -106,7 +100,7 @@ func (e *Election) Update(f *Facts) {
 func (e *Election) hasFound(f *Facts) bool {
 	all := len(f.Peers) == f.Members && (f.Members > 0 || !e.joins)
 	knowsMore := func(p Node) bool { return !p.Status.Searching }
-	return all || f.Old || slices.ContainsFunc(f.Peers, knowsMore) || f.Now-e.searchFrom >= f.Timeout
+	return all || slices.ContainsFunc(f.Peers, knowsMore) || f.Now-e.searchFrom >= f.Timeout
 }
 
 func (e *Election) follow(leader nodeset.ID, term int64) {

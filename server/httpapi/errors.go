@@ -28,17 +28,10 @@ var statuses = map[string]int{
 	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable, "INCOMPLETE": http.StatusServiceUnavailable,
 }
 
-// oldPeerPrefix begins the errors of commands that need all nodes upgraded. They have no code of their own.
-const oldPeerPrefix = "a node of version "
-
 func (f Fault) problem() *problem {
 	code, text, _ := strings.Cut(string(f), " ")
 	status, ok := statuses[code]
-	switch {
-	case ok:
-	case strings.HasPrefix(text, oldPeerPrefix): // the request is right, and works after the upgrade
-		status = http.StatusConflict
-	default:
+	if !ok {
 		status = http.StatusBadRequest
 	}
 	return &problem{status, code, text}

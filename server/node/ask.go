@@ -125,7 +125,7 @@ func (n *Node) awaitAnswers(open map[store.NodeID]string, answers chan answer, d
 func (n *Node) mayAnswer(id store.NodeID) bool {
 	link := n.peers.links.State(id)
 	silent := link.PingSent != 0 && n.clock.Now()-link.PingSent > AskWait.Milliseconds()
-	return link.Up && !silent && knows(link, wire.KindAsk)
+	return link.Up && !silent
 }
 
 // begin notes a request, and returns its number.

@@ -14,15 +14,15 @@ import (
 func TestAskNamesNodesThatAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 6)
+		c := newTestCluster(t, 5)
 		c.run(time.Second)
-		asker, answers, refuses, old, dead, frozen := c.nodes[0], c.nodes[1], c.nodes[2], c.nodes[3], c.nodes[4], c.nodes[5]
+		asker, answers, refuses, dead, frozen := c.nodes[0], c.nodes[1], c.nodes[2], c.nodes[3], c.nodes[4]
 		answers.asking.onQuestion = func(q *Question) bool {
 			q.Answer(func(request []byte) []byte { return append(request, '!') })
 			return true
 		}
 		frozen.asking.onQuestion = func(*Question) bool { return true }
-		old.kinds, dead.stopped = uint8(wire.KindAsk-1), true
+		dead.stopped = true
 		ask := func(nodes ...*testNode) (took time.Duration) {
 			requests, began := map[string][]byte{}, time.Now()
 			for _, m := range nodes {
@@ -33,7 +33,7 @@ func TestAskNamesNodesThatAnswer(t *testing.T) {
 			require.Empty(t, asker.asking.waiting)
 			return time.Since(began)
 		}
-		require.Zero(t, ask(answers, refuses, old, dead))
+		require.Zero(t, ask(answers, refuses, dead))
 		require.InDelta(t, AskWait, ask(answers, frozen), float64(askRecheck))
 	})
 }

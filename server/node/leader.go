@@ -56,15 +56,13 @@ type lead struct {
 
 // term identifies the time in which a node leads.
 type term struct {
-	leader    store.NodeID
-	since     int64
-	suspended bool // no node leads, because one could not follow
+	leader store.NodeID
+	since  int64
 }
 
 // peerLead is what the node knows about a peer's part in the election.
 type peerLead struct {
 	status      *wire.Lead // nil: not known
-	old         bool       // it cannot follow a leader
 	up          bool       // the link to it
 	relinked    bool       // that link has begun or ended
 	gone        bool
@@ -91,8 +89,7 @@ func (n *Node) initLead(o *Options) {
 	n.peers.view.Store(v)
 }
 
-// Leader returns the id of the node that serves lists. That is this node while a peer cannot follow a leader. ok is false
-// if there is none at the moment.
+// Leader returns the id of the node that serves lists. ok is false if there is none at the moment.
 func (n *Node) Leader() (id string, ok bool) {
 	if leader := n.lead.leader.Load(); leader != nil {
 		return *leader, true
@@ -160,7 +157,7 @@ func (n *Node) elect(now int64, old, v *store.View) (changed bool) {
 	facts := n.electionFacts(now, members, v)
 	l.election.Update(&facts)
 	own := l.election.Status()
-	if next := (term{own.Leader, own.Term, facts.Suspended()}); next != l.term {
+	if next := (term{own.Leader, own.Term}); next != l.term {
 		l.term, l.serving, changed = next, false, true
 		l.since.Store(next.since)
 		l.epoch.Add(1)
@@ -206,14 +203,12 @@ func (n *Node) electionFacts(now int64, members []*member, v *store.View) electi
 			n.lead.gather.again = true // it may have had elements for its consumers
 		}
 		if ml.up, ml.gone = m.link.Up, gone; gone {
-			ml.status, ml.old = nil, false
-		} else if ml.up {
-			ml.old = !knows(m.link, wire.KindLead)
+			ml.status = nil
 		}
-		if f.Old = f.Old || ml.old; ml.status != nil {
+		if ml.status != nil {
 			f.Peers = append(f.Peers, election.Node{ID: p.index.ID(m.number), Number: m.number, Zone: m.Zone, Status: *ml.status})
 		}
-		if ml.up && !ml.old {
+		if ml.up {
 			v.Current = v.Current.With(m.number)
 		}
 	}
@@ -224,7 +219,7 @@ func (n *Node) electionFacts(now int64, members []*member, v *store.View) electi
 func (n *Node) takeRole(f *election.Facts, members []*member, v *store.View) {
 	l := &n.lead
 	switch leads := l.term.leader == f.ID; {
-	case l.term.suspended || leads && len(members) == 0:
+	case leads && len(members) == 0:
 		v.Role, l.serving = store.Unled, false
 		l.gather.endTerm(f.Now, members)
 		l.gather.began = 0
@@ -307,7 +302,7 @@ func (n *Node) tellPeers(now int64) {
 		ml, status := &m.lead, own
 		status.Serves = ml.served
 		ask := ml.status == nil && !ml.gone && now-ml.askedAt >= askStatusEvery
-		if !ml.up || ml.old || !ask && status == ml.told && ml.toldSession == m.link.Session {
+		if !ml.up || !ask && status == ml.told && ml.toldSession == m.link.Session {
 			continue
 		}
 		ml.told, ml.toldSession = status, m.link.Session

@@ -15,8 +15,7 @@ import (
 // queue as long as it has its id, so the first node that knows the job settles the question.
 //
 // A job that changes its node may be missed by both. So it counts as unknown only after two rounds of questions. While a
-// node is down, the lookup stays open, and the node is asked when it is back. See lookup_by_hash.go for nodes that do not
-// know LOOKUP.
+// node is down, the lookup stays open, and the node is asked when it is back.
 
 const (
 	lookupWait   = time.Second // how long FindQueues waits for a batch
@@ -40,8 +39,7 @@ var (
 
 // Found is what the cluster has said about the queue of a job.
 type Found struct {
-	// Queues has the job's queue, or all that it may be in if a node without LOOKUP may hold it. It is empty if no
-	// node has said that it knows the job. Callers must not change it.
+	// Queues has the job's queue. It is empty if no node has said that it knows the job. Callers must not change it.
 	Queues []string
 	// Open says that a node has not answered yet, so Queues proves nothing.
 	Open bool
@@ -54,26 +52,18 @@ type lookups struct {
 	deferred int // actions in all lookups
 	peers    lookupPeers
 	renewAt  int64
-
-	hashes  queuesByHash
-	notices deadNotices
 }
 
-// lookupPeers are the other nodes, by what they can say about a job.
+// lookupPeers are the other nodes.
 type lookupPeers struct {
-	known         store.Set // all, reachable or not
-	withLookup    store.Set // they answer and know LOOKUP
-	withoutLookup store.Set // they answer, but do not know it
+	known     store.Set // all, reachable or not
+	answering store.Set
 }
 
 // add adds a node.
-func (p *lookupPeers) add(number uint16, answers, knowsLookup bool) {
-	switch p.known = p.known.With(number); {
-	case !answers:
-	case knowsLookup:
-		p.withLookup = p.withLookup.With(number)
-	default:
-		p.withoutLookup = p.withoutLookup.With(number)
+func (p *lookupPeers) add(number uint16, answers bool) {
+	if p.known = p.known.With(number); answers {
+		p.answering = p.answering.With(number)
 	}
 }
 
@@ -87,7 +77,7 @@ type lookup struct {
 	keep    bool          // it stays while a client waits for the end of the job
 	actions []func(queues []string) error
 
-	began, askedAt, until int64
+	askedAt, until int64
 }
 
 // question is a LOOKUP that must be sent.
@@ -164,18 +154,18 @@ func (t *lookups) open(id *store.ID, now int64) (*lookup, error) {
 	if t.byID == nil {
 		t.byID = map[store.ID]*lookup{}
 	}
-	l := &lookup{Found: Found{Open: true}, id: *id, round: 1, settled: make(chan struct{}), began: now}
+	l := &lookup{Found: Found{Open: true}, id: *id, round: 1, settled: make(chan struct{})}
 	t.byID[*id] = l
 	return l, nil
 }
 
 // advance begins the next round if all nodes that can answer have done so. It returns who must be asked.
 func (t *lookups) advance(l *lookup, now int64) question {
-	if t.peers.withLookup.In(l.absent) && l.round < lookupRounds {
+	if t.peers.answering.In(l.absent) && l.round < lookupRounds {
 		l.round, l.absent = l.round+1, store.Set{}
 	}
 	l.askedAt = now
-	to := t.peers.withLookup.Minus(l.absent)
+	to := t.peers.answering.Minus(l.absent)
 	if to.Empty() {
 		l.settle()
 	}
@@ -223,14 +213,9 @@ func (n *Node) foundSoFar(l *lookup) Found {
 	if l.settled == nil {
 		return l.Found
 	}
-	t := &n.lookups
-	t.mu.Lock()
-	found, byHash := l.Found, !t.peers.withoutLookup.Empty()
-	t.mu.Unlock()
-	if found.Open && byHash {
-		found.Queues, _ = n.queuesWithHash(l.id.Hash())
-	}
-	return found
+	n.lookups.mu.Lock()
+	defer n.lookups.mu.Unlock()
+	return l.Found
 }
 
 // receiveFound handles the answer to a LOOKUP.
@@ -247,7 +232,7 @@ func (n *Node) receiveFound(from uint16, m *wire.Found) {
 		queues, ends = []string{string(m.Queue)}, true
 	case m.Round == l.round:
 		l.absent = l.absent.With(from)
-		if ends = t.nobodyKnows(l); !ends && t.peers.withLookup.In(l.absent) {
+		if ends = t.nobodyKnows(l); !ends && t.peers.answering.In(l.absent) {
 			q = t.advance(l, n.clock.Now())
 		}
 	}
@@ -331,7 +316,6 @@ func (n *Node) LooksUp(id *store.ID) bool {
 // an hour. do must not wait for other nodes. If it fails, it is called again. Nothing of this outlasts a restart.
 func (n *Node) WhenFound(id *store.ID, do func(queues []string) error) error {
 	t, now := &n.lookups, n.clock.Now()
-	blind := n.mayMissQueues()
 	t.mu.Lock()
 	l, err := t.open(id, now)
 	switch {
@@ -341,8 +325,6 @@ func (n *Node) WhenFound(id *store.ID, do func(queues []string) error) error {
 		t.mu.Unlock()
 		n.runActions(l, queues, do)
 		return nil
-	case blind:
-		err = ErrCannotLookUp
 	case t.deferred >= deferredMax:
 		err = ErrTooManyLookups
 	default:
@@ -357,7 +339,7 @@ func (n *Node) WhenFound(id *store.ID, do func(queues []string) error) error {
 func (t *lookups) setPeers(peers lookupPeers) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !peers.withLookup.In(t.peers.withLookup) || peers.known.Empty() {
+	if !peers.answering.In(t.peers.answering) || peers.known.Empty() {
 		t.renewAt = 0 // a node that is back must learn of an acknowledgement before it queues the job
 	}
 	t.peers = peers
@@ -367,7 +349,7 @@ func (t *lookups) setPeers(peers lookupPeers) {
 func (n *Node) renewLookups() {
 	t, now := &n.lookups, n.clock.Now()
 	var questions []question
-	var ended, byHash, expired []*lookup
+	var ended, expired []*lookup
 	t.mu.Lock()
 	if now < t.renewAt {
 		t.mu.Unlock()
@@ -386,8 +368,6 @@ func (n *Node) renewLookups() {
 		switch {
 		case l.Open && t.nobodyKnows(l), !l.Open && len(l.actions) > 0:
 			ended = append(ended, l)
-		case l.Open && t.needsHashes(l, now):
-			byHash = append(byHash, l)
 		}
 	}
 	t.mu.Unlock()
@@ -397,13 +377,7 @@ func (n *Node) renewLookups() {
 	for _, l := range ended {
 		n.endLookup(l, nil)
 	}
-	for _, l := range byHash {
-		if queues, complete := n.queuesWithHash(l.id.Hash()); complete && len(queues) > 0 {
-			n.endLookup(l, queues)
-		}
-	}
 	n.expireLookups(now, expired)
-	t.notices.expire(now)
 }
 
 // expireLookups forgets lookups whose time is over, unless a client waits for the end of their job.

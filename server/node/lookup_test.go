@@ -114,20 +114,3 @@ func TestLookupsAreBounded(t *testing.T) {
 	require.Empty(t, n.lookups.byID)
 	require.Zero(t, n.lookups.deferred)
 }
-
-// A node of version 0.2 gets no LOOKUP. The statistics say which queues it may have.
-func TestLookupByHash(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t, 3)
-	n, old := c.nodes[0], c.nodes[2]
-	old.kinds = uint8(wire.KindSchedule)
-	twin := sameHash("billing")
-	old.addAlone(twin)
-	c.run(10 * time.Second)
-
-	plain, doubtful := n.find(old.addAlone("sms")), n.find(old.addAlone("billing"))
-	c.run(4 * time.Second)
-	require.Equal(t, [][]string{{"sms"}}, *plain)
-	require.Len(t, *doubtful, 1)
-	require.ElementsMatch(t, []string{"billing", twin}, (*doubtful)[0], "a queue that was new at the question counts, too")
-}

@@ -9,7 +9,7 @@ import (
 // minBundled is how many messages a change must have, so that they are sent in bundles.
 const minBundled = 4
 
-// bundler collects the messages of one change that can be bundled, for each peer that knows bundles.
+// bundler collects the messages of one change that can be bundled, for each peer.
 type bundler struct {
 	peers *peers
 	to    []peerBundle
@@ -18,7 +18,6 @@ type bundler struct {
 type peerBundle struct {
 	wire.Bundle
 	number uint16
-	knows  bool
 }
 
 // add adds a message for a peer. It reports false if the caller must post it; what was collected before is posted then.
@@ -26,10 +25,10 @@ func (b *bundler) add(to uint16, mail *store.Mail, packet []byte) bool {
 	may := !mail.Safe && wire.MayBundle(mail.Kind, packet)
 	p := b.find(to)
 	if p == nil && may {
-		b.to = append(b.to, peerBundle{number: to, knows: knows(b.peers.links.State(b.peers.index.ID(to)), wire.KindBundle)})
+		b.to = append(b.to, peerBundle{number: to})
 		p = &b.to[len(b.to)-1]
 	}
-	if p == nil || !p.knows {
+	if p == nil {
 		return false
 	}
 	if !may || p.Add(mail.Kind, packet) {

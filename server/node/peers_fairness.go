@@ -2,7 +2,6 @@ package node
 
 import (
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // These limits are for one upkeep.
@@ -28,7 +27,7 @@ func (n *Node) keepOrder() {
 	if len(busy) == 0 {
 		return
 	}
-	peers := n.knowing(n.peers.view.Load().Linked, wire.KindNeedEarlier)
+	peers := n.peers.view.Load().Linked
 	for _, sh := range busy {
 		n.applyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) {
 			s.RequestEarlier(now, peers, max(1, earlierMessages/len(busy)), fx)

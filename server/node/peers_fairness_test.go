@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // backlogs returns a cluster whose first node has 10 old jobs of "q". The second one has 100 younger ones.
@@ -34,11 +33,9 @@ func (c *testCluster) consume(take func(m *testNode)) int {
 
 func fetchOne(m *testNode) { m.fetch("q", 1) }
 
-// Post fails the test if the node of version 0.2 is asked.
-func TestOlderJobsComeBesideAnOldNode(t *testing.T) {
+func TestOlderJobsComeForFetches(t *testing.T) {
 	t.Parallel()
 	c := backlogs(t, 3)
-	c.nodes[2].kinds = uint8(wire.KindSchedule)
 	require.Zero(t, c.consume(fetchOne))
 }
 

@@ -58,14 +58,13 @@ func (n *Node) refillKeys() {
 	r.mu.Unlock()
 	if !missing.Empty() && n.emptyAt.Load() != 0 && !v.Leaving && now-r.askedAt >= keysAskAgain {
 		r.askedAt = now
-		to := n.knowing(missing, wire.KindKey)
-		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskForKeys(to, fx) })
+		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskForKeys(missing, fx) })
 	}
 	members := v.Known.Minus(v.Lost)
 	r.members = r.members.Or(members)
 	if someLost := !r.members.In(members); r.round.Nodes.Empty() && (someLost || !wanted.Empty()) {
 		r.members = members
-		r.round = store.KeyRound{Nodes: n.keyKeepers(v.Linked).With(store.Self), Empty: n.knowing(wanted, wire.KindKey)}
+		r.round = store.KeyRound{Nodes: n.keyKeepers(v.Linked).With(store.Self), Empty: wanted}
 	}
 	if !r.round.Nodes.Empty() && n.sendRefill() {
 		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty, fx) })
@@ -98,7 +97,6 @@ func (n *Node) sendKeys(shard int, round *store.KeyRound) (done bool) {
 
 // keyKeepers returns those of some peers that can keep keys. Peers that are short of memory count only if all are.
 func (n *Node) keyKeepers(peers store.Set) store.Set {
-	peers = n.knowing(peers, wire.KindKey)
 	if roomy := peers.Minus(n.peers.view.Load().Full); !roomy.Empty() {
 		return roomy
 	}

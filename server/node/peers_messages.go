@@ -87,7 +87,7 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 	case wire.KindStats:
 		err = n.stats.Receive(from, payload)
 	case wire.KindPublish:
-		err = n.receivePublished(from, peer.number, payload)
+		err = n.receivePublished(payload)
 	case wire.KindSubscribers:
 		err = n.receiveCount(from, payload)
 	case wire.KindAsk:
@@ -137,11 +137,6 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.answerRollCall(from, m)
 	case *wire.Staying:
 		n.handOver.roll.note(from, m)
-	case *wire.GotAck:
-		if n.ending.Load() {
-			n.handOver.roll.noteEcho(from, m.ID)
-		}
-		n.applyMessage(sh, from, e)
 	case *wire.KeptKey:
 		n.receiveKey(sh, m)
 	case *wire.Finished:
@@ -150,9 +145,6 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.peers.catchUp.keys.noteWanted(from)
 	case *wire.SentKeys:
 		n.peers.catchUp.keys.noteReceived(from)
-	case *wire.Ended:
-		n.receiveOutcome(from, m)
-		n.applyMessage(sh, from, e)
 	default:
 		n.applyMessage(sh, from, e)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // newLoggedCluster returns a cluster whose nodes have logs.
@@ -137,25 +136,12 @@ func TestScaleDownToAFullNode(t *testing.T) {
 	require.Equal(t, missing, c.nodes[1].JobsOnlyHere())
 }
 
-// A peer of version 0.2 stays as far as gossip knows, and gets copies.
-func TestScaleDownToAnOlderNode(t *testing.T) {
-	t.Parallel()
-	c := newLoggedCluster(t, 3)
-	c.nodes[0].kinds = uint8(wire.KindSchedule)
-	ids := c.addDelayed(20, 2, 300)
-	c.stop(c.nodes[1:]...)
-	require.Equal(t, len(ids), c.nodes[0].Jobs())
-}
-
 // A node has asked for jobs, and stops. An at-most-once job that is added elsewhere around that moment is not lost.
 func TestAtMostOnceJobForANodeThatStops(t *testing.T) {
 	t.Parallel()
-	for i := range 4 {
-		c, before := newLoggedCluster(t, 2), i%2 == 0
+	for _, before := range []bool{true, false} {
+		c := newLoggedCluster(t, 2)
 		stays, stops := c.nodes[0], c.nodes[1]
-		if i >= 2 {
-			stays.kinds = uint8(wire.KindSchedule) // of version 0.2
-		}
 		ticket, err := stops.Block([][]byte{[]byte("q")}, store.Taking{}, consumer{})
 		require.NoError(t, err)
 		c.run(time.Second)

@@ -31,41 +31,28 @@ type rollCall struct {
 	stay     store.Set // by their latest answers
 	asked    store.Set // in any round
 	stopping store.Set // by an answer in any round
-	echo     store.ID  // for peers of version 0.2; see store.Shard.AskForEcho
 }
 
 // callRoll asks the peers that have not answered. It returns those that stay, and whether it has waited long enough for
-// the rest. A linked peer of version 0.2 cannot say that, and stays as far as gossip knows.
+// the rest.
 func (n *Node) callRoll() (stay store.Set, over bool) {
 	n.updateView()
 	r, v, now := &n.handOver.roll, n.peers.view.Load(), n.clock.Now()
 	all := v.Linked.Or(v.Leavers).Or(v.Congested)
-	asked := n.knowing(all, wire.KindStop)
-	old := all.Minus(asked)
 	r.mu.Lock()
 	if r.beganAt == 0 {
 		r.beganAt = now
 	}
-	if !old.Empty() && r.echo == (store.ID{}) {
-		r.echo = n.newID(0, 1, false)
-	}
-	round, echo, silent := r.round, r.echo, all.Minus(r.answered)
+	round, silent := r.round, all.Minus(r.answered)
 	due := !silent.Empty() && now-r.askedAt >= rollCallAgain
 	if due {
 		r.askedAt, r.asked = now, r.asked.Or(silent)
 	}
-	stay, over = r.stay.Or(v.Linked.Minus(asked)).And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
+	stay, over = r.stay.And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
 	r.mu.Unlock()
 	if due {
-		n.onEachShard(func(s *store.Shard, _ int64, fx *store.Effects) { // changes that began earlier have posted their messages
-			if !old.Empty() {
-				s.CancelRequests(fx)
-			}
-		})
-		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) {
-			s.AskWhoStays(silent.Minus(old), round, fx)
-			s.AskForEcho(silent.And(old), echo, fx)
-		})
+		n.onEachShard(func(*store.Shard, int64, *store.Effects) {}) // changes that began earlier have posted their messages
+		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskWhoStays(silent, round, fx) })
 	}
 	return stay, over
 }
@@ -90,7 +77,7 @@ func (r *rollCall) mayStay() store.Set {
 func (r *rollCall) repeat() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.round, r.beganAt, r.askedAt, r.answered, r.echo = r.round+1, 0, 0, store.Set{}, store.ID{}
+	r.round, r.beganAt, r.askedAt, r.answered = r.round+1, 0, 0, store.Set{}
 }
 
 // answerRollCall forgets that a peer which stops needs jobs, and tells it whether this node stays.
@@ -110,14 +97,5 @@ func (r *rollCall) note(from uint16, m *wire.Staying) {
 		r.stay = r.stay.With(from)
 	} else {
 		r.stopping = r.stopping.With(from)
-	}
-}
-
-// noteEcho is called with each GOTACK while the node stops. It may be the answer of a peer of version 0.2.
-func (r *rollCall) noteEcho(from uint16, id store.ID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if id == r.echo {
-		r.answered = r.answered.With(from)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // backlogCluster returns three nodes, of which the first has a backlog.
@@ -77,13 +76,10 @@ func TestBacklogOfForgottenNodesIsTakenOver(t *testing.T) {
 	require.Equal(t, 100, c.queued())
 }
 
-// The messages about a backlog do not grow with its length, also for peers that know no bundles.
+// The messages about a backlog do not grow with its length.
 func TestIdleBacklogCostsFewMessages(t *testing.T) {
 	t.Parallel()
 	c := backlogCluster(t, 10_000, 1)
-	for _, m := range c.nodes {
-		m.kinds = uint8(wire.KindSchedule)
-	}
 	c.other = 0
 	c.run(10 * time.Second)
 	require.Positive(t, c.other, "the patrol")

@@ -87,7 +87,7 @@ func (n *Node) viewOfLinks(now int64, old *store.View) *store.View {
 		if pongs && !answers && !m.Failed {
 			congested = append(congested, m.number)
 		}
-		asked.add(m.number, answers, knows(st, wire.KindLookup))
+		asked.add(m.number, answers)
 		if m.Failed || m.Leaving || m.suspect {
 			if m.away = true; answers && !m.Failed && !m.suspect {
 				leavers = append(leavers, m.number)
@@ -214,7 +214,7 @@ func (n *Node) SettleLinks() {
 	n.RenewLinks(func(net.Conn) bool { return true }) // connections end when everything is read
 }
 
-// knows reports whether the peer of a link understands messages of a kind. Every peer knows those of the previous release.
+// knows reports whether the peer of a link understands messages of a kind. Every peer knows those up to wire.CommonKinds.
 func knows(peer replication.LinkState, kind wire.Kind) bool { return peer.Kinds >= uint8(kind) }
 
 // knowing returns those of some peers that understand a kind of message.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -88,18 +86,13 @@ func (n *Node) Unpublished() int64 { return n.peers.unpublished.Load() }
 var errPublished = errors.New("node: PUBLISH is cut short")
 
 // receivePublished handles a message that a peer has published.
-func (n *Node) receivePublished(from store.NodeID, number uint16, payload []byte) error {
+func (n *Node) receivePublished(payload []byte) error {
 	size, k := binary.Uvarint(payload)
 	if k <= 0 || size > uint64(len(payload)-k) {
 		return errPublished
 	}
-	switch channel, message := payload[k:k+int(size)], payload[k+int(size):]; {
-	case n.peers.bus.Published == nil:
-	case bytes.HasPrefix(channel, []byte(JobChannel)):
-		// Each node publishes on these for its own clients only. So this is from a client of a node of version 0.2.
-	case bytes.HasPrefix(channel, []byte(DeadChannel)) && !knows(n.peers.links.State(from), wire.KindLookup): // version 0.2 lets its clients publish there
-		n.confirmDead(number, channel, message)
-	default:
+	if n.peers.bus.Published != nil {
+		channel, message := payload[k:k+int(size)], payload[k+int(size):]
 		if n.peers.bus.Published(channel, message); planted.Is(planted.RepeatedPublish) {
 			n.peers.bus.Published(channel, message)
 		}

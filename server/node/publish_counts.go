@@ -72,10 +72,10 @@ func countStep(pattern bool) byte {
 	return countChannel
 }
 
-// sendCount reports whether the peer has a link and knows the message.
+// sendCount reports whether the peer has a link.
 func (n *Node) sendCount(to store.NodeID, step byte, number uint64, name string) bool {
 	links := n.peers.links
-	if st := links.State(to); !st.Up || !knows(st, wire.KindSubscribers) {
+	if !links.State(to).Up {
 		return false
 	}
 	return links.Post(to, replication.AppendFrame(nil, byte(wire.KindSubscribers), func(dst []byte) []byte {

@@ -66,31 +66,3 @@ func TestSubscribersElsewhere(t *testing.T) {
 	invalid, _ := b.BadMessages()
 	require.Equal(t, int64(1), invalid)
 }
-
-// A node of version 0.2 passes on what its clients publish on the broker's channels. Only true notices arrive.
-func TestForgedEndsAreDropped(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t, 2)
-	n, old := c.nodes[0], c.nodes[1]
-	old.kinds = uint8(wire.KindSchedule)
-	var got []string
-	n.peers.bus.Published = func(channel, message []byte) { got = append(got, string(channel)+" "+string(message)) }
-	living, dead := old.addAlone("q"), old.addAlone("q")
-	_, err := old.Bury(&dead, Delivery{}, []byte("why"), &LogPos{})
-	require.NoError(t, err)
-	for _, m := range [][2]string{
-		{JobChannel + living.String(), "done"}, {DeadChannel + "q", "text"}, {DeadChannel + "q", living.String()},
-		{DeadChannel + "q", dead.String() + " forged"}, {DeadChannel + "other", dead.String() + " why"}, {DeadChannel + "q", dead.String() + " why"},
-	} {
-		old.Publish([]byte(m[0]), []byte(m[1]))
-	}
-	c.run(time.Second)
-	require.Equal(t, []string{DeadChannel + "q " + dead.String() + " why"}, got)
-
-	old.Publish([]byte(DeadChannel+"q"), []byte(dead.String()+" why"))
-	old.stopped = true // before it confirms
-	c.run(time.Minute)
-	require.Len(t, got, 1)
-	require.Empty(t, n.lookups.notices.waiting)
-	require.Zero(t, n.lookups.notices.bytes)
-}

@@ -48,7 +48,7 @@ func (n *Node) WorkingElsewhere(id *store.ID, token int64) (retry uint32, err er
 // mayRenew returns the peers that can be asked. The one that made the job comes first, because it is likely to hold it.
 func (n *Node) mayRenew(id *store.ID) (list []uint16) {
 	v := n.peers.view.Load()
-	n.knowing(v.Linked.Or(v.Leavers).Or(v.Congested), wire.KindRenewed).Each(func(number uint16) bool {
+	v.Linked.Or(v.Leavers).Or(v.Congested).Each(func(number uint16) bool {
 		at := len(list)
 		if peer := n.peers.index.ID(number); bytes.HasPrefix(peer[:], id.Node()[:]) {
 			at = 0

@@ -27,7 +27,6 @@ type ruling struct {
 
 // Errors of SetRules. Their texts are for clients.
 var (
-	ErrOldPeer           = errors.New("a node of version 0.2 is in the cluster, and would ignore the settings of queues: upgrade all nodes first")
 	ErrNoMemoryForGroups = errors.New("the groups of the present jobs would exceed maxmemory, with about 220 bytes each: raise it, or drain the queue first")
 	ErrNoMemoryForOrder  = errors.New("the leader must hold all jobs of an ORDERED queue, and is above 75% of its maxmemory: raise that, or consume jobs")
 )
@@ -37,9 +36,6 @@ func (n *Node) Rules() *rules.Book { return n.ruling.book.Load() }
 
 // SetRules replaces the settings of a pattern at all nodes.
 func (n *Node) SetRules(pattern string, o *rules.Options, logged *LogPos) error {
-	if n.HasOldPeer() {
-		return ErrOldPeer
-	}
 	if err := n.Rules().CheckRoom(pattern); err != nil {
 		return err
 	}

@@ -20,9 +20,6 @@ const (
 	// settleTime is how long a collector sends nothing after nodes have joined or left. By then, all nodes have sent their
 	// statistics to the new collectors.
 	settleTime = 2500
-
-	// Lag is how long a new queue takes to appear in the totals: one round to its collector, and one from there.
-	Lag = 2*interval + 500
 )
 
 const (

@@ -12,6 +12,9 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
+// lag is how long a new queue takes to appear in the totals: one round to its collector, and one from there.
+const lag = 2*interval + 500
+
 // network has nodes whose messages arrive in the next tick.
 type network struct {
 	t        *testing.T
@@ -111,7 +114,7 @@ func TestTotalsFollowTheMembers(t *testing.T) {
 		net.run(5000)
 		net.requireQueued("q", 6)
 		net.nodes[gone].down = true
-		net.run(settleTime + Lag)
+		net.run(settleTime + lag)
 		net.requireQueued("q", 4)
 		require.Equal(t, []Member{net.nodes[(gone+2)%3].member}, net.nodes[(gone+1)%3].counting)
 		net.nodes[gone].down = false
@@ -154,7 +157,7 @@ func TestLostMessagesAreRepeated(t *testing.T) {
 
 func TestRemovedQueuesAreForgotten(t *testing.T) {
 	t.Parallel()
-	for lossy, takes := range map[bool]int64{false: Lag, true: 2 * (expireAfter + repeatAfter)} {
+	for lossy, takes := range map[bool]int64{false: lag, true: 2 * (expireAfter + repeatAfter)} {
 		net := newNetwork(t, 3)
 		for _, n := range net.nodes {
 			n.queued["q"] = 1
@@ -197,8 +200,6 @@ func TestManyQueues(t *testing.T) {
 		all, nodes := n.Queues()
 		require.True(t, maps.Equal(want, all))
 		require.Equal(t, 2, nodes)
-		names, settled, full := n.Names()
-		require.Equal(t, []any{len(want), true, false}, []any{len(names), settled, full})
 	}
 }
 
@@ -220,8 +221,6 @@ func TestTablesAreBounded(t *testing.T) {
 	net.now += interval
 	n.Share()
 	require.Equal(t, []int{maxQueues, maxQueues, maxQueues}, []int{len(n.local), len(n.collected), len(n.totals)})
-	_, _, full := n.Names()
-	require.True(t, full)
 }
 
 func TestAddKeepsTheOldestJob(t *testing.T) {

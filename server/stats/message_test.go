@@ -23,18 +23,17 @@ func decodeAll(payload []byte) (entries []entry, err error) {
 func TestPayload(t *testing.T) {
 	t.Parallel()
 	q := Queue{Queued: 1, Active: 2, Delayed: 3, Dead: 4, Consumers: 5, Oldest: 6, In: 300, Out: -8, InRate: 9, OutRate: 10}
+	q.Expired, q.Copies, q.CopyBytes, q.Groups, q.Obstacle = 11, 12, 13, 14, 15
+	entries := []entry{{"q", false, q}, {name: "ab", total: true}}
 	released := []byte{
-		10,
-		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20,
-		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+		15,
+		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20, 22, 24, 26, 28, 30,
+		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 	}
+	require.Equal(t, [][]byte{released}, encode(entries...))
 	read, err := decodeAll(released)
 	require.NoError(t, err)
-	require.Equal(t, []entry{{"q", false, q}, {name: "ab", total: true}}, read)
-
-	q.Expired, q.Copies, q.CopyBytes, q.Groups, q.Obstacle = 11, 12, 13, 14, 15
-	want := []byte{15, 2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20, 22, 24, 26, 28, 30}
-	require.Equal(t, [][]byte{want}, encode(entry{"q", false, q}))
+	require.Equal(t, entries, read)
 
 	later, err := decodeAll([]byte{16, 2, 'q', 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7})
 	require.NoError(t, err, "a later version may send more numbers")

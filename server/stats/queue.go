@@ -11,18 +11,14 @@ type Queue struct {
 	In, Out                       int64 // jobs that came and left since the queue was created. Of one node, Out may be negative
 	InRate, OutRate               int64 // the same per second
 
-	// Version 0.2 does not send these.
 	Expired           int64 // jobs that have expired unfinished since the queue was created
 	Copies, CopyBytes int64 // unfinished jobs and their bodies, each as often as nodes hold it; only with a quota
 	Groups            int64 // with jobs, if the settings tell them apart
 	Obstacle          int64 // a store.Obstacle: why the queued jobs wait
 }
 
-// The numbers of a Queue in a message, and those that all versions send.
-const (
-	numFields = 15
-	oldFields = 10
-)
+// numFields is how many numbers a Queue has in a message.
+const numFields = 15
 
 // Jobs returns the number of unfinished jobs.
 func (q *Queue) Jobs() int64 { return q.Queued + q.Active + q.Delayed + q.Dead }

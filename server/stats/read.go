@@ -1,10 +1,5 @@
 package stats
 
-import (
-	"maps"
-	"slices"
-)
-
 // Queue returns the totals of a queue in the cluster, and how many nodes they include. They are a few seconds old. Without
 // totals, it returns the statistics of this node. ok is false if neither knows the queue.
 func (c *Cluster) Queue(name []byte) (q Queue, nodes int, ok bool) {
@@ -55,15 +50,6 @@ func (c *Cluster) QueuedElsewhere(name []byte) bool {
 	}
 	t := c.totals[string(name)]
 	return t != nil && t.Queued > here
-}
-
-// Names returns the names of the queues that have totals, in any order. settled says that the collectors have had time to
-// report since nodes joined or left. full says that names may be missing, because there are too many.
-func (c *Cluster) Names() (names []string, settled, full bool) {
-	now := c.node.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Collect(maps.Keys(c.totals)), now-c.viewAt >= settleTime+Lag, len(c.totals) >= maxQueues
 }
 
 // Select returns the totals of the queues that wanted accepts. wanted must not call the Cluster.

@@ -14,7 +14,6 @@ import (
 //	kind 1 | length 2 | packet
 //	0 1 | id 24
 //
-// Version 0.2 does not know it.
 
 const (
 	bundleMessages = 256     // of a bundle at most

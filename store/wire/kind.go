@@ -33,7 +33,7 @@ const (
 	KindClaimed
 	KindWatch
 	KindEnded
-	KindSchedule // the last kind of version 0.2
+	KindSchedule
 	KindLookup
 	KindFound
 	KindNeedEarlier
@@ -53,6 +53,9 @@ const (
 	KindRules
 	endOfKinds
 )
+
+// CommonKinds is the highest kind that every peer knows: the last one of version 0.3. Nodes that know fewer are refused.
+const CommonKinds = KindRules
 
 // LastKind is the highest kind that this version knows. Nodes name theirs when a link begins.
 const LastKind = endOfKinds - 1

@@ -32,7 +32,6 @@ type Lead struct {
 	Followers uint16     // of a leader
 	Fitness   Fitness
 	Searching bool // it has not found its peers yet
-	SeesOld   bool // one of its peers cannot follow a leader
 
 	// These two depend on the receiver.
 	Serves bool // the sender leads, has the receiver's elements, and takes its commands
@@ -41,7 +40,7 @@ type Lead struct {
 
 const (
 	leadSearching = 1 << iota
-	leadSeesOld
+	_             // version 0.3 sets it while it has an outdated peer, and follows nobody then
 	leadServes
 	leadAsks
 )
@@ -49,7 +48,7 @@ const (
 // Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1.
 func (m *Lead) Append(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
-	flags := bit(m.Searching, leadSearching) | bit(m.SeesOld, leadSeesOld) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks)
+	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks)
 	return append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
 }
 
@@ -59,7 +58,7 @@ func DecodeLead(src []byte) (m Lead, err error) {
 	m.Leader, m.Term, m.Started = nodeset.ID(r.fixed(len(m.Leader))), r.time(), r.time()
 	m.Followers, m.Fitness = r.uint16(), min(Fitness(r.uint8()), fitnesses-1)
 	flags := r.uint8()
-	m.Searching, m.SeesOld, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadSeesOld != 0, flags&leadServes != 0, flags&leadAsks != 0
+	m.Searching, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadServes != 0, flags&leadAsks != 0
 	if r.err != nil {
 		return m, Corrupt("%s: %s", KindLead, r.err)
 	}

@@ -16,7 +16,7 @@ var (
 
 func TestLeadAndGatherArriveAsSent(t *testing.T) {
 	t.Parallel()
-	for _, want := range []Lead{someLead, {SeesOld: true, Asks: true}} {
+	for _, want := range []Lead{someLead, {Asks: true}} {
 		got, err := DecodeLead(append(want.Append(nil), "of a later version"...))
 		require.NoError(t, err)
 		require.Equal(t, want, got)

@@ -87,7 +87,7 @@ func (m *WillQueue) pack() packet {
 	return packet{kind: KindWillQueue, id: m.ID, number: m.Number, attributes: m.Attributes, flags: flags}
 }
 
-// Delayed says that the sender will queue the job when its DELAY ends. Version 0.2 takes it for Holders.
+// Delayed says that the sender will queue the job when its DELAY ends.
 type Delayed struct{ ID jobid.ID }
 
 const holdersDelayed = 1 << 2
@@ -149,7 +149,7 @@ func (m *GotUpdate) pack() packet {
 	return p
 }
 
-// Lookup asks which queue has a job. Version 0.2 does not know it.
+// Lookup asks which queue has a job.
 type Lookup struct {
 	ID    jobid.ID
 	Round uint8

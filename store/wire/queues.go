@@ -7,14 +7,10 @@ type NeedJobs struct {
 	Polls bool   // no consumer waits at the sender, but some poll
 }
 
-const (
-	needJobsPolls    = 1 << 0
-	needJobsRemember = 1 << 2 // version 0.2 needs it with every count above 0
-)
+const needJobsPolls = 1 << 0 // version 0.3 also sets 1 << 2, so that must get no other meaning
 
 func (m *NeedJobs) pack() packet {
-	flags := bit(m.Polls, needJobsPolls) | bit(m.Count > 0, needJobsRemember)
-	return packet{kind: KindNeedJobs, name: m.Queue, amount: m.Count, flags: flags}
+	return packet{kind: KindNeedJobs, name: m.Queue, amount: m.Count, flags: bit(m.Polls, needJobsPolls)}
 }
 
 // NeedEarlier asks for jobs of a queue that come before those that the sender's consumers are about to get: jobs with a
@@ -79,7 +75,6 @@ type Rules struct {
 func (m *Rules) pack() packet { return packet{kind: KindRules, name: m.Name, text: m.Text, time: m.At} }
 
 // Resend asks the receiver to send again what it sends over a new link, because the sender had no space for some of it.
-// Version 0.2 takes it for a purge of nothing.
 type Resend struct{}
 
 const purgeResend = 1 << 5

@@ -3,7 +3,6 @@ package wire
 import "github.com/disqo/disqo/store/jobid"
 
 // Renew asks the receiver to run WORKING for a client of the sender, which holds no copy of the job. The answer is Renewed.
-// Version 0.2 knows neither.
 type Renew struct {
 	ID      jobid.ID
 	Request uint32 // the answer repeats it
