@@ -3,7 +3,7 @@ package cluster
 import "github.com/disqo/disqo/cluster/admission"
 
 // A node of version 0.1 or 0.2 is outdated: package replication refuses its links. It still takes part in gossip, which
-// cannot be prevented while nodes of 0.3 talk to both 0.2 and this version. So memberlist tells whether it runs, and when it has been
+// cannot be prevented while nodes of 0.3 talk to both sides. So memberlist tells whether it runs, and when it has been
 // upgraded.
 //
 //   - An outdated node never becomes a member, neither by MEET nor by gossip.

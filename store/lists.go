@@ -66,7 +66,7 @@ func (j *Job) pushed() int64 {
 	return 0
 }
 
-// isElement reports whether a job was pushed to a list. Version 0.2 sends its copies with a TTL that is a little shorter.
+// isElement reports whether a job was pushed to a list. In logs of version 0.2, copies have a TTL that is a little shorter.
 func (j *slot) isElement() bool { return livesForever(j.ctime, j.etime) }
 
 func livesForever(created, expires int64) bool { return expires-created/1e6 > (Forever-86_400)*1000 }

@@ -138,7 +138,7 @@ func (r *run) cancelIfOvertaken() {
 	}
 }
 
-// runKey returns the key for the job of a run. All nodes make the same one, also those of version 0.2.
+// runKey returns the key for the job of a run. All nodes make the same one, whatever their version.
 func runKey(name string, at int64) []byte {
 	if planted.Is(planted.SharedRun) {
 		at = 0

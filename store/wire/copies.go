@@ -10,7 +10,7 @@ type Job struct {
 	Queue     string
 	Body      []byte
 	Created   int64  // nanoseconds since the epoch; orders the jobs of a queue
-	Pushed    int64  // of an element of a list: milliseconds since the epoch; 0 for other jobs, and from version 0.2
+	Pushed    int64  // of an element of a list: milliseconds since the epoch; 0 for other jobs
 	TTLLeft   int64  // milliseconds
 	DelayLeft int64  // milliseconds; 0: the delay is over
 	Delay     uint32 // seconds
@@ -57,7 +57,7 @@ func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
 	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader)
-	if c.Attributes != nil && len(c.Attributes.Group) > 0 { // version 0.2 ignores the name here
+	if c.Attributes != nil && len(c.Attributes.Group) > 0 {
 		p.parts, p.name = p.parts|partName, c.Attributes.Group
 	}
 	return p

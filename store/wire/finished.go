@@ -43,7 +43,7 @@ func (e *End) Precedes(other *End) bool {
 	return cmp.Or(cmp.Compare(e.Fate, other.Fate), cmp.Compare(e.At, other.At), bytes.Compare(e.Result, other.Result)) < 0
 }
 
-// The encoding of an end. Version 0.2 ignores what follows the text of a packet, so the text of a packet with an end begins
+// The encoding of an end. It follows the text of a packet, so the text of a packet with an end begins
 // with endText. In FINISHED, the key of the group follows.
 //
 //	fate 1 | has a result 1 | at 8 | left 8 | result length 4 | result
