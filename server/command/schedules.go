@@ -21,10 +21,7 @@ func setSchedule(s *session.Session, args [][]byte) {
 	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
 	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	spec, err := checkSchedule(&sc, cfg, s.Node)
-	if err == nil && spec.Attributes != nil && (spec.Attributes.Keep > 0 || len(spec.Attributes.Group) > 0) && s.Node.HasOldPeer() {
-		err = errKeepWithOldPeer
-	}
+	_, err := checkSchedule(&sc, cfg, s.Node)
 	if err != nil {
 		s.Fail(err)
 		return
@@ -94,8 +91,6 @@ const errOtherDatabase session.Fault = "ERR a schedule of another database has t
 
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
-
-const errKeepWithOldPeer session.Fault = "ERR a node of version 0.2 could not run a schedule with KEEP or GROUP: upgrade all nodes first"
 
 // checkSchedule returns the job that a schedule adds, or what is wrong with it.
 func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) (*node.Spec, error) {

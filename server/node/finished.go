@@ -96,9 +96,3 @@ func (n *Node) receiveFinished(sh *shard, m *wire.Finished) {
 	need := reservation{store.FinishedSize(m) + aof.RecordOverhead, aof.Ordinary}
 	_ = n.apply(sh, need, &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveFinished(now, m, fx) })
 }
-
-// HasOldPeer reports whether a linked peer has a version that does not know KEEP.
-func (n *Node) HasOldPeer() bool {
-	linked := n.peers.view.Load().Linked
-	return !linked.In(n.knowing(linked, wire.KindFinished))
-}

@@ -12,8 +12,7 @@ import (
 
 // This file has what a session needs to run a command at the leader: here, or over a stream.
 
-// Unled reports whether the node serves its own lists without further ado: it has no peers, or one of them cannot follow a
-// leader.
+// Unled reports whether the node serves its own lists without further ado, because it has no peers.
 func (n *Node) Unled() bool { return n.peers.view.Load().Role == store.Unled }
 
 // Leads reports whether the node has taken the lead. It may not serve yet.

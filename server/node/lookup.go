@@ -31,11 +31,8 @@ const (
 	deferredMax = 1 << 14 // less than lookupsMax, so that a node that is down does not stop the lookups of other jobs
 )
 
-// Errors of FindQueues and WhenFound.
-var (
-	ErrTooManyLookups = errors.New("node: too many lookups of jobs are open")
-	ErrCannotLookUp   = errors.New("node: a peer that does not know LOOKUP cannot say which queue has a job")
-)
+// ErrTooManyLookups is the error of FindQueues and WhenFound.
+var ErrTooManyLookups = errors.New("node: too many lookups of jobs are open")
 
 // Found is what the cluster has said about the queue of a job.
 type Found struct {

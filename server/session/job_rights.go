@@ -153,12 +153,9 @@ func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
 
 // lookupFault returns the reply for an error of a lookup.
 func lookupFault(err error) error {
-	const begin = "TRYAGAIN this node cannot check whether the job is in one of the user's queues: "
-	switch {
-	case errors.Is(err, node.ErrTooManyLookups):
-		return Fault(begin + "too many such checks wait for other nodes; try again later, or at a node that holds the job")
-	case errors.Is(err, node.ErrCannotLookUp):
-		return Fault(begin + "a node of an older version may hold it; send the command to a node that holds the job")
+	if errors.Is(err, node.ErrTooManyLookups) {
+		return Fault("TRYAGAIN this node cannot check whether the job is in one of the user's queues: " +
+			"too many such checks wait for other nodes; try again later, or at a node that holds the job")
 	}
 	return err
 }
