@@ -70,6 +70,7 @@ type Broker struct {
 
 	ClientMemory ClientMemory
 	waited       waitedQueues
+	warned       warned
 	leader       leaderWatch
 	onGuest      func(*forward.Stream) func()
 	onQuestion   func(*node.Question) bool
