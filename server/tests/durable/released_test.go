@@ -47,7 +47,7 @@ func unpack(t *testing.T, archive string) string {
 }
 
 // releases are the commits that wrote the archives in testdata.
-var releases = []string{"1a4eecd", "1de8fb5"}
+var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40"}
 
 // opener starts a broker on a directory of an archive, and returns its address.
 type opener func(t *testing.T, dir string) string
@@ -158,6 +158,27 @@ func checkYearly(t *testing.T, row []any) {
 	require.Equal(t, "CRON_TZ=Europe/Berlin 30 3 1 1 *", fields["when"])
 	require.Equal(t, []any{"reports", "run", "0", "PRIORITY", "7"}, fields["job"])
 	require.Equal(t, "Jan 1 02:30:00", time.Unix(fields["next"].(int64), 0).UTC().Format("Jan 2 15:04:05"))
+}
+
+// A broker opens a log with what 0.3 added: settings of queues, groups, results, and edited lists that expire. The broker that
+// wrote it was killed.
+func TestReleasedSettings(t *testing.T) {
+	t.Parallel()
+	eachArchive(t, releases[2:], "settings", func(t *testing.T, data string, open opener) {
+		dir := filepath.Join(data, "settings")
+		c := servertest.Dial(t, open(t, dir))
+		do := func(words ...string) any { return servertest.Decode(t, c.Do(words...)) }
+		require.Equal(t, "[pattern api:* maxtries 5 rate [50 1]]", fmt.Sprint(do("QGET", "api:x")))
+		require.ElementsMatch(t, []string{"open a", "open b"}, []string{get(c, "accounts"), get(c, "accounts")})
+		require.Empty(t, get(c, "accounts"), "one job of each group at a time")
+
+		kept, err := os.ReadFile(filepath.Join(dir, "kept"))
+		require.NoError(t, err)
+		require.Equal(t, []any{"done", "12 pages"}, do("WAITJOB", strings.TrimSpace(string(kept)), "1000", "WITHRESULT"))
+
+		require.Equal(t, []any{"a", "b", "c", "d"}, do("LRANGE", "edited", "0", "-1"))
+		require.InDelta(t, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).Unix(), do("EXPIRETIME", "edited"), 30)
+	})
 }
 
 // scanJobs returns the jobs that JSCAN finds.

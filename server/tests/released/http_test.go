@@ -89,6 +89,29 @@ GET /v1/schedules
 GET /v1/schedules?after=other&count=1
 DELETE /v1/schedules/other
 DELETE /v1/schedules/other
+GET /v1/schedules/yearly
+GET /v1/schedules:preview?when=@daily
+POST /v1/schedules/yearly:run
+PUT /v1/settings/api:* {"rate":{"count":50,"seconds":1},"fair":true}
+GET /v1/settings
+GET /v1/settings/api:*
+POST /v1/queues/api:x/jobs?group=ann&keep=60 hello
+GET /v1/queues/api:x/settings
+GET /v1/queues/api:x/groups
+GET /v1/queues/api:x/jobs:peek?cluster=true
+GET /v1/jobs?queue=api:x&state=queued&text=ell&cluster=true
+POST /v1/jobs/ID:bury?reason=broken&cluster=true
+GET /v1/queues/api:x/reasons
+POST /v1/jobs:kick {"ids":["ID"]}
+POST /v1/jobs:run {"ids":["ID"]}
+POST /v1/queues/api:x/jobs:get?withtries=true&wait=20s
+GET /v1/workers
+POST /v1/jobs:ack {"ack":[{"id":"ID","result":"12 pages"}]}
+POST /v1/jobs/ID:wait
+GET /v1/jobs/ID?cluster=true
+POST /v1/jobs:delete {"ids":["ID"]}
+DELETE /v1/settings/api:*
+GET /v1/settings/api:*
 `
 
 // routes records the status and the fields of each HTTP reply, and what OpenAPI says about the paths.

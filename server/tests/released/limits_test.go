@@ -11,25 +11,8 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A node of 0.2 would ignore the settings of queues.
-func TestLimitsNeedTheUpgrade(t *testing.T) {
-	t.Parallel()
-	today := servertest.Binary(t)
-	nodes := startCluster(t, withoutLog, today, today, releasedBinary(t, latest))
-	for _, c := range nodes[:2].dial(t) {
-		for _, setting := range []string{"ACTIVE", "MAXJOBS", "TTL"} {
-			require.Contains(t, c.Do("QSET", "q", setting, "5"), "upgrade all nodes first")
-		}
-		require.Equal(t, "*0\r\n", c.Do("QGET"))
-	}
-	nodes[2].restart(t, today)
-	nodes.awaitLinks(t)
-	for _, c := range nodes.dial(t) {
-		awaitReply(t, c, "+OK\r\n", "QSET", "q", "ACTIVE", "5")
-	}
-}
-
-// Jobs with a group, and expired ones that were kept, survive the way to 0.2 and back. Finished ones do not return.
+// Jobs with a group, and expired ones that were kept, survive the way to the latest release and back. Finished ones do not
+// return, and each group keeps its order.
 func TestLimitsDowngradeKeepsJobs(t *testing.T) {
 	t.Parallel()
 	for name, directives := range map[string][]string{"with a log": withLog, "without a log": withoutLog} {
@@ -42,8 +25,11 @@ func TestLimitsDowngradeKeepsJobs(t *testing.T) {
 			require.Equal(t, "+OK\r\n", clients[0].Do("QSET", "expired", "TTL", "1", "RETRY", "300", "ONEXPIRE", "dead"))
 			left := map[string]bool{}
 			var expired []string
+			previous := map[string]string{} // the job before each one in its group
+			var last [2]string
 			for i := range 18 {
-				left[clients[i%3].Job("grouped", "job", "GROUP", fmt.Sprint(i%2))] = true
+				id := clients[i%3].Job("grouped", "job", "GROUP", fmt.Sprint(i%2))
+				left[id], previous[id], last[i%2] = true, last[i%2], id
 			}
 			for i := range 9 {
 				expired = append(expired, clients[i%3].Job("expired", "job"))
@@ -57,6 +43,7 @@ func TestLimitsDowngradeKeepsJobs(t *testing.T) {
 				t.Helper()
 				id, _ := fetch(t, c, queue)
 				require.True(t, left[id], "the finished job %s has returned", id)
+				require.False(t, left[previous[id]], "%s has overtaken a job of its group", id)
 				require.Equal(t, one, c.Do("ACKJOB", id))
 				delete(left, id)
 			}

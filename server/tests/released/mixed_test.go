@@ -26,7 +26,7 @@ type mixedSteps struct {
 // inBothDirections runs a test twice. Clients act at a node of the program origin. other is the other version.
 func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string)) {
 	old, today := releasedBinary(t, latest), servertest.Binary(t)
-	t.Run("from 0.2", func(t *testing.T) { t.Parallel(); test(t, old, today) })
+	t.Run("from the release", func(t *testing.T) { t.Parallel(); test(t, old, today) })
 	t.Run("from today", func(t *testing.T) { t.Parallel(); test(t, today, old) })
 }
 
@@ -58,7 +58,7 @@ func TestMixedClusterCatchesUp(t *testing.T) {
 	})
 }
 
-// Pauses, purges and schedules reach a node that was down, although the node that got the commands is gone. The relay
+// Pauses, purges, schedules and settings reach a node that was down, although the node that got the commands is gone. The relay
 // hears of them with one version, and passes them on with the other one, from its log.
 func TestMixedClusterRelays(t *testing.T) {
 	t.Parallel()

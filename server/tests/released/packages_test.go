@@ -40,8 +40,19 @@ func TestExportsOfOtherLanguages(t *testing.T) {
 	}
 }
 
-// transcript is what each program in testdata/programs prints.
-const transcript = `one job for a key: true
+// releasedProgram is a program that users of a release could write. It exists in each language, and prints the same in all.
+type releasedProgram struct {
+	since      string // the release
+	dir        string
+	prepare    []string // a command for the broker
+	transcript string
+	check      func(*testing.T, *servertest.Client)
+}
+
+var releasedPrograms = []releasedProgram{
+	{ // adds jobs, and its worker ends them in every way
+		since: "1de8fb5", dir: "testdata/programs", prepare: []string{"PAUSE", "paused", "in"},
+		transcript: `one job for a key: true
 refused: paused
 ok after 0 failures
 fails after 0 failures
@@ -50,44 +61,70 @@ postponed after 0 failures
 postponed after 0 failures
 buried after 0 failures
 last after 0 failures
-`
+`,
+		check: func(t *testing.T, c *servertest.Client) {
+			require.Equal(t, "4", c.Info("stats", "total_jobs_acked"))
+			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "dead", "REPLY", "all"), "buried")
+			require.Contains(t, c.Do("SCHEDULES"), "yearly")
+		},
+	},
+	{ // postpones an ordered group, and reads the outcomes of its jobs
+		since: "6fb5e40", dir: "testdata/programs/results", prepare: []string{"QSET", "accounts", "ORDERED"},
+		transcript: `open for ann
+open for ann
+charge for ann
+done: account 7
+dead: no money
+`,
+		check: func(t *testing.T, c *servertest.Client) {
+			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "account 7")
+		},
+	},
+}
 
-// The released client packages work with today's broker. Each program adds jobs, and its worker ends them in every way.
+// The client packages of each release work with today's broker.
 func TestClientPackages(t *testing.T) {
 	t.Parallel()
-	root := sources(t, latest)
-	require.NoError(t, os.CopyFS(filepath.Join(root, "program"), os.DirFS("testdata/programs/go")))
-	runPrograms(t, root, "./program")
+	for i, program := range releasedPrograms {
+		t.Run(program.since, func(t *testing.T) {
+			t.Parallel()
+			root := sources(t, program.since)
+			require.NoError(t, os.CopyFS(filepath.Join(root, "program", "testdata", "programs"), os.DirFS("testdata/programs")))
+			for _, known := range releasedPrograms[:i+1] {
+				known.run(t, root, "./program/")
+			}
+		})
+	}
 }
 
 // Programs that were written for the released packages do the same with today's.
 func TestReleasedPrograms(t *testing.T) {
 	t.Parallel()
-	runPrograms(t, checkout, "./server/tests/released/testdata/programs/go")
+	for _, program := range releasedPrograms {
+		program.run(t, checkout, "./server/tests/released/")
+	}
 }
 
-// runPrograms runs the programs with the packages of the sources in root. goProgram is a directory in them.
-func runPrograms(t *testing.T, root, goProgram string) {
-	check := func(name string, program func(t *testing.T, addr string) string) {
-		t.Run(name, func(t *testing.T) {
+// run runs the program with the packages of the sources in root. testdataIn is the directory in them that has testdata.
+func (r releasedProgram) run(t *testing.T, root, testdataIn string) {
+	in := func(language string, program func(t *testing.T, addr string) string) {
+		t.Run("written for "+r.since+" in "+language, func(t *testing.T) {
 			t.Parallel()
 			p := servertest.Exec(t)
 			c := p.Dial(t)
-			c.Do("PAUSE", "paused", "in")
-			require.Equal(t, transcript, program(t, p.Addr))
-			require.Equal(t, "4", c.Info("stats", "total_jobs_acked"))
-			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "dead", "REPLY", "all"), "buried")
-			require.Contains(t, c.Do("SCHEDULES"), "yearly")
+			c.Do(r.prepare...)
+			require.Equal(t, r.transcript, program(t, p.Addr))
+			r.check(t, c)
 		})
 	}
-	check("go", func(t *testing.T, addr string) string {
+	in("go", func(t *testing.T, addr string) string {
 		program := filepath.Join(t.TempDir(), "program")
-		servertest.Build(t, root, program, goProgram)
+		servertest.Build(t, root, program, testdataIn+r.dir+"/go")
 		return output(t, nil, program, addr)
 	})
 	for _, l := range languages {
-		check(l.name, func(t *testing.T, addr string) string {
-			return interpret(t, l.interpreter, root, "testdata/programs/program"+l.extension, addr)
+		in(l.name, func(t *testing.T, addr string) string {
+			return interpret(t, l.interpreter, root, r.dir+"/program"+l.extension, addr)
 		})
 	}
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const (
-	// refusedRelease is the release that this version refuses.
-	refusedRelease = "1a4eecd"
-	upgradePath    = "upgrade every 0.1 node to 0.2 first, or, with appendonly yes, stop all nodes and start them with this version"
+const upgradePath = "upgrade every node to 0.3 first (from 0.1 by way of 0.2), or, with appendonly yes, stop all nodes and start them with this version"
+
+// This version works with nodes of the latest release only.
+var (
+	refusedReleases = releases[:len(releases)-1]
+	refusedRelease  = refusedReleases[len(refusedReleases)-1] // its nodes work with those of the latest release
 )
 
 // awaitRefusal waits until the log of a node names the upgrade path in a line about another node.
@@ -55,21 +57,26 @@ func upgradeAtOnce(t *testing.T, nodes cluster) {
 	nodes.awaitLinks(t)
 }
 
-// Nodes of 0.1 keep all their jobs if they are stopped together and started with this version.
+// Nodes of a refused release keep all their jobs if they are stopped together and started with this version.
 func TestUpgradeAtOnce(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, refusedRelease)
-	nodes := startCluster(t, withLog, old, old, old)
-	kept := keep(t, nodes.dial(t), "before")
-	upgradeAtOnce(t, nodes)
-	fetchKept(t, nodes.dial(t), kept)
-	awaitEmpty(t, nodes.dial(t), "kept", "dead")
-	for _, n := range nodes {
-		require.NotContains(t, n.Log(), upgradePath)
+	for _, release := range refusedReleases {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			old := releasedBinary(t, release)
+			nodes := startCluster(t, withLog, old, old, old)
+			kept := keep(t, nodes.dial(t), "before")
+			upgradeAtOnce(t, nodes)
+			fetchKept(t, nodes.dial(t), kept)
+			awaitEmpty(t, nodes.dial(t), "kept", "dead")
+			for _, n := range nodes {
+				require.NotContains(t, n.Log(), upgradePath)
+			}
+		})
 	}
 }
 
-// An operator begins a rolling upgrade from 0.1 by mistake. Both sides say what is wrong and go on working. After either
+// An operator begins a rolling upgrade from 0.2 by mistake. Both sides say what is wrong and go on working. After either
 // way out, each job comes once, and none that was acknowledged meanwhile.
 func TestSkippedRelease(t *testing.T) {
 	t.Parallel()
@@ -88,8 +95,8 @@ func TestSkippedRelease(t *testing.T) {
 		directives []string
 		wayOut     func(*testing.T, cluster)
 	}{
-		"through 0.2":               {withLog, throughLatest},
-		"through 0.2 without a log": {withoutLog, throughLatest},
+		"through 0.3":               {withLog, throughLatest},
+		"through 0.3 without a log": {withoutLog, throughLatest},
 		"all at once":               {withLog, upgradeAtOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,7 +122,7 @@ func TestSkippedRelease(t *testing.T) {
 	}
 }
 
-// checkRefusal checks a cluster whose first node has this version, and the others 0.1.
+// checkRefusal checks a cluster whose first node has this version, and the others 0.2.
 func checkRefusal(t *testing.T, nodes cluster) {
 	t.Helper()
 	c := nodes[0].dial(t)
@@ -137,15 +144,21 @@ func checkRefusal(t *testing.T, nodes cluster) {
 	require.LessOrEqual(t, strings.Count(nodes[0].Log(), upgradePath), 2*len(nodes), "the line is not repeated at each try")
 }
 
-// A node of 0.1 does not become a member, whichever side says MEET. After its upgrade, it does.
+// A node of a refused release does not become a member, whichever side says MEET. After its upgrade, it does.
 func TestMeetOutdatedNode(t *testing.T) {
 	t.Parallel()
-	for _, at := range []string{"0.1", "today"} {
-		t.Run("at "+at, func(t *testing.T) {
+	for _, release := range refusedReleases {
+		meetOutdatedNode(t, release)
+	}
+}
+
+func meetOutdatedNode(t *testing.T, release string) {
+	for _, at := range []string{"the old node", "the new node"} {
+		t.Run(release+" at "+at, func(t *testing.T) {
 			t.Parallel()
-			today, old := startNode(t, servertest.Binary(t), withLog), startNode(t, releasedBinary(t, refusedRelease), withLog)
+			today, old := startNode(t, servertest.Binary(t), withLog), startNode(t, releasedBinary(t, release), withLog)
 			c := today.dial(t)
-			if at == "0.1" {
+			if at == "the old node" {
 				old.dial(t).Meet(c)
 			} else {
 				r := old.dial(t).Self()
@@ -165,13 +178,13 @@ func TestMeetOutdatedNode(t *testing.T) {
 	}
 }
 
-// A node joins a cluster in which one node still runs 0.1, and hears of that from a node of 0.2. It works with the node
-// of 0.2 only, and the old one still hears of its acknowledgements.
+// A node joins a cluster in which one node still runs 0.2, and hears of that from a node of 0.3. It works with the node
+// of 0.3 only, and the old one still hears of its acknowledgements.
 func TestGossipAboutOutdatedNode(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, withLog, releasedBinary(t, refusedRelease), releasedBinary(t, latest))
 	old, between := nodes[0], nodes[1]
-	id := between.dial(t).Job("q", "held by 0.1", "REPLICATE", "2")
+	id := between.dial(t).Job("q", "held by 0.2", "REPLICATE", "2")
 	today := startNode(t, servertest.Binary(t), withLog)
 	c := today.dial(t)
 	c.Meet(between.dial(t))
@@ -185,8 +198,18 @@ func TestGossipAboutOutdatedNode(t *testing.T) {
 	got, _ := fetch(t, c, "q")
 	require.Equal(t, id, got)
 	require.Equal(t, one, c.Do("ACKJOB", id))
-	old.restart(t, releasedBinary(t, latest))
+
+	// The node of 0.3 follows no leader while it has a peer of 0.2. Lists work at each node, and are one list afterwards.
 	nodes = append(nodes, today)
+	pushed := []string{"at 0.2", "at 0.3", "here"}
+	for i, n := range nodes.dial(t) {
+		require.IsType(t, int64(0), servertest.Decode(t, n.Do("RPUSH", "list", pushed[i])))
+	}
+	old.restart(t, releasedBinary(t, latest))
 	nodes.awaitLinks(t)
 	awaitEmpty(t, nodes.dial(t), "q")
+	for _, n := range nodes.dial(t) {
+		awaitReply(t, n, ":3\r\n", "LLEN", "list")
+		require.ElementsMatch(t, pushed, lrange(t, n, "list"))
+	}
 }

@@ -116,7 +116,7 @@ func (l *load) produce(c *upgradeClient, queue string) {
 		options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
 	}
 	due := time.Now()
-	if n%4 == 0 && queue != onceQueue { // 0.1.0 can lose such a job when it stops: see docs/cluster.md
+	if n%4 == 0 && queue != onceQueue { // restart waits only for at-most-once jobs that are queued
 		delay := 1 + n%5
 		options = append(options, "DELAY", delay)
 		due = due.Add(time.Duration(delay) * time.Second)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -16,12 +17,14 @@ import (
 )
 
 // lasting is what each phase of an upgrade leaves for the later ones: elements of a list, keys, deliveries with tokens,
-// and schedules.
+// schedules, results and settings of queues.
 type lasting struct {
 	elements   []string
 	keys       map[string]string // the ids of their jobs
 	deliveries []fenced
 	schedules  map[string]map[any]any // their fields, by name
+	results    map[string]string      // by the id of the kept job
+	settings   map[string]string      // the reply of QGET, by queue
 }
 
 // fenced is a job that was delivered twice.
@@ -35,8 +38,7 @@ func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 	t.Helper()
 	if s.keys == nil {
 		s.keys, s.schedules = map[string]string{}, map[string]map[any]any{}
-		// 0.2 wants both the 28th and a Tuesday, unlike cron. What it stored keeps that meaning.
-		s.schedule(t, c, "both days", "30 4 28 * 2")
+		s.results, s.settings = map[string]string{}, map[string]string{}
 	}
 	s.schedule(t, c, phase, "CRON_TZ=Europe/Berlin 30 3 29 2 *")
 	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "deleted "+phase, "@yearly", "reports", "run", "0"))
@@ -55,6 +57,18 @@ func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 	s.keys["alone "+phase] = c.Job("unique", "alone", "UNIQUE", "alone "+phase, "REPLICATE", "1")
 	s.keys["done alone "+phase] = c.Job("unique", "done", "UNIQUE", "done alone "+phase, "REPLICATE", "1", "FOR", "3600")
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", s.keys["done alone "+phase]))
+
+	kept := c.Job("reports kept", phase, "KEEP", "3600")
+	require.Equal(t, ":1\r\n", c.Do("ACKJOB", kept, "RESULT", phase))
+	s.results[kept] = phase
+
+	for _, queue := range []string{"set " + phase, "unset " + phase} {
+		require.Equal(t, "+OK\r\n", c.Do("QSET", queue, "RATE", "50", "1", "MAXTRIES", "5"))
+		if strings.HasPrefix(queue, "unset") {
+			require.Equal(t, ":1\r\n", c.Do("QUNSET", queue))
+		}
+		s.settings[queue] = c.Do("QGET", queue)
+	}
 
 	id := c.Job("fenced", phase, "RETRY", "3600")
 	deliver := func() int64 {
@@ -90,7 +104,7 @@ func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
 	return all
 }
 
-// check verifies that each node has the schedules, the keys and the latest tokens that add has left in earlier phases.
+// check verifies that each node has the schedules, keys, latest tokens, results and settings that add has left in earlier phases.
 func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	for _, c := range nodes {
@@ -102,6 +116,12 @@ func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 		}
 		for _, d := range s.deliveries {
 			require.Equal(t, ":0\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.outdated)))
+		}
+		for id, result := range s.results {
+			awaitReply(t, c, string(servertest.Command("done", result)), "WAITJOB", id, "1000", "WITHRESULT")
+		}
+		for queue, settings := range s.settings {
+			awaitReply(t, c, settings, "QGET", queue)
 		}
 	}
 }

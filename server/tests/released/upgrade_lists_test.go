@@ -14,71 +14,59 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The parts of a list that nodes of 0.2 have stored are one list after a rolling upgrade, and after the first leader has
-// failed. List commands work with each mix of versions.
+// The parts of a list that nodes of 0.2 have stored are one list when all of them start with this version, and after the first
+// leader has failed.
 func TestUpgradeJoinsLists(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, "1de8fb5")
+	nodes := startCluster(t, withLog, old, old, old)
+	lists := expectedLists{}
+	for range 2 {
+		for i, c := range nodes.dial(t) {
+			lists.push(t, c, i, "RPUSH", "both ends")
+			lists.push(t, c, i, "LPUSH", "both ends")
+			lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
+			lists.useAsQueues(t, c, i)
+		}
+	}
+	upgradeAtOnce(t, nodes)
+	lists.check(t, nodes.dial(t))
+	lists.check(t, killLeader(t, nodes).dial(t))
+}
+
+// Lists stay exactly what they are during a rolling upgrade and on the way back, and after the leader has failed then. Each mix of
+// versions pushes, pops, moves and edits.
+func TestUpgradeKeepsLists(t *testing.T) {
 	t.Parallel()
 	withAndWithoutLog(t, func(t *testing.T, directives []string) {
 		old := releasedBinary(t, latest)
 		nodes := startCluster(t, directives, old, old, old)
 		lists := expectedLists{}
-		for range 2 {
-			for i, c := range nodes.dial(t) {
-				lists.push(t, c, i, "RPUSH", "both ends")
-				lists.push(t, c, i, "LPUSH", "both ends")
-				lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
-				lists.useAsQueues(t, c, i)
+		lists.edit(t, nodes.dial(t), "released ")
+		for round, program := range []string{servertest.Binary(t), old} {
+			for i, n := range nodes {
+				n.restart(t, program)
+				nodes.awaitLinks(t)
+				clients := nodes.dial(t)
+				lists.check(t, clients)
+				for _, c := range clients {
+					lists.useAsQueues(t, c, throughLeader)
+				}
+				lists.edit(t, clients, fmt.Sprint("round ", round, " node ", i, " "))
 			}
 		}
-		for _, n := range nodes {
-			for i, c := range nodes.dial(t) {
-				lists.useAsQueues(t, c, i)
-			}
-			n.restart(t, servertest.Binary(t))
-			nodes.awaitLinks(t)
-		}
-		clients := nodes.dial(t)
-		if slices.Equal(directives, withoutLog) { // 0.2 sends no direction with its copies, so the next push says it
-			for i, c := range clients {
-				lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
-			}
-		}
-		lists.check(t, clients)
-		leader := slices.IndexFunc(clients, func(c *servertest.Client) bool { return c.Info("cluster", "cluster_is_leader") == "1" })
-		nodes[leader].Kill()
-		lists.check(t, slices.Delete(clients, leader, leader+1))
+		lists.check(t, nodes.dial(t))
+		lists.check(t, killLeader(t, nodes).dial(t))
 	})
 }
 
-// Lists that were changed with commands which 0.2 lacks keep their elements when the cluster goes back to it. Each node then
-// has a part of each list, in the order of delivery. LRANGE cannot show that, because 0.2 forgets the direction of a list whose
-// elements change their node.
-func TestDowngradeKeepsLists(t *testing.T) {
-	t.Parallel()
-	withAndWithoutLog(t, func(t *testing.T, directives []string) {
-		today := servertest.Binary(t)
-		nodes := startCluster(t, directives, today, today, today)
-		lists := editLists(t, nodes.dial(t))
-		for _, n := range nodes {
-			n.restart(t, releasedBinary(t, latest))
-			nodes.awaitLinks(t)
-		}
-		clients := nodes.dial(t)
-		for name, want := range lists {
-			awaitOnlyCopiesOf(t, clients, name, want)
-			var parts [][]string
-			servertest.Until(t, "each element of "+name+" is in one queue", upgradeWithin, func() bool {
-				parts = nil
-				for _, c := range clients {
-					parts = append(parts, peek(t, c, name))
-				}
-				return slices.Equal(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(slices.Concat(parts...))))
-			})
-			for i, part := range parts {
-				require.Equal(t, among(want, part), part, "%s at node %d", name, i)
-			}
-		}
-	})
+// killLeader kills the leader, and returns the other nodes.
+func killLeader(t *testing.T, nodes cluster) cluster {
+	t.Helper()
+	leader := slices.IndexFunc(nodes.dial(t), func(c *servertest.Client) bool { return c.Info("cluster", "cluster_is_leader") == "1" })
+	require.GreaterOrEqual(t, leader, 0, "no node leads")
+	nodes[leader].Kill()
+	return slices.Delete(slices.Clone(nodes), leader, leader+1)
 }
 
 func withAndWithoutLog(t *testing.T, test func(t *testing.T, directives []string)) {
@@ -86,32 +74,36 @@ func withAndWithoutLog(t *testing.T, test func(t *testing.T, directives []string
 	t.Run("without logs", func(t *testing.T) { t.Parallel(); test(t, withoutLog) })
 }
 
-// editLists runs commands at the nodes in turn, and returns the lists that result, in the order of delivery.
-func editLists(t *testing.T, nodes []*servertest.Client) map[string][]string {
+// edit runs commands at the nodes in turn, on new lists whose names begin with prefix.
+func (l expectedLists) edit(t *testing.T, nodes []*servertest.Client, prefix string) {
 	t.Helper()
 	for i, line := range []string{
-		"RPUSH right popped a replaced d removed e moved", "LINSERT right BEFORE d c", "LSET right 2 b", "LPOP right",
-		"LREM right 0 removed", "LMOVE right working RIGHT LEFT", "LPUSH right first", "EXPIRE right 3600",
-		"LPUSH left popped finished z x", "LINSERT left AFTER x y", "BRPOP left 0", "LMOVE left working RIGHT LEFT",
-		"LREM working 1 finished",
-		"LPUSH before 3 2 1", "RPUSH after overwritten", "RENAME before after",
-		"RPUSH expired a b", "PEXPIRE expired 1",
-		"RPUSH db3:right trimmed a b trimmed", "LTRIM db3:right 1 2",
+		"RPUSH @right popped a replaced d removed e moved", "LINSERT @right BEFORE d c", "LSET @right 2 b", "LPOP @right",
+		"LREM @right 0 removed", "LMOVE @right @working RIGHT LEFT", "LPUSH @right first", "EXPIRE @right 3600",
+		"LPUSH @left popped finished z x", "LINSERT @left AFTER x y", "BRPOP @left 0", "LMOVE @left @working RIGHT LEFT",
+		"LREM @working 1 finished",
+		"LPUSH @before 3 2 1", "RPUSH @after overwritten", "RENAME @before @after",
+		"RPUSH @expired a b", "PEXPIRE @expired 1",
+		"RPUSH db3:@right trimmed a b trimmed", "LTRIM db3:@right 1 2",
 	} {
-		reply := nodes[i%len(nodes)].Do(strings.Fields(line)...)
+		words := strings.Fields(line)
+		for k := range words {
+			words[k] = strings.Replace(words[k], "@", prefix, 1)
+		}
+		reply := nodes[i%len(nodes)].Do(words...)
 		require.NotEqual(t, byte('-'), reply[0], "%s: %s", line, reply)
 	}
-	awaitReply(t, nodes[0], ":0\r\n", "EXISTS", "expired")
-	lists := map[string][]string{
-		"right": {"first", "a", "b", "c", "d", "e"}, "left": {"x", "y", "z"}, "working": {"moved"},
-		"before": nil, "after": {"1", "2", "3"}, "expired": nil, "db3:right": {"a", "b"},
+	awaitReply(t, nodes[0], ":0\r\n", "EXISTS", prefix+"expired")
+	for name, want := range map[string][]string{
+		"@right": {"first", "a", "b", "c", "d", "e"}, "@left": {"x", "y", "z"}, "@working": {"moved"},
+		"@before": nil, "@after": {"1", "2", "3"}, "@expired": nil, "db3:@right": {"a", "b"},
+	} {
+		name = strings.Replace(name, "@", prefix, 1)
+		l[name] = nil
+		for _, body := range want {
+			l[name] = append(l[name], element{body, throughLeader})
+		}
 	}
-	for name, want := range lists {
-		require.Equal(t, want, lrange(t, nodes[0], name), name)
-	}
-	slices.Reverse(lists["left"])
-	slices.Reverse(lists["after"])
-	return lists
 }
 
 // expectedLists has the elements of each list from left to right, by the name of its queue. Only the order of elements from
@@ -122,6 +114,9 @@ type element struct {
 	body string
 	node int // where it was pushed or moved
 }
+
+// throughLeader is the node of all elements in a cluster with a leader, so that their whole order is certain.
+const throughLeader = 0
 
 // check verifies that all nodes answer with the same lists, and that those are the expected ones.
 func (l expectedLists) check(t *testing.T, nodes []*servertest.Client) {
@@ -218,15 +213,6 @@ func lrange(t *testing.T, c *servertest.Client, queue string) (elements []string
 	require.IsType(t, []any{}, reply)
 	for _, e := range reply.([]any) {
 		elements = append(elements, e.(string))
-	}
-	return elements
-}
-
-// peek returns the elements that wait at a node, in the order of delivery.
-func peek(t *testing.T, c *servertest.Client, queue string) (elements []string) {
-	t.Helper()
-	for _, job := range servertest.Decode(t, c.Do("QPEEK", queue, "100")).([]any) {
-		elements = append(elements, job.([]any)[2].(string))
 	}
 	return elements
 }

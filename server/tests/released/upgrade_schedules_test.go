@@ -13,7 +13,7 @@ import (
 )
 
 // Schedules run with each mix of the latest release and this version. Each run that is counted has added a job, and no
-// schedule adds more jobs than were due. There is no other load, which would make 0.2 hang more often.
+// schedule adds more jobs than were due.
 func TestUpgradeWhileSchedulesRun(t *testing.T) {
 	t.Parallel()
 	old := releasedBinary(t, latest)
@@ -27,12 +27,9 @@ func TestUpgradeWhileSchedulesRun(t *testing.T) {
 	jobs := map[string]int64{}
 	for _, program := range []string{servertest.Binary(t), old} {
 		for _, n := range nodes {
-			n.stopOrKill(t, old)
-			n.start(t, program)
+			n.restart(t, program)
 			nodes.awaitLinks(t)
-			for !runsGoOn(t, nodes.dial(t)) {
-				require.True(t, nodes.restartReleased(t, old), "the schedules have stopped, and no released node hangs")
-			}
+			awaitRuns(t, nodes.dial(t))
 			c := n.dial(t)
 			for name, fields := range schedules(t, c) {
 				for runs := fields["runs"].(int64); jobs[name] < runs; jobs[name]++ {
@@ -51,8 +48,8 @@ func TestUpgradeWhileSchedulesRun(t *testing.T) {
 	}
 }
 
-// runsGoOn reports whether each node hears of two more runs of each schedule in time.
-func runsGoOn(t *testing.T, nodes []*servertest.Client) bool {
+// awaitRuns waits until each node has heard of two more runs of each schedule.
+func awaitRuns(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	before := map[string]int64{}
 	for _, c := range nodes {
@@ -60,7 +57,7 @@ func runsGoOn(t *testing.T, nodes []*servertest.Client) bool {
 			before[name] = max(before[name], fields["runs"].(int64))
 		}
 	}
-	return servertest.Within(upgradeWithin, func() bool {
+	servertest.Until(t, "the schedules go on", upgradeWithin, func() bool {
 		for _, c := range nodes {
 			now := schedules(t, c)
 			for name, runs := range before {
@@ -71,31 +68,4 @@ func runsGoOn(t *testing.T, nodes []*servertest.Client) bool {
 		}
 		return true
 	})
-}
-
-// stopOrKill stops the node, and reports whether it had to be killed. Only the released program may need that: the timers
-// of 0.2 can hang when a schedule falls due. Then it runs no schedules and does not stop.
-func (n *node) stopOrKill(t *testing.T, released string) (hung bool) {
-	t.Helper()
-	err := n.Stop()
-	if err != nil && n.program == released {
-		require.ErrorContains(t, err, "ended with signal: killed")
-		t.Logf("the released node at %s hung", n.Addr)
-		return true
-	}
-	require.NoError(t, err)
-	return false
-}
-
-// restartReleased restarts the nodes that run the released program, and reports whether one of them hung.
-func (c cluster) restartReleased(t *testing.T, released string) (hung bool) {
-	t.Helper()
-	for _, n := range c {
-		if n.program == released {
-			hung = n.stopOrKill(t, released) || hung
-			n.start(t, released)
-			c.awaitLinks(t)
-		}
-	}
-	return hung
 }

@@ -16,7 +16,7 @@ import (
 
 // A cluster is upgraded from the latest release to this version and back, one node after the other. All the time, clients
 // use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
-// deliveries, schedules and dead jobs behind, which must stay what they are in all later mixes.
+// deliveries, schedules, results, settings of queues and dead jobs behind, which must stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	old := releasedBinary(t, latest)
@@ -36,14 +36,10 @@ func TestUpgrade(t *testing.T) {
 	awaitEmpty(t, u.dial(t), "fenced")
 }
 
-// A cluster is upgraded under load from the first release to this version, through each release in between.
-func TestUpgradeThroughEachRelease(t *testing.T) {
+// A cluster of a refused release is upgraded under load, by way of the latest release.
+func TestUpgradeByWayOfLatestRelease(t *testing.T) {
 	t.Parallel()
-	var programs []string
-	for _, release := range releases {
-		programs = append(programs, releasedBinary(t, release))
-	}
-	startUpgrade(t, programs[0]).roll(t, append(programs[1:], servertest.Binary(t))...)
+	startUpgrade(t, releasedBinary(t, refusedRelease)).roll(t, releasedBinary(t, latest), servertest.Binary(t))
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.
@@ -52,7 +48,7 @@ type upgrade struct {
 	loads        []*load
 	afterRestart func(changed int, step string) // called under load, when all nodes are linked; may be nil
 
-	// A released node can lose an at-most-once job that it gives to a node which is just starting, because that cannot
+	// A node of 0.2 can lose an at-most-once job that it gives to a node which is just starting, because that cannot
 	// answer yet. So no such job waits then: restart locks starting, and their producer read-locks it.
 	starting sync.RWMutex
 }
