@@ -12,7 +12,7 @@ import (
 // previous is the release whose docker-compose.yml is now scalableFile.
 const previous = "1de8fb5"
 
-// A setup of the previous release keeps its nodes and jobs when its user pulls this version.
+// A setup of release 0.2 keeps its nodes and jobs when its user pulls this version.
 func TestPreviousSetup(t *testing.T) {
 	p := newProject(t)
 	f := &cluster{p: p}

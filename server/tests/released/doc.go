@@ -11,7 +11,8 @@
 // may list more items. If a fact was changed on purpose, its line has the reason after "#". The value * stands for
 // any value.
 //
-// To add a release, append its commit to releases, and probe what is new in it. Then write its lists:
+// To add a release, append its commit to releases here and in package durable, which has its data. Probe what is new in it,
+// and add a program to releasedPrograms. Then write its lists:
 //
 //	git worktree add /tmp/release <commit>
 //	cp -r server/tests/{released,servertest,threads} /tmp/release/server/tests/
