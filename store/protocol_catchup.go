@@ -70,7 +70,7 @@ func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) {
 	return s.catchUp.pending()
 }
 
-// resendTails goes on with telling nodes the directions of lists. Their copies may be from version 0.2, which sends none, and
+// resendTails goes on with telling nodes the directions of lists. Their copies may be from a log of version 0.2, which has none, and
 // they need it when they take the lead. It returns the number of the queue to go on with, -1 at the end.
 func (s *protocol) resendTails(now int64, to Set, from int, fx *Effects) int {
 	return s.walkQueues(from, fx, func(q *queue) {

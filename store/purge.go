@@ -7,7 +7,6 @@ type Classes uint8
 const Purgeable Classes = 1<<ClassWaiting | 1<<ClassActive | 1<<ClassDelayed | 1<<ClassQueued | 1<<ClassDead
 
 // PurgeKeys is what a purge has in place of acknowledged jobs: the jobs that KEEP keeps, and the keys that FOR keeps.
-// Version 0.2 ignores it.
 const PurgeKeys Classes = 1 << ClassAcked
 
 // Of returns the set with one class.

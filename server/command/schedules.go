@@ -21,7 +21,7 @@ func setSchedule(s *session.Session, args [][]byte) {
 	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
 	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	_, err := checkSchedule(&sc, cfg, s.Node)
+	err := checkSchedule(&sc, cfg, s.Node)
 	if err != nil {
 		s.Fail(err)
 		return
@@ -92,10 +92,10 @@ const errOtherDatabase session.Fault = "ERR a schedule of another database has t
 // scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
 const scheduleNameMax = 400
 
-// checkSchedule returns the job that a schedule adds, or what is wrong with it.
-func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) (*node.Spec, error) {
+// checkSchedule returns what is wrong with a schedule.
+func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) error {
 	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
-		return nil, session.Fault("ERR the name of a schedule has 1 to 400 bytes")
+		return session.Fault("ERR the name of a schedule has 1 to 400 bytes")
 	}
 	rules := n.Rules().For(sc.Add[0])
 	spec, err := parseScheduled(sc.Add, cfg, rules, n.DefaultCopies())
@@ -108,7 +108,7 @@ func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) (*no
 			err = session.Fault(text + "try " + usage)
 		}
 	}
-	return spec, err
+	return err
 }
 
 // ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.

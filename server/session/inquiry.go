@@ -118,7 +118,7 @@ func (s *Session) runPart(p Part, args [][]byte) {
 // Complete reports whether all nodes have answered so far.
 func (q *Inquiry) Complete() bool { return len(q.silent) == 0 }
 
-// noAnswer names the nodes that have not answered. They have failed, are frozen or loading, or have an older version.
+// noAnswer names the nodes that have not answered. They have failed, or are frozen or loading.
 func (q *Inquiry) noAnswer() string {
 	return "no answer from " + strings.Join(slices.Sorted(slices.Values(q.silent)), " ")
 }
