@@ -101,7 +101,7 @@ func (c *Cluster) setGossipKeys(keys [][]byte) error {
 	if err := c.keyring.UseKey(keys[0]); err != nil {
 		return err
 	}
-	for _, k := range c.keyring.GetKeys() {
+	for _, k := range slices.Clone(c.keyring.GetKeys()) { // RemoveKey shifts the keyring's own slice
 		if !slices.ContainsFunc(keys, func(have []byte) bool { return bytes.Equal(have, k) }) {
 			if err := c.keyring.RemoveKey(k); err != nil {
 				return err

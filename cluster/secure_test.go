@@ -201,6 +201,22 @@ func TestSecretRotation(t *testing.T) {
 	eventually(t, "the new secret is accepted", func() bool { return meshed(append(nodes, again)) })
 }
 
+// After any change of the secrets, gossip has exactly their keys.
+func TestRetiredSecretsLeaveNoKey(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, secret("a", "b"))
+	pairs := [][2]string{{"a", ""}, {"a", "b"}, {"b", "a"}, {"b", "c"}, {"c", ""}, {"c", "d"}, {"d", "d"}}
+	for _, from := range pairs {
+		for _, to := range pairs {
+			require.NoError(t, n.SetSecrets(from[0], from[1]))
+			require.NoError(t, n.SetSecrets(to[0], to[1]))
+			want, err := newCredentials(to[0], to[1])
+			require.NoError(t, err)
+			require.Equal(t, want.keys, n.keyring.GetKeys(), "from %q to %q", from, to)
+		}
+	}
+}
+
 // When a secret is removed, links whose other side has only that secret are closed.
 func TestLinksOfAnOldSecretEnd(t *testing.T) {
 	t.Parallel()
