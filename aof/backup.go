@@ -36,6 +36,9 @@ func (l *Log) Backup(ctx context.Context, dir string) (*Backup, error) {
 	}
 	l.dropMu.Lock()
 	defer l.dropMu.Unlock()
+	if changed := l.Verify(AllSegments); changed != nil {
+		return nil, changed
+	}
 	w, err := l.sealForBackup()
 	if err != nil {
 		return nil, err

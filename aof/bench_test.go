@@ -59,10 +59,10 @@ func commits(l *aof.Log, n int) error {
 	return nil
 }
 
-// Committing a record allocates no memory.
+// Committing a record allocates no memory. The clock stands still, because the check of the head, once in a millisecond, does.
 func TestCommitAllocatesNothing(t *testing.T) {
 	for _, p := range []aof.Policy{aof.EverySec, aof.Always} {
-		l, _, err := aof.Open(aof.Options{Dir: t.TempDir(), Policy: p}, nil)
+		l, _, err := aof.Open(aof.Options{Dir: t.TempDir(), Policy: p, Now: func() int64 { return 1 }}, nil)
 		require.NoError(t, err)
 		require.NoError(t, commits(l, 100), "its buffers find their size")
 		rec, ends := make([]byte, 200), []int{200}

@@ -123,7 +123,7 @@ func testTornTail(t *testing.T, d depth) {
 			copy(data, whole)
 			fs.SetBytes(last[0].file, spoil(at, data))
 			want := i.recs[:i.committed(last[0].file, at)]
-			torn := name == "garbage" || at != start && at != last[1].offset
+			torn := name != "zeros" || at != start && at != last[1].offset
 			i.requireTorn(t, fs, want, torn, fmt.Sprintf("%s at %d", name, at))
 			if cases++; cases%64 == 0 {
 				i.requireRepaired(t, fs.CrashAll(), want)

@@ -21,12 +21,15 @@
 //	reserve.go          who may append when space is short (capacity.go has the sizes)
 //	nospace.go          what happens if a write finds the disk full
 //	stall.go            finding out that the disk does not respond
+//	verify.go           finding out that another program has changed the files
 //	open.go, resume.go  opening a log and continuing it
 //	stop.go             closing, switching off, abandoning
 //	scan.go             reading a log
 //	survey.go           which files are the log (epoch.go checks that none is missing)
 //	contents.go         reading one segment; corruption or a torn end (reader.go reads the bytes)
+//	cut.go, missing.go  files that were cut short; a log that is gone or in another directory
 //	backup.go           a copy of the log while it is in use
 //	repair.go           a new log from a damaged one (salvage*.go find what can still be read)
+//	aside.go            where the files of a damaged log are kept
 //	fs.go, os.go        the file system; memfs has one for tests that can lose power
 package aof

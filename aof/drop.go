@@ -80,5 +80,8 @@ func (l *Log) Image() error {
 	if err != nil {
 		return err
 	}
+	if l.opts.KeepOld && len(old) > 0 {
+		return l.keepOld(old)
+	}
 	return l.removeSegments(old)
 }

@@ -95,10 +95,13 @@ func (v *survey) firstSegment(epoch []*file) (uint32, error) {
 // says that later segments were in use.
 func (v *survey) judgeEnd(head *file, followed bool) error {
 	x := &v.head
-	if x.damage == "" {
+	noteCut(head, x)
+	switch {
+	case x.damage == "":
 		return nil
-	}
-	if x.isCorrupt(followed) {
+	case x.damage == whyCut && !v.hasSpare(head):
+		return cutError(head)
+	case x.isCorrupt(followed):
 		return v.corruptError(head, x, 0)
 	}
 	v.report.Torn = &TornError{head.name, x.validEnd, x.dataEnd - x.validEnd, x.later.batches, x.later.records, x.damage}
@@ -143,8 +146,12 @@ func (v *survey) checkSequence() error {
 		return v.missingError(oldest.header.previous, len(v.segments))
 	}
 	// The header of the next segment was durable before the seal.
-	if v.head.last.flags&FlagSeal != 0 && (len(v.spares) == 0 || v.spares[0].headerDamage != "") {
+	switch {
+	case v.requiredSpares() == 0:
+	case len(v.spares) == 0 || v.spares[0].headerDamage != "":
 		return v.missingError(want, 0)
+	case v.spares[0].isStump():
+		return cutError(v.spares[0])
 	}
 	return nil
 }

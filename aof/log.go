@@ -65,6 +65,8 @@ type Log struct {
 	syncerAsleep bool // Append must wake the syncer
 	stats        Sizes
 
+	verifiedSealed int // how many sealed segments Verify has checked
+
 	// Under mu: the segments after the head, and why the disk is full. See spares.go and nospace.go.
 
 	spares       []*segment
@@ -79,6 +81,8 @@ type Log struct {
 	// Only the goroutine with the token uses these.
 
 	seq           uint64 // of the last batch
+	batchTime     int64  // of the last batch
+	verifiedTime  int64  // batchTime when a writer last checked the head
 	first         uint32 // the oldest segment of the log; it is written under mu too
 	imageComplete bool
 	oldFiles      []string // files of older epochs, which Image removes
@@ -166,6 +170,9 @@ func (l *Log) First() uint32 {
 // belonged to older logs.
 func (l *Log) Start() uint32 { return l.start }
 
+// Policy returns the sync policy.
+func (l *Log) Policy() Policy { return Policy(l.policy.Load()) }
+
 // SetPolicy changes the sync policy. After a change to Always, the first Commit also syncs what was written
 // before.
 //
@@ -226,6 +233,7 @@ func (l *Log) fail(err error) error {
 	if l.err != nil {
 		return l.err
 	}
+	err = l.asChanged(err)
 	l.err = err
 	l.written.Store(0) // so that awaitPos takes mu and finds err
 	l.synced.Store(0)

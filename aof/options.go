@@ -52,6 +52,9 @@ type Options struct {
 	// Above makes Begin number its segments above this number, and above all segments in the directory. So
 	// segment numbers that the caller remembers are not used again.
 	Above uint32
+	// KeepOld makes Image move the segments of older epochs into a subdirectory, as Repair does, instead of
+	// removing them.
+	KeepOld bool
 	// OnSpace is called when the caller should look for segments to drop: when a segment was sealed, when a
 	// quarter of the head is used, and when a reservation waits because the disk is full. It must not block
 	// and must not call the log.

@@ -9,6 +9,9 @@ import (
 // chunkSize is how much of a segment is read at once, in bytes.
 const chunkSize = 1 << 20
 
+// whyBatchCut is what is wrong with a batch that has a valid header, but does not fit its file.
+const whyBatchCut = "the batch is longer than the segment"
+
 // reader reads one file after another. They share one buffer, which holds a chunk or the largest batch.
 type reader struct {
 	fs          FS
@@ -129,7 +132,7 @@ func (r *reader) batch(off int64, segment uint32) (h batchHeader, payload []byte
 	}
 	size := batchSize(int64(h.length))
 	if off+size > r.size {
-		return batchHeader{}, nil, "the batch is longer than the segment", nil
+		return batchHeader{}, nil, whyBatchCut, nil
 	}
 	if b, err = r.bytes(off, size); err != nil {
 		return h, nil, "", err

@@ -84,7 +84,7 @@ func (v *salvager) replaceLog(l *Log) error {
 		return errors.Join(err, l.discardLocked())
 	}
 	if err = l.Image(); err == nil {
-		err = v.setAside(l)
+		err = l.setAside(v.report.Aside, v.report.Files)
 	} else if full := (*FullError)(nil); errors.As(err, &full) {
 		err = errors.Join(err, l.discardLocked())
 	}
@@ -127,20 +127,4 @@ func (v *salvager) copyRecords(l *Log) error {
 		return err
 	}
 	return flush()
-}
-
-// setAside moves the old segments into the subdirectory, durably.
-func (v *salvager) setAside(l *Log) error {
-	aside := l.path(v.report.Aside)
-	for _, name := range v.report.Files {
-		if err := l.opts.FS.Rename(l.path(name), join(aside, name)); err != nil {
-			return fmt.Errorf("aof: moving %s to %s: %w", l.path(name), aside, err)
-		}
-	}
-	for _, dir := range []string{aside, l.opts.Dir} {
-		if err := syncDir(l.opts.FS, dir); err != nil {
-			return err
-		}
-	}
-	return nil
 }

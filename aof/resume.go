@@ -215,7 +215,7 @@ func (l *Log) reuseSpare(spare *file, h segmentHeader, hasHeader bool) (*segment
 	if err != nil {
 		return nil, fmt.Errorf("aof: opening %s: %w", path, err)
 	}
-	h.created, h.salt = l.opts.Now(), l.salt
+	h.created, h.salt = l.creationTime(), l.salt
 	err = f.Allocate(size)
 	if err == nil && !hasHeader {
 		err = l.initSegment(f, h, size)

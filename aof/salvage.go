@@ -3,7 +3,6 @@ package aof
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 )
 
@@ -69,7 +68,8 @@ func assess(fs FS, dir string, now int64) (*salvager, error) {
 	if err := v.findReason(); err != nil || v.report.Why == "" {
 		return v, err
 	}
-	if err := v.chooseAside(now); err != nil {
+	var err error
+	if v.report.Aside, err = chooseAside(fs, dir, now); err != nil {
 		return v, err
 	}
 	segments, err := v.readSegments()
@@ -78,20 +78,6 @@ func assess(fs FS, dir string, now int64) (*salvager, error) {
 	}
 	v.chooseEpoch(segments)
 	return v, nil
-}
-
-// chooseAside finds an unused name for the subdirectory.
-func (v *salvager) chooseAside(now int64) error {
-	names, err := v.fs.List(v.dir)
-	if err != nil {
-		return fmt.Errorf("aof: reading %s: %w", v.dir, err)
-	}
-	for second := now / 1000; ; second++ {
-		v.report.Aside = fmt.Sprintf("damaged-%d", second)
-		if !slices.Contains(names, v.report.Aside) {
-			return nil
-		}
-	}
 }
 
 // chooseEpoch chooses the epoch to keep: the newest one with a complete image. If there is none, it is the

@@ -15,13 +15,16 @@ type segment struct {
 	file    File
 	size    int64
 	growing bool // it is being enlarged, so the file must not be closed
+
+	lastBatch     int64 // offset of the last batch from the buffer; 0 if there is none
+	verifiedBatch int64 // lastBatch at the last check: see verifyHead
 }
 
 // makeSegment makes a segment, if leaveFree bytes stay free on the disk. Its blocks, its header and its
 // directory entry are durable afterwards. If there is not enough space, the file is removed again.
 func (l *Log) makeSegment(h segmentHeader, size, leaveFree int64) (*segment, error) {
 	path := l.path(segmentName(h.number))
-	h.created, h.salt = l.opts.Now(), l.salt
+	h.created, h.salt = l.creationTime(), l.salt
 	if l.leftover == path {
 		if err := l.opts.FS.Remove(path); err != nil && !isNotExist(err) {
 			return nil, err

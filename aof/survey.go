@@ -98,7 +98,10 @@ func (v *survey) findLog() error {
 		}
 	}
 	v.report.Empty = true
-	return v.useEpoch(newest)
+	if err := v.useEpoch(newest); err != nil {
+		return err
+	}
+	return v.checkNoLog()
 }
 
 // newestEpoch separates the files of the newest epoch from the others.

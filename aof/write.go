@@ -76,13 +76,21 @@ func (l *Log) writeBuffer(note batchNote) error {
 		return l.fail(err)
 	}
 	l.first = note.first
+	l.head.lastBatch = l.headUsed
 	l.headUsed += int64(len(batch))
 	l.stats.Batches++
 	if int64(cap(batch)) <= 2*l.bufferLimit+BatchHeader {
 		l.otherBuffer = batch
 	}
+	// Nothing may be confirmed from a file that is gone. Once in a millisecond is often enough, and costs little.
+	if l.running && l.batchTime != l.verifiedTime {
+		l.verifiedTime = l.batchTime
+		l.writing.begin()
+		l.verifyHead()
+		l.writing.end()
+	}
 	if l.err != nil {
-		return l.err // another goroutine failed
+		return l.err
 	}
 	l.written.Store(end)
 	l.unwritten.Add(-int64(payload))
@@ -116,6 +124,7 @@ func (l *Log) writeBatch(batch []byte, payload int, note batchNote) error {
 		h.flags |= FlagAlways
 	}
 	h.time = l.opts.Now()
+	l.batchTime = h.time
 	h.sum = checksum(batch[BatchHeader : BatchHeader+payload])
 	h.encode(batch, l.salt)
 	l.mu.Lock()

@@ -15,19 +15,23 @@ func (s *Server) Reload() {
 		return
 	}
 	old := s.Config.Get()
-	changed, waiting, err := s.Config.Reload(Check)
+	r, err := s.Config.Reload(Check, s.HasLog)
 	if err != nil {
 		s.Log.Warn("the configuration was not read again; it is as before", "error", err)
 		return
 	}
-	if slices.Contains(changed, "maxclients") {
+	if slices.Contains(r.Changed, "maxclients") {
 		s.limitMaxClients(s.Config.Get())
 	}
-	s.CloseUnauthorized(old, nil, !slices.Contains(changed, "user"))
+	s.CloseUnauthorized(old, nil, !slices.Contains(r.Changed, "user"))
 	s.Clients.WakeAll()
-	s.Log.Info("the configuration was read again", "changed", changed)
-	if len(waiting) > 0 {
-		s.Log.Warn("some directives have changed that need a restart", "directives", waiting)
+	s.Log.Info("the configuration was read again", "changed", r.Changed)
+	if len(r.NeedRestart) > 0 {
+		s.Log.Warn("some directives have changed that need a restart", "directives", r.NeedRestart)
+	}
+	if len(r.Kept) > 0 {
+		s.Log.Warn("some directives keep their values, as a reload neither gives up an append-only file nor brings back a cluster secret; "+
+			"make the file and the options agree with them, or use CONFIG SET or a restart", "directives", r.Kept)
 	}
 }
 

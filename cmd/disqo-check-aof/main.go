@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/disqo/disqo/aof"
 )
@@ -143,8 +144,8 @@ func execute(o *options, out *bufio.Writer) (code int, err error) {
 	return c.code, nil
 }
 
-// checkDir returns an error if dir is not a directory. It also does if dir is the broker's directory instead of the
-// log's.
+// checkDir returns an error if dir is not a directory. It also does if the segments are in a subdirectory, as in the
+// broker's directory.
 func checkDir(dir string) error {
 	if _, err := os.ReadDir(dir); err != nil {
 		return err
@@ -156,6 +157,9 @@ func checkDir(dir string) error {
 	inner := filepath.Join(dir, "appendonlydir")
 	if _, err := os.Stat(inner); err == nil {
 		return fmt.Errorf("%s holds no segments; do you mean %s?", dir, inner)
+	}
+	if below := aof.Below(aof.OS(), dir); below != nil {
+		return fmt.Errorf("%s holds no segments, and a broker does not load those in %s: move them up", dir, strings.Join(below, " and "))
 	}
 	return nil
 }

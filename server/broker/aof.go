@@ -41,7 +41,8 @@ func (b *Broker) logOptions(cfg *config.Config) node.LogOptions {
 	return node.LogOptions{
 		FS: b.logFS, Dir: cfg.AOFDir(), Policy: policy, SegmentSize: cfg.AOFSegmentSize,
 		RefuseTorn: !cfg.AOFLoadTruncated, QueueAll: cfg.AOFEnqueueJobsOnce, ReadOnce: !cfg.AppendOnly,
-		Peers: len(b.Identity.Peers()) > 0 || len(cfg.Join) > 0,
+		Peers:     len(b.Identity.Peers()) > 0 || len(cfg.Join) > 0,
+		OnChanged: b.logChanged, OnRenewed: func() { b.logRenewed(cfg) },
 	}
 }
 
@@ -55,12 +56,9 @@ func (b *Broker) Load(ctx context.Context) error {
 }
 
 func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
-	if !cfg.AppendOnly && !cfg.AOFEnqueueJobsOnce {
-		if there, _ := node.LogPresent(b.logOptions(cfg)); there {
-			b.Log.Warn("there is an append-only file that is not loaded, as appendonly is no; switching that on later, or BGREWRITEAOF, replaces it",
-				"dir", cfg.AOFDir())
-		}
-		return nil
+	loads := cfg.AppendOnly || cfg.AOFEnqueueJobsOnce
+	if err := b.checkLogPlace(cfg, loads); err != nil || !loads {
+		return err
 	}
 	if _, err := os.Stat(cfg.AOFDir()); cfg.AOFEnqueueJobsOnce && err != nil {
 		return fmt.Errorf("aof-enqueue-jobs-once is set, but there is no append-only file to load: %w", err)
@@ -77,6 +75,9 @@ func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
 		return fmt.Errorf("loading the append-only file in %s: %w%s", cfg.AOFDir(), err, node.LogAdvice(err, cfg.AOFDir()))
 	}
 	b.reportLoaded(loaded, cfg, time.Since(start))
+	if cfg.AppendOnly {
+		b.expectLog(b.logOptions(cfg), true)
+	}
 	if cfg.AOFEnqueueJobsOnce {
 		return b.finishEnqueueOnce()
 	}
@@ -115,6 +116,9 @@ func Percent(done, total int64) int64 {
 func (b *Broker) reportLoaded(l *node.Loaded, cfg *config.Config, took time.Duration) {
 	b.Log.Info("the append-only file was loaded", "dir", cfg.AOFDir(), "jobs", l.Jobs, "queued", l.Queued,
 		"expired", l.Expired, "records", l.Report.Records, "bytes", l.Report.Bytes, "clean", l.Report.Clean, "took", took)
+	if l.Report.Empty && len(l.Report.Stale) > 0 {
+		b.Log.Warn("the append-only file was not completed, so its files are removed", "dir", cfg.AOFDir(), "files", l.Report.Stale)
+	}
 	if torn := l.Report.Torn; torn != nil {
 		b.Log.Warn("the end of the append-only file was torn and is cut: no later batch says that it was on disk",
 			"file", torn.File, "offset", torn.Offset, "bytes", torn.Bytes, "records", torn.Records, "why", torn.Why)
@@ -145,6 +149,7 @@ func (b *Broker) switchLog(cfg *config.Config) error {
 	return b.Node.StartLog(b.logOptions(cfg), func(err error) {
 		switch {
 		case err == nil:
+			b.expectLog(b.logOptions(cfg), true)
 			b.Log.Info("the append-only file is on: all jobs are on disk", "dir", cfg.AOFDir())
 		case errors.Is(err, node.ErrStopped):
 			b.Log.Warn("the append-only file was not completed", "error", err)

@@ -36,13 +36,14 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 			return err
 		}
 	}
-	if old.ClusterSecret != new.ClusterSecret || old.ClusterSecretAlso != new.ClusterSecretAlso {
-		if err := b.Cluster.SetSecrets(new.ClusterSecret, new.ClusterSecretAlso); err != nil {
+	if name == "" {
+		if err := b.declareQueues(new); err != nil {
 			return err
 		}
 	}
-	if name == "" {
-		if err := b.declareQueues(new); err != nil {
+	// The secrets come last, so that a refused change never leaves one in use that the configuration does not have.
+	if old.ClusterSecret != new.ClusterSecret || old.ClusterSecretAlso != new.ClusterSecretAlso {
+		if err := b.Cluster.SetSecrets(new.ClusterSecret, new.ClusterSecretAlso); err != nil {
 			return err
 		}
 	}

@@ -66,6 +66,8 @@ func backupError(err error, path, dir string) error {
 		text = "appendonly is no, so there is nothing to back up: CONFIG SET appendonly yes, and try again when aof_state of INFO is on"
 	case isAny(node.ErrLogUnfinished):
 		text = "the append-only file is still being written: try again when aof_state of INFO is on"
+	case node.IsLogChanged(err):
+		text = err.Error() + ", so the append-only file is written again: try again in a moment"
 	case isAny(node.ErrBackup):
 		text = "a BACKUP is under way: try again when it was answered"
 	case isAny(node.ErrNotEmpty):

@@ -31,7 +31,13 @@ func (s *Set) Rewrite() error {
 	if err != nil {
 		return err
 	}
-	return ReplaceFile(s.file, []byte(text))
+	if err := ReplaceFile(s.file, []byte(text)); err != nil {
+		return err
+	}
+	if fresh, err := load(s.args, strings.NewReader("")); err == nil { // options win over the file, so it may differ from Get
+		s.read = fresh.Get()
+	}
+	return nil
 }
 
 // rewriteText returns the new text of the file. It reads included files, but writes nothing.

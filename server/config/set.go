@@ -34,14 +34,15 @@ type Set struct {
 	file    string   // absolute path; "" = none. Never changes.
 	args    []string // the arguments of Load. Never changes.
 
-	mu    sync.Mutex // protects hooks, changes of current, and rewrites of the file
+	mu    sync.Mutex // protects hooks, read, changes of current, and rewrites of the file
 	hooks []Hook
+	read  *Config // what the file and the options said when they were last read or rewritten
 }
 
 // New returns a Set that starts with a copy of c and has no file.
 func New(c *Config) *Set {
 	own := *c
-	s := new(Set)
+	s := &Set{read: &own}
 	s.current.Store(&own)
 	return s
 }
@@ -93,6 +94,10 @@ func (s *Set) UpdateUsers(change func(*Config) error) error { return s.apply("us
 func (s *Set) apply(name string, edit func(*Config) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.applyLocked(name, edit)
+}
+
+func (s *Set) applyLocked(name string, edit func(*Config) error) error {
 	old := s.Get()
 	changed := *old
 	if err := edit(&changed); err != nil {

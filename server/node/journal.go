@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/disqo/disqo/aof"
@@ -15,6 +17,14 @@ type journal struct {
 	snapshot     bool   // the log is only for a snapshot: LeaveLog follows when it is complete
 	compactor    compactor
 	earlier      aof.Sizes // counters of the logs that the node had before
+
+	// For renewing the log: see log_guard.go.
+	options   LogOptions
+	guard     *logGuard               // nil if the log is not renewed
+	renewing  atomic.Bool             // it replaces another log, and is not complete yet
+	successor atomic.Pointer[journal] // the log that replaces it; set before ended is closed
+	ended     chan struct{}           // closed when it was detached, or its renewal has begun or failed
+	endOnce   sync.Once
 }
 
 // sizes returns the statistics of the log. Its counters include all logs since the node started.
@@ -53,7 +63,7 @@ func (pos *LogPos) Wait() error {
 	}
 	j, end := pos.journal, pos.end
 	*pos = LogPos{}
-	return j.log.Commit(end)
+	return j.commit(end)
 }
 
 // reservation is space in the log for the records of a change. The class says which part of the space may be used when
@@ -85,6 +95,9 @@ func (j *journal) reserve(need reservation) error {
 	if j.compactor.node.manual && errors.Is(err, aof.ErrBusy) {
 		j.log.Tick() // no goroutine writes the buffer of a Manual node
 		err = j.log.Reserve(need.bytes, need.class, reserveTimeout)
+	}
+	if err != nil && j.awaitsRenewal(err) {
+		return nil // the log drops the records, and the next one gets their result
 	}
 	return err
 }

@@ -21,6 +21,11 @@ type LogOptions struct {
 	Peers       bool       // the node belongs to a cluster
 	Snapshot    bool       // StartLog only writes a snapshot: LeaveLog ends it, Close deletes an incomplete one
 	ReadOnce    bool       // load the log but do not continue it; Policy has no effect
+
+	// OnChanged is called when another program has changed the files, and OnRenewed when they were written again. If
+	// they are nil, the log fails instead.
+	OnChanged func(why error)
+	OnRenewed func()
 }
 
 // Errors of the methods that switch or rewrite the log.
@@ -30,22 +35,13 @@ var (
 	ErrRewriting = errors.New("node: the log is being rewritten")
 )
 
-// LogPresent reports whether the directory has files of a log.
-func LogPresent(o LogOptions) (bool, error) {
-	fs := o.FS
-	if fs == nil {
-		fs = aof.OS()
-	}
-	return aof.Present(fs, o.Dir)
-}
-
 // LogAdvice says what the user can do if the log in dir cannot be opened. It returns "" if the error itself says
 // enough.
 func LogAdvice(err error, dir string) string {
 	switch {
 	case errors.As(err, new(*aof.CorruptError)):
-		return ". Nothing was changed. Find out why the disk gave back something else than was written, and copy the directory. " +
-			"To see what a repair would keep: disqo-check-aof --repair " + dir
+		return ". Nothing was changed. If this is a backup, copy it again. Otherwise find out what has damaged it, and copy the directory. " +
+			"To start without its jobs, move the directory away. To see what a repair would keep: disqo-check-aof --repair " + dir
 	case errors.As(err, new(*aof.TornError)):
 		return ". Nothing was changed, as aof-load-truncated is no. To go on without what is torn, start once with aof-load-truncated yes. " +
 			"To keep what is whole behind it: disqo-check-aof --repair " + dir
@@ -56,23 +52,36 @@ func LogAdvice(err error, dir string) string {
 }
 
 func (n *Node) aofOptions(o *LogOptions) aof.Options {
+	onFail := func(err error) {
+		if o.OnChanged == nil || !IsLogChanged(err) { // a change is left to the guard, or to whoever waits for the first image
+			n.failLog(err)
+		}
+	}
 	return aof.Options{
 		FS: o.FS, Dir: o.Dir, Policy: o.Policy, SegmentSize: o.SegmentSize, RefuseTorn: o.RefuseTorn,
 		Now: n.logNow, Salt: func() uint32 { return uint32(n.rand()) }, Above: n.lastSegment, Manual: n.manual,
-		OnFail: n.onLogFailure, OnSpace: n.compactSoon,
+		OnFail: onFail, OnSpace: n.compactSoon,
 		Alone: func() bool { return n.peers.view.Load().Linked.Empty() },
 	}
 }
 
 // attach makes log the one that changes are appended to. hasImage says that all live records are in it already. The
-// caller starts the compactor. logMu is held.
-func (n *Node) attach(log *aof.Log, firstSegment uint32, hasImage, snapshot bool) *journal {
-	j := &journal{log: log, firstSegment: firstSegment, snapshot: snapshot}
+// caller starts the compactor and the guard. logMu is held.
+func (n *Node) attach(log *aof.Log, firstSegment uint32, hasImage bool, o LogOptions) *journal {
+	j := n.newJournal(log, firstSegment, hasImage, o)
+	if o.OnChanged != nil && !o.Snapshot {
+		j.guard = &logGuard{node: n, quit: make(chan struct{})}
+	}
+	n.journal.Store(j)
+	return j
+}
+
+func (n *Node) newJournal(log *aof.Log, firstSegment uint32, hasImage bool, o LogOptions) *journal {
+	j := &journal{log: log, options: o, firstSegment: firstSegment, snapshot: o.Snapshot, ended: make(chan struct{})}
 	if last := n.lastLog.Load(); last != nil {
 		j.earlier = last.Sizes
 	}
 	j.compactor.init(n, j, hasImage)
-	n.journal.Store(j)
 	return j
 }
 
@@ -80,9 +89,15 @@ func (n *Node) attach(log *aof.Log, firstSegment uint32, hasImage, snapshot bool
 // logMu is held.
 func (n *Node) detach(j *journal) {
 	n.journal.Store(nil)
+	j.endOnce.Do(func() { close(j.ended) })
 	for i := range n.shards {
 		n.readSettled(&n.shards[i], func(*store.Shard) {}) // whoever has seen the old log keeps the shard until it has appended
 	}
+	n.stopJournal(j)
+}
+
+// stopJournal stops the compactor, and keeps what the next log must know of this one. logMu is held.
+func (n *Node) stopJournal(j *journal) {
 	j.compactor.stop()
 	n.lastSegment = j.log.Head()
 	last := j.compactor.info()
@@ -107,14 +122,16 @@ func (n *Node) StartLog(o LogOptions, done func(error)) error {
 	if err != nil {
 		return err
 	}
-	j := n.attach(log, log.Start(), false, o.Snapshot)
+	j := n.attach(log, log.Start(), false, o)
 	n.recordClock(true)
 	j.compactor.start(done)
+	n.guard(j)
 	return nil
 }
 
 // endLog detaches the log and ends it with a method of aof.Log.
 func (n *Node) endLog(end func(*aof.Log) error) error {
+	n.stopGuard()
 	n.logMu.Lock()
 	defer n.logMu.Unlock()
 	j := n.journal.Load()
@@ -128,10 +145,16 @@ func (n *Node) endLog(end func(*aof.Log) error) error {
 // StopLog switches the log off and deletes it. If it stayed, a later start would load old jobs from it. If the log was
 // not complete yet, the log that was there before it stays.
 func (n *Node) StopLog() error {
-	if j := n.journal.Load(); j != nil && !j.compactor.complete() {
-		return n.endLog((*aof.Log).Discard)
+	j := n.journal.Load()
+	if j == nil {
+		return ErrLogOff
 	}
-	return n.endLog((*aof.Log).Off)
+	return n.endLog(func(log *aof.Log) error {
+		if !j.compactor.complete() && !j.renewing.Load() {
+			return log.Discard()
+		}
+		return errors.Join(ExpectLog(j.options, false), log.Off())
+	})
 }
 
 // LeaveLog stops the appending to a complete log but keeps its files. They are a snapshot of the jobs at this moment.
@@ -146,6 +169,8 @@ func (n *Node) LeaveLog() error {
 // closeLog closes the log, if there is one. If the log is not complete yet, closeLog waits for that, but it deletes a
 // snapshot that is not complete.
 func (n *Node) closeLog() error {
+	n.stopGuard()
+	lost := n.renewBeforeClosing()
 	end := (*aof.Log).Close
 	if j := n.journal.Load(); j != nil {
 		if !j.snapshot {
@@ -155,7 +180,7 @@ func (n *Node) closeLog() error {
 			end = (*aof.Log).Discard
 		}
 	}
-	err := n.endLog(end)
+	err := cmp.Or(lost, n.endLog(end))
 	if err == nil || errors.Is(err, ErrLogOff) {
 		return nil
 	}

@@ -65,7 +65,7 @@ func (n *Node) OpenLog(ctx context.Context, o LogOptions) (*Loaded, error) {
 		log.Abandon()
 		return loaded, n.settle(ctx, trust, &loaded.Settled)
 	}
-	j := n.attach(log, 1, true, false)
+	j := n.attach(log, 1, true, o)
 	if err = n.settle(ctx, trust, &loaded.Settled); err == nil {
 		err = log.Sync(log.End())
 	}
@@ -78,6 +78,7 @@ func (n *Node) OpenLog(ctx context.Context, o LogOptions) (*Loaded, error) {
 	n.recordClock(true)
 	j.compactor.countLive()
 	j.compactor.start(nil)
+	n.guard(j)
 	return loaded, nil
 }
 

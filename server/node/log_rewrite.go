@@ -124,7 +124,7 @@ func (c *compactor) rewriteShard(sh *shard, below uint32) error {
 		}
 		// Write often: what does not fit into the end of a segment is wasted.
 		if sizes := c.journal.log.Sizes(); sizes.Buffered >= sizes.Head/writeFraction {
-			if err := logged.Wait(); err != nil {
+			if err := c.journal.log.Commit(logged.end); err != nil { // logged.Wait may wait for this rewrite
 				return err
 			}
 		}
