@@ -66,7 +66,7 @@ func endsJob(k wire.Kind) bool {
 type logWaiter struct{ journal *journal }
 
 // Wait implements replication.LogWait.
-func (w logWaiter) Wait() error { return w.journal.log.Commit(w.journal.log.End()) }
+func (w logWaiter) Wait() error { return w.journal.commit(w.journal.log.End()) }
 
 // receive handles a message of a peer. The links call it for one message of a peer at a time.
 func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []byte) {
