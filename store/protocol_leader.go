@@ -11,10 +11,10 @@ import (
 // The jobs of a list are queued at the leader. A queue is a list while a node has elements of it, or has a mark for it.
 // A queue with a gate counts as one, too. It needs no mark, because all nodes know its rules.
 //
-// Before the leader runs a list command, it must have the jobs that ADDJOB has queued at other nodes. So it asks all
+// Before the leader changes a list, it must have the jobs that ADDJOB has queued at other nodes. So it asks all
 // followers to hand them over, and to mark the queue. They send commands for a marked queue to the leader, and pass on any
-// job that enters it nevertheless. A mark expires, so a queue that no list command uses any more is leaderless again. The
-// leader relies on it for less than half of that time.
+// job that enters it nevertheless. A mark expires, so a queue that no list command changes any more is leaderless again. The
+// leader relies on it for less than half of that time. Reads mark nothing; see survey.go.
 
 const (
 	markLasts   = 25_000 // milliseconds
@@ -125,6 +125,15 @@ func (s *jobTable) Gathered(now int64, firstRound uint64, name []byte) (ok, rene
 	return ok, false
 }
 
+// isInUse reports whether list commands have left something that keeps a queue at the leader.
+func (l *list) isInUse() bool { return l.elements > 0 || l.expiresAt() != 0 }
+
+// ListState is Gathered for reads, which renew no mark. inUse says that the queue has elements or an expiry time.
+func (s *jobTable) ListState(now int64, firstRound uint64, name []byte) (inUse, gathered bool) {
+	q := s.lookup(name)
+	return q != nil && q.list.isInUse(), s.markOf(name).holds(now, firstRound)
+}
+
 // MayMark reports whether the leader has space for further marks.
 func (s *jobTable) MayMark() bool { return len(s.marks.recent) < marksMax }
 
@@ -140,7 +149,7 @@ func (s *jobTable) UnmarkedLists(now int64, n int) (names [][]byte) {
 	for range min(n, len(s.queues)) {
 		s.markAt = (s.markAt + 1) % len(s.queues)
 		q := s.queues[s.markAt]
-		if q == nil || q.list.elements == 0 && q.list.expiresAt() == 0 && (q.pause == 0 || q.list.mark == nil) {
+		if q == nil || !q.list.isInUse() && (q.pause == 0 || q.list.mark == nil) {
 			continue
 		}
 		if m := q.list.mark; m == nil || !s.trusts(now, m) && (!m.renewed || now-m.askedAt >= markTrusted+markRenewed) {
