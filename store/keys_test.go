@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/store/wire"
 )
 
 // addClaimed adds the jobs whose keys are free.
