@@ -1,6 +1,9 @@
 package store
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -66,6 +69,9 @@ func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
 		q.pause = p
 		s.logQueue(q, fx)
 	}
+	if p&PauseIn == 0 {
+		s.endPauseWaits(now, q)
+	}
 	s.serveWaiters(now, q, fx)
 }
 
@@ -89,4 +95,40 @@ func (s *Shard) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Effect
 	}
 	s.pauseQueue(now, q, p, fx)
 	return nil
+}
+
+// waitForPause stops the timer of a job that is due while its queue is paused in. The job stays due, so after a restart it
+// comes here again.
+func (s *protocol) waitForPause(h uint32, j *slot) {
+	if s.slots.paused == nil {
+		s.slots.paused = map[uint32]map[uint32]int64{}
+	}
+	if s.slots.paused[j.queue] == nil {
+		s.slots.paused[j.queue] = map[uint32]int64{}
+	}
+	s.reschedule(h, func() {
+		s.slots.paused[j.queue][h] = j.qtime
+		s.forgetLease(h, j)
+	})
+}
+
+// waitsForPause reports whether waitForPause has stopped the timer of a job, and the job has got no other time since.
+func (s *slots) waitsForPause(h uint32, j *slot) bool {
+	return len(s.paused) > 0 && s.paused[j.queue][h] == j.qtime
+}
+
+// endPauseWaits starts the timers of the jobs that fell due during a pause. Other holders are asked first, as always.
+func (s *protocol) endPauseWaits(now int64, q *queue) {
+	s.hurrySearch()
+	waiting := s.slots.paused[q.num]
+	for _, h := range slices.Sorted(maps.Keys(waiting)) {
+		j := s.slots.get(h)
+		s.reschedule(h, func() {
+			if j.state == Active && s.slots.waitsForPause(h, j) && !s.others(h).Empty() {
+				j.qtime = now + askOneBefore + maxJitter + s.jitter()
+			}
+			delete(waiting, h)
+		})
+	}
+	delete(s.slots.paused, q.num)
 }

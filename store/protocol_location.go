@@ -347,11 +347,9 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		return
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	switch paused := s.queues[j.queue].pause&PauseIn != 0; {
+	switch {
 	case j.state != Active, c != nil && c.leased(j, now):
 		return
-	case j.retry > 0 && paused:
-		return // it is queued when its time is up
 	case j.retry > 0 && c != nil && s.overtaken(now, c, from, m.Number):
 		return
 	case c != nil && c.flags&flagMoved != 0:
@@ -367,7 +365,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		s.logStateAndAttributes(h, true, fx)
 		return
 	}
-	if m.DelayLeft <= 0 {
+	if paused := j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0; m.DelayLeft <= 0 && !paused {
 		s.enqueue(now, h, j, byMove, fx)
 		return
 	}

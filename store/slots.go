@@ -45,6 +45,8 @@ type slots struct {
 	partial    []uint32 // slabs with free slots
 	live       int
 	attributed int // jobs with attributes
+
+	paused map[uint32]map[uint32]int64 // by queue and job: the qtime that fell into a pause; see waitForPause
 }
 
 // slab has its slots in a separate allocation. These 81,920 bytes are a size that the runtime does not round up.

@@ -216,6 +216,9 @@ func (s *jobTable) remove(h uint32, fx *Effects) {
 	if s.unschedule(h); s.gates.inUse {
 		s.ungate(h)
 	}
+	if len(s.slots.paused) > 0 {
+		delete(s.slots.paused[j.queue], h)
+	}
 	s.dropCopies(h)
 	s.dropAttributes(h)
 	if !s.loading {

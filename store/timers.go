@@ -69,7 +69,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		return
 	}
 	if s.isHeldByPause(h) {
-		s.waitForPause(now, h, j, c, fx)
+		s.waitForPause(h, j)
 		return
 	}
 	s.timeIsUp(now, h, j, fx)
@@ -95,18 +95,6 @@ func (s *Shard) settleHolders(now int64, h uint32, c *copies, fx *Effects) {
 // would give way to its questions until they have no deferrals left, and then not when it matters.
 func (s *Shard) asksInVain(h uint32, c *copies) bool {
 	return c.location == locationUnknown && c.flags&flagsOfStandby == 0 && s.isHeldByPause(h)
-}
-
-// waitForPause lets a job wait for another retry time, because its queue is paused in.
-func (s *Shard) waitForPause(now int64, h uint32, j *slot, c *copies, fx *Effects) {
-	s.reschedule(h, func() {
-		j.qtime = now + int64(j.retry)*1000
-		if c != nil {
-			j.qtime += s.jitter()
-		}
-		s.forgetLease(h, j)
-	})
-	s.logState(h, false, fx)
 }
 
 // Evict removes up to n jobs that will never be delivered again, the oldest first, and returns how many it removed.
