@@ -359,6 +359,9 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 		return 0, ErrNoJob
 	}
 	begun := j.ctime/1e6 + int64(s.jobView(h).Delay)*1000
+	if s.generation(h) > 0 { // KICK has put it back
+		begun = max(begun, j.etime-j.ttlAfterKick())
+	}
 	latest, hasToken := s.tokens[*id]
 	proven := hasToken && token >= latest.value
 	if life := j.etime - begun; life > 0 && now-begun > life/2 && !proven {

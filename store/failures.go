@@ -200,6 +200,7 @@ func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 	s.setExtension(h, a, s.keepOf(h), 0)
 	a.tries, j.nacks, j.redeliveries = 0, 0, 0
 	s.revive(now, h)
+	s.renewTTL(now, h, fx)
 	s.countJobEvent(j, EventKicked)
 	s.slots.copies(h).preferClient()
 	q := s.putInQueue(now, h, j)
@@ -209,4 +210,14 @@ func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 		s.sendQueued(h, others, true, fx)
 	}
 	s.serveWaiters(now, q, fx)
+}
+
+// ttlAfterKick returns how long a job lives at least after KICK, in milliseconds: its TTL in the minutes that its id has.
+func (j *slot) ttlAfterKick() int64 { return max(1, int64(j.id.TTLMinutes())) * 60_000 }
+
+// renewTTL is called at each holder when it learns that a job was put back.
+func (s *protocol) renewTTL(now int64, h uint32, fx *Effects) {
+	if j := s.slots.get(h); j.etime < now+j.ttlAfterKick() {
+		s.extendTTL(h, now+j.ttlAfterKick(), fx)
+	}
 }

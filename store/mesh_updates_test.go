@@ -445,3 +445,25 @@ func TestDeathIsToldByAHolderThatKnowsMore(t *testing.T) {
 	m.pass(10_000)
 	require.Equal(t, []string{"dead", "down", "dead", "down"}, m.states(id))
 }
+
+// KICK comes shortly before the end of the TTL. The job can run, also if its node is lost then.
+func TestKickRenewsTheTTL(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n, sp := m.nodes[0], m.spec("q", "body", 2, 2, 5)
+	sp.TTL = 12
+	id, _ := n.add(sp)
+	m.pass(10)
+	n.apply(func(s *Shard) { require.True(t, s.Bury(m.now, &id, nil, &n.fx)) })
+	m.pass(10_000)
+	n.apply(func(s *Shard) { require.True(t, s.KickJob(m.now, &id, &n.fx)) })
+	ends := m.now + n.s.slots.get(n.s.index.Find(&id)).ttlAfterKick()
+	m.pass(10_000)
+	m.kill(0)
+	m.run(2000)
+	heir := m.nodes[1]
+	require.Equal(t, []string{"body"}, heir.fetch("q", 1))
+	heir.apply(func(s *Shard) { require.NoError(t, errorOf(s.Working(m.now, &id, &heir.fx))) })
+	m.pass(ends + 10 - m.now)
+	require.False(t, heir.s.lives(&id))
+}

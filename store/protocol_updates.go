@@ -198,6 +198,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 	if j.state == Queued {
 		jobs.Delete(h) // it may get another place
 	}
+	wasKicked := r.attributes.Generation/2 > s.generation(h)/2
 	var a *attributes
 	s.reschedule(h, func() {
 		a = s.addAttributes(h)
@@ -227,6 +228,9 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 		s.revive(now, h)
 	case !dead:
 		s.forgetLocation(now, h, j, c)
+	}
+	if wasKicked {
+		s.renewTTL(now, h, fx)
 	}
 	s.logStateAndAttributes(h, true, fx)
 }

@@ -69,6 +69,7 @@ func (c *clients) noteKick(p *proc, queue string) {
 			c.s.violates("dead", j, false) // it has stayed dead until now
 		}
 		j.kicks, j.buried = j.kicks+1, 0
+		j.kickedTTL = c.s.now + max(1, int64(j.id.TTLMinutes()))*minute
 		j.faults.note(kicked, c.s.now+newsTime)
 	}
 }

@@ -20,6 +20,7 @@ type job struct {
 	added      int64 // when its ADDJOB was sent
 	notBefore  int64 // end of its DELAY
 	expires    int64 // end of its TTL
+	kickedTTL  int64 // the end of the TTL that a KICK may have given it; 0: there was none
 	repl       int   // how many nodes should have it
 	sync       int   // how many nodes must have it when its ADDJOB gets a reply
 	maxTries   int   // MAXTRIES; 0: unlimited
@@ -93,7 +94,7 @@ func (c *clients) add(j *job) *job {
 func (c *clients) eachOpenJob(yield func(j *job)) {
 	kept := c.openJobs[:0]
 	for _, j := range c.openJobs {
-		if !j.settled() && c.s.now <= j.expires {
+		if !j.settled() && c.s.now <= j.lastsUntil() {
 			kept = append(kept, j)
 			yield(j)
 		}
@@ -130,6 +131,9 @@ func (c *clients) checkDelivery(p *proc, d *delivery) *job {
 	return j
 }
 
+// lastsUntil returns the latest end of a job's TTL.
+func (j *job) lastsUntil() int64 { return max(j.expires, j.kickedTTL) }
+
 // checkTime checks that a job is delivered after its DELAY and within its TTL. Nodes tell each other the time that is left,
 // so a message that a fault has held back makes a job live longer. And a node may start with a clock that is wrong.
 func (c *clients) checkTime(j *job, d *delivery) {
@@ -142,7 +146,7 @@ func (c *clients) checkTime(j *job, d *delivery) {
 		s.violates("early", j, early > slack, s.faultAtHolder(j, requeuing, j.added), excused(early)) {
 		s.fail("early", j, "node %d delivers %v %d ms before the end of its DELAY", d.by.num, j, early)
 	}
-	if late := d.sentAt - j.expires - j.keyWait; s.violates("late", j, late > slack, excused(late)) {
+	if late := d.sentAt - j.lastsUntil() - j.keyWait; s.violates("late", j, late > slack, excused(late)) {
 		s.fail("late", j, "node %d delivers %v %d ms after the end of its TTL", d.by.num, j, late)
 	}
 }
