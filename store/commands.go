@@ -80,6 +80,7 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 		s.putInQueue(now, h, j)
 	}
 	s.logJob(h, fx)
+	s.awaitCopies(&j.id, fx.Replacement, fx)
 	return q, waits, nil
 }
 
@@ -231,6 +232,10 @@ func (s *Shard) AckWithResult(now int64, id *ID, token int64, result []byte, fx 
 // does not get the message keeps the job. FastAck reports whether the job was known.
 func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	h := s.index.Find(id)
+	if fx.Replacement != nil || s.isWithheld(id) { // a message that is sent only once cannot be withheld
+		s.Ack(now, id, fx)
+		return h != 0
+	}
 	if h == 0 {
 		s.dropOrphanAck(id)
 		s.noteEndWithUnknownKey(now)

@@ -11,7 +11,7 @@ import (
 )
 
 // EXPIRE sets a time at which all queued jobs of a list are deleted. Only the node that serves the list deletes them. The
-// other holders know the time in case they take over.
+// other holders know the time in case they take over. protocol_expired.go has what happens if one of them is away.
 //
 // As in Redis, the time belongs to one life of the list: a job that is added to the empty list ends it. A node keeps the
 // time only while it has a job of the list, and believes another node only about a list of which both have a job. So a
@@ -168,7 +168,7 @@ func (s *Shard) ExpireLists(now int64, n int, fx *Effects) (more bool) {
 			continue
 		}
 		if h, _ := q.jobs.GetAt(e.spared); s.slots.get(h).added()/1e6 <= max(e.at, e.stamp) {
-			s.purgeJob(now, h, q, fx)
+			s.expireJob(now, h, q, fx)
 		} else {
 			e.spared++
 		}
@@ -183,13 +183,19 @@ func (s *protocol) sendList(now int64, q *queue, element ID, to Set, fx *Effects
 	if e := q.list.expiry; e != nil {
 		m.Expires, m.Stamp = min(e.at, maxTime-1), e.stamp
 	}
-	s.sendAfterLog(to.And(s.view.Current), m, fx)
+	s.sendAfterLog(to.And(s.view.Current).Minus(s.untoldOfExpiry(q.name)), m, fx)
 }
 
-// sendExpiryAfter is called after a job was sent to nodes, which may have had none of its list.
+// sendExpiryAfter is called after a job was sent to nodes, which may have had none of its list. The leader must also hear of a
+// PERSIST that it has missed.
 func (s *protocol) sendExpiryAfter(now int64, h uint32, to Set, fx *Effects) {
-	if j := s.slots.get(h); s.queues[j.queue].list.expiresAt() != 0 {
-		s.sendList(now, s.queues[j.queue], j.id, to, fx)
+	j := s.slots.get(h)
+	q := s.queues[j.queue]
+	if q.list.expiry == nil {
+		return
+	}
+	if toLeader := to.Len() == 1 && s.follows(to.At(0)); toLeader || q.list.expiresAt() != 0 {
+		s.sendList(now, q, j.id, to, fx)
 	}
 }
 
@@ -213,6 +219,7 @@ const clocksAgree = 1000
 // onList takes over what another node knows about a list. A follower believes its leader, whatever the stamps say: it may
 // still have one of an earlier life of the list, which the leader has forgotten.
 func (s *protocol) onList(now int64, from uint16, m *wire.List, fx *Effects) {
+	s.noteRenewal(from, m)
 	q := s.lookup(m.Queue)
 	if q == nil || q.refs == 0 || m.Element != (ID{}) && !s.lives(&m.Element) {
 		return

@@ -14,7 +14,7 @@ import (
 func (m *mesh) lead(leader int) {
 	for i, n := range m.nodes {
 		v := *n.s.view
-		if v.Role, v.Current = Leader, v.Linked; i != leader {
+		if v.Role, v.Current, v.Gathered = Leader, v.Linked, v.Linked; i != leader {
 			v.Role, v.Leader = Follower, v.Linked.At(0)
 		}
 		n.s.SetView(&v)

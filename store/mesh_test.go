@@ -24,6 +24,8 @@ import (
 //	mesh_acks_test.go      all holders forget an acknowledged job
 //	mesh_handover_test.go  also one that goes from node to node
 //	mesh_moves_test.go     LMOVE
+//	mesh_replacement_test.go  removals wait for the additions that replace them
+//	mesh_expiry_test.go    a list expires while a holder is away
 //	mesh_demand_test.go    jobs for consumers of other nodes
 //	mesh_fairness_test.go  priority and age across nodes
 //	mesh_drain_test.go     a node leaves the cluster
@@ -58,16 +60,17 @@ type mesh struct {
 
 type meshNode struct {
 	*testShard
-	mesh    *mesh
-	num     int
-	id      NodeID
-	alive   bool
-	silent  bool         // if it is down, it does not count as gone yet
-	lost    bool         // it is down for so long that its copies are replaced
-	full    bool         // it has no space for any message
-	emptyAt int64        // when it started without jobs
-	added   map[ID]error // how the waits of producers ended, by job
-	ended   []Ended
+	mesh          *mesh
+	num           int
+	id            NodeID
+	alive         bool
+	silent        bool         // if it is down, it does not count as gone yet
+	lost          bool         // it is down for so long that its copies are replaced
+	full          bool         // it has no space for any message
+	refusesCopies bool         // it has no space for them, but for other messages
+	emptyAt       int64        // when it started without jobs
+	added         map[ID]error // how the waits of producers ended, by job
+	ended         []Ended
 }
 
 type networkMessage struct {
@@ -251,6 +254,11 @@ func (n *meshNode) applyEffects() {
 		TellMoved(n.mesh.now, n.s, n.s, &m, &n.fx)
 	}
 	n.addClaimed()
+	for len(n.fx.Safe) > 0 {
+		r := n.fx.Safe[0]
+		n.fx.Safe = n.fx.Safe[1:]
+		n.s.Release(n.mesh.now, r.Settle(), &n.fx)
+	}
 	from := 0
 	for _, mail := range n.fx.Outbox.Mail {
 		data := append([]byte(nil), n.fx.Outbox.Buf[from:mail.End]...)
@@ -317,7 +325,7 @@ func (n *meshNode) receive(l networkMessage) {
 		e, err := wire.Decode(l.kind, l.data, s.limits.Nodes)
 		require.NoError(n.t, err)
 		num, _ := s.limits.Nodes.Number(n.mesh.nodes[l.from].id)
-		if n.full {
+		if n.full || n.refusesCopies && l.kind == wire.KindReplJob {
 			s.Refuse(n.mesh.now, num, e.Message, &n.fx)
 			return
 		}

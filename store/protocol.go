@@ -32,10 +32,12 @@ import (
 //	protocol_zones.go     the copies of a job are in different zones
 //	protocol_updates.go   a job died, came back or has another priority
 //	protocol_acks.go      ACKJOB: all holders forget the job
+//	protocol_replacement.go  they hear of a removal only when the jobs that replace it are safe
 //	protocol_watch.go     WAITJOB: somebody waits for the end of a job
 //	protocol_moves.go     LMOVE: all holders give the job another queue and id
 //	protocol_leader.go    the jobs of a list are queued at the leader
 //	protocol_gather.go    the leader collects the elements of all lists
+//	protocol_expired.go   a list expires while one of its holders is away
 //	protocol_orphans.go   ACKJOB for a job that this node does not know
 //	protocol_demand.go    jobs for consumers of other nodes
 //	protocol_fairness.go  priority and age across nodes
@@ -64,6 +66,8 @@ type protocol struct {
 	repair        repair
 	claims        claims
 	recentEnds    recentEnds
+	replacements  replacements
+	expired       expiredLists
 	ackPace       pace // of the acknowledgements that no consumer has sent just now
 	watches       watches
 	ending        ending
@@ -77,11 +81,12 @@ type protocol struct {
 }
 
 func (s *protocol) init(now int64) {
+	s.forgetAllExpired()
 	s.jobTable.init(now)
 	s.adders, s.copiesMissing = map[uint32]Adder{}, false
 	s.orphanAcks, s.orphanNext = map[ID]*orphanAck{}, maxTime
 	s.claims, s.fairness = newClaims(), fairness{}
-	s.strays = nil
+	s.strays, s.replacements = nil, replacements{}
 	s.news, s.takeover, s.patrolAt = news{}, takeover{}, 0
 	s.refusers, s.search, s.repair = Set{}, search{on: true}, repair{repaired: s.repair.repaired}
 }
@@ -97,6 +102,9 @@ func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 		s.changeExpiry(now, q, 0, fx) // followers may still have jobs of the list, and must not keep its time
 	}
 	s.noteForgotten(now, &s.slots.get(h).id)
+	if len(s.replacements.awaited) > 0 {
+		s.noteSafe(&s.slots.get(h).id, fx)
+	}
 	s.remove(h, fx)
 }
 

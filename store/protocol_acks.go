@@ -82,6 +82,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 		s.takeFromQueue(now, h, j)
 	}
 	if s.others(h).Empty() || planted.Is(planted.UnsentAck) {
+		s.passWait(&j.id, fx.Replacement)
 		s.drop(now, h, fx)
 		return false
 	}
@@ -92,6 +93,10 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	})
 	s.setPending(h, s.others(h))
 	s.toAcked(h, j, successor, fx)
+	if successor == (ID{}) { // MOVED is a removal and an addition in one
+		s.withhold(&j.id, fx.Replacement, fx)
+	}
+	s.reviewAddition(&j.id, fx)
 	return true
 }
 
@@ -102,7 +107,7 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 		s.setHolders(h, s.holders(h).And(s.view.Known.With(Self)))
 	}
 	pending := s.pending(h)
-	if pending.Empty() {
+	if pending.Empty() && !s.isWithheld(&j.id) {
 		id, deleted, astray := j.id, s.wasDeleted(h), c.flags&flagAstray != 0
 		s.sendAfterLog(s.others(h), s.reused.DelJob(wire.DelJob{ID: id, Deleted: deleted}), fx)
 		s.drop(now, h, fx)
@@ -327,6 +332,9 @@ func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
 	}
 	if note := s.arena.Get(j.body, j.chunk()); len(note) == len(ID{}) {
 		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: ID(note), To: to})
+		return
+	}
+	if s.isWithheld(&j.id) {
 		return
 	}
 	m := wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil, End: s.endOf(now, &j.id)}

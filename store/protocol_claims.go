@@ -155,6 +155,7 @@ func (s *protocol) addUnique(now int64, spec *Spec, fx *Effects) (waits bool, er
 		c.spec.Attributes.Group = slices.Clone(spec.Attributes.Group)
 	}
 	s.claims.byID[spec.ID] = c
+	s.awaitCopies(&spec.ID, fx.Replacement, fx)
 	s.holdPlace(now, c)
 	s.account(&s.usage.Other, c.cost())
 	s.claimKey(now, c, fx)
@@ -264,6 +265,7 @@ func (s *protocol) dropClaim(now int64, c *claim, fx *Effects) {
 		s.releasePlace(c)
 	}
 	delete(s.claims.byID, c.spec.ID)
+	s.reviewAddition(&c.spec.ID, fx)
 	if s.claims.first[c.name] != c {
 		return
 	}

@@ -36,6 +36,9 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 	next := s.walk(pos, n, func(h uint32) {
 		j := s.slots.get(h)
 		q := s.queues[j.queue]
+		if q.list.expiry != nil && j.state != Acked {
+			s.offerList(now, q, j, question, fx)
+		}
 		switch {
 		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0): // the leader may know of an old lease
 			s.noteStrays(q)
@@ -50,13 +53,20 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 			}
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
 			s.leaveToLeader(now, h, fx)
-			if ids = append(ids, j.id); q.list.offeredIn != uint32(question.Round) && (q.refs > 1 || q.list.expiry != nil) {
-				q.list.offeredIn = uint32(question.Round)
-				s.sendList(now, q, j.id, leader, fx)
+			if ids = append(ids, j.id); q.refs > 1 {
+				s.offerList(now, q, j, question, fx)
 			}
 		}
 	})
 	return next, ids
+}
+
+// offerList tells the leader about the list of a job, once in each round.
+func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather, fx *Effects) {
+	if q.list.offeredIn != uint32(question.Round) {
+		q.list.offeredIn = uint32(question.Round)
+		s.sendList(now, q, j.id, SetOf(s.view.Leader), fx)
+	}
 }
 
 // reportBusy tells the leader why it must not queue its copy of an element, and reports whether there is a reason.
@@ -162,6 +172,7 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 		case !j.isElement() || !s.isStandby(h):
 		case !s.isGathered(h) || s.slots.copies(h).mayBeLeased(j):
 			s.strandIfGone(now, h)
+		case s.dropIfExpired(now, h, fx):
 		default:
 			q := s.putInQueue(now, h, j)
 			q.unserved = q.waiters.len > 0

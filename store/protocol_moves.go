@@ -11,6 +11,9 @@ import (
 //
 // Invariant: a holder gives up the old id only in the change that stores its copy under the latest id, or when the job is
 // finished. So it never has the job in both queues, or in none.
+//
+// A holder that does not answer is no holder of the new id, or each further move would leave another old id waiting for it. It
+// keeps the id that it has until the job has its copies elsewhere: to that holder, the move is a Replacement.
 
 // Move says which job moves, and where to.
 type Move struct {
@@ -91,6 +94,15 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 		delete(from.adders, h)
 		to.adders[newH], c.sync = a, from.slots.copies(h).sync
 	}
+	passAwaited(&from.protocol, &to.protocol, &old.id, &m.Moved)
+	to.awaitCopies(&m.Moved, fx.Replacement, fx)
+	if !job.Holders.In(to.holders(newH)) {
+		r := NewReplacement()
+		from.withhold(&old.id, r, fx)
+		if to.awaitCopies(&m.Moved, r, fx); r.Close() {
+			fx.Safe = append(fx.Safe, r)
+		}
+	}
 	if planted.Is(planted.HalfMove) {
 		from.setHolders(h, SetOf(Self))
 	}
@@ -139,7 +151,7 @@ func (s *Shard) toBeMoved(now int64, m *Move, fx *Effects) uint32 {
 	return h
 }
 
-// addMoved queues a job that was in another queue. The nodes that hold it there shall hold it here.
+// addMoved queues a job that was in another queue. The nodes that hold it there shall hold it here, if they answer.
 func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slot), fx *Effects) uint32 {
 	id := m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
 	h, j := s.slots.alloc()
@@ -151,12 +163,11 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*
 	if a := job.Attributes; a != nil {
 		s.setAttributes(h, renewed(a))
 	}
-	others := job.Holders.Without(Self)
-	if !others.Empty() {
+	if others := job.Holders.Without(Self); !others.Empty() || job.Repl > 1 {
 		c := s.addCopies(h)
 		c.flags |= flagSpreading
 		c.sync, c.actAt = 1, now+copiesFirst
-		s.setHolders(h, job.Holders.With(Self))
+		s.setHolders(h, s.answeringOf(others).With(Self))
 	}
 	s.insert(h, j, q)
 	s.putInQueue(now, h, j)
@@ -212,7 +223,12 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		return
 	}
 	if !to.lives(&m.New) {
-		from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
+		if !from.isWithheld(&m.Old) && !to.isWithheld(&m.New) {
+			from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
+		}
+		return
+	}
+	if m.To = to.answeringOf(m.To); m.To.Empty() {
 		return
 	}
 	job := to.onWire(now, newH)

@@ -76,6 +76,9 @@ func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) err
 	if counted && !s.limits.OrphanAcks.Take() {
 		return ErrTooManyAcks
 	}
+	if fresh {
+		s.withhold(id, fx.Replacement, fx)
+	}
 	if s.keepOrphanAck(now, id, ack{token: token, end: s.broughtEnd(id)}, fx); counted {
 		s.orphanAcks[*id].counted = true
 	}
@@ -117,7 +120,10 @@ func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 // sendOrphanAck tells the nodes that may know the job. The first attempt goes only to the node that made the job, which
 // the id names, if that node can be reached.
 func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
-	s.noteEndWithUnknownKey(now)
+	if s.noteEndWithUnknownKey(now); s.isWithheld(id) {
+		o.ptime, s.orphanNext = o.etime, min(s.orphanNext, o.etime) // Release goes on
+		return
+	}
 	to := s.view.Known
 	if !o.wide {
 		if creator, ok := s.creator(id); ok && o.tries == 0 {

@@ -80,8 +80,11 @@ func (s *protocol) isGone(node uint16) bool {
 }
 
 // answers reports whether the link to a node works.
-func (s *protocol) answers(node uint16) bool {
-	return s.view.Linked.Or(s.view.Leavers).Or(s.view.Congested).Minus(s.view.Gone).Has(node)
+func (s *protocol) answers(node uint16) bool { return !s.answeringOf(SetOf(node)).Empty() }
+
+// answeringOf returns those of some nodes whose link works.
+func (s *protocol) answeringOf(nodes Set) Set {
+	return s.view.Linked.Or(s.view.Leavers).Or(s.view.Congested).Minus(s.view.Gone).And(nodes)
 }
 
 // isStandby reports whether this node only holds a copy of a job that another one has, or had.

@@ -50,6 +50,7 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		err = s.withKey(now, &m.Copy, fx, func() error { return s.onYourJob(now, from, m, fx) })
 	case *wire.GotJob:
 		s.onGotJob(now, from, m, fx)
+		s.noteCopied(&m.ID, fx)
 	case *wire.Refused:
 		s.onRefused(now, from, m, fx)
 	case *wire.NeedJobs:

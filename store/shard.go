@@ -59,6 +59,11 @@ type Effects struct {
 	Claimed []Claimed
 	Ended   []Ended // jobs that have died, or whose end somebody waits for
 
+	// The caller sets Replacement for a change that belongs to one. Safe has those whose additions have become safe: call
+	// their Settle, without holding the shard.
+	Replacement *Replacement
+	Safe        []*Replacement
+
 	Scheduled []string // schedules that have changed
 	Ruled     []string // entries with rules that have changed
 	Expired   []Expired
@@ -86,6 +91,9 @@ func NewShard(now int64, limits Limits) *Shard {
 func (s *Shard) SetView(v *View) {
 	if s.view = v; s.expiries.held != nil && !v.Gathering {
 		s.expiries.resumeAll()
+	}
+	if s.expired.jobs != nil && !v.Role.decides() {
+		s.forgetAllExpired()
 	}
 }
 
@@ -146,6 +154,9 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 		if s.account(&s.usage.Other, -c.cost()); c.spec.Adder != nil {
 			fx.Added = append(fx.Added, Added{c.spec.Adder, ErrRemoved})
 		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(s.replacements.awaited), jobid.Compare) {
+		s.noteSafe(&id, fx)
 	}
 	s.flushWatches(now, fx)
 	for id := range s.orphanAcks {

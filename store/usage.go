@@ -8,7 +8,7 @@ type Usage struct {
 	Keys      int64 // of unique jobs, also those that FOR keeps after the job
 	Schedules int64 // also deleted ones that other nodes may not have heard of
 	Settings  int64 // the last PAUSE bcast and QPURGE bcast of each queue, and the rules of queues
-	Other     int64 // claims, watches, orphan acks, and what other nodes have asked for
+	Other     int64 // claims, watches, orphan acks, expired lists, and what other nodes have asked for
 }
 
 // Total returns the sum of all parts.

@@ -29,6 +29,9 @@ func (s *Shard) recountUsage() (u Usage) {
 	for _, o := range s.orphanAcks {
 		u.Other += o.cost()
 	}
+	for name, list := range s.expired.byName.Scan {
+		u.Other += list.cost(name)
+	}
 	u.Other += watchCost * int64(s.watches.Len())
 	return u
 }

@@ -21,6 +21,7 @@ type View struct {
 	Leader     uint16   // of a follower
 	LeaderEnds bool     // that leader is about to stop, and has no successor
 	Successors []uint16 // of the leader: the nodes that would succeed it, the first one first
+	Gathered   Set      // of the leader: the followers that have offered their elements, and have been in touch since
 	Gathering  bool     // the leader is collecting elements
 	Starting   bool     // this node has just started, and the leader may not know it yet
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again

@@ -81,6 +81,14 @@ func (n *Node) apply(sh *shard, need reservation, logged *LogPos, do change) err
 // applyToTwo is apply for a change that may also change a second shard. The log gets the records of both as one batch,
 // so a crash leaves all of the change or nothing of it. second is nil if there is none.
 func (n *Node) applyToTwo(sh, second *shard, need reservation, logged *LogPos, do change) error {
+	if n.replacement != nil {
+		return n.applyReplacing(sh, second, need, logged, do)
+	}
+	return n.applyChange(sh, second, need, logged, do)
+}
+
+// applyChange is applyToTwo without regard to a Replacement.
+func (n *Node) applyChange(sh, second *shard, need reservation, logged *LogPos, do change) error {
 	if n.hold != nil {
 		return n.hold.apply(sh, second, need, do)
 	}
@@ -91,7 +99,7 @@ func (n *Node) applyToTwo(sh, second *shard, need reservation, logged *LogPos, d
 	}
 	if err == nil {
 		logged.Add(out.logged)
-		n.carryOut(&out)
+		n.outside().carryOut(&out)
 	}
 	return err
 }
@@ -218,6 +226,9 @@ func (n *Node) settleRare(r *rareOutcome) {
 	for _, t := range r.movers {
 		n.serveMover(t)
 	}
+	for _, safe := range r.safe {
+		n.release(safe)
+	}
 }
 
 // outcome is what apply does after a change, without the shard's lock.
@@ -243,6 +254,7 @@ type rareOutcome struct {
 	movers    []*store.Ticket // waiters whose turn has come to move a job
 	ruled     []string        // entries with rules that changed
 	expired   []store.Expired
+	safe      []*Replacement // whose removals may go to other nodes now
 }
 
 // applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errLogChanged, nothing has
@@ -279,9 +291,9 @@ func (n *Node) run(sh, second *shard, j *journal, do change, out *outcome) {
 		out.wakes, out.added, out.moved = fx.Wakes, fx.Added, fx.Moved
 		fx.Wakes, fx.Added, fx.Moved = nil, nil, nil
 	}
-	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers)+len(fx.Ruled)+len(fx.Expired) > 0 {
-		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired}
-		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired = nil, nil, nil, nil, nil, nil
+	if len(fx.Claimed)+len(fx.Ended)+len(fx.Scheduled)+len(fx.Movers)+len(fx.Ruled)+len(fx.Expired)+len(fx.Safe) > 0 {
+		out.rare = &rareOutcome{fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired, fx.Safe}
+		fx.Claimed, fx.Ended, fx.Scheduled, fx.Movers, fx.Ruled, fx.Expired, fx.Safe = nil, nil, nil, nil, nil, nil, nil
 	}
 }
 

@@ -8,6 +8,7 @@
 //
 //	apply.go            how a job changes: reserve, lock, change, log, send, wake
 //	hold.go             how several changes become one
+//	replacement.go      other nodes hear of removals only after the additions that replace them
 //	journal.go          positions in the log, and the space that a change reserves there
 //	node.go             what a node consists of, its start and its end
 //	options.go          its options, with defaults and limits

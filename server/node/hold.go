@@ -34,10 +34,13 @@ type Hold struct {
 	logged   LogPos
 }
 
+// Held reports whether this is the Node of a Hold.
+func (n *Node) Held() bool { return n.hold != nil }
+
 // NewHold returns a Hold without shards.
 func (n *Node) NewHold() *Hold {
 	h := &Hold{outer: Node{state: n.state}}
-	h.inner = Node{n.state, h}
+	h.inner = Node{state: n.state, hold: h}
 	return h
 }
 
@@ -162,9 +165,11 @@ func (h *Hold) reserve(need reservation) error {
 	return nil
 }
 
+func (h *Hold) has(sh *shard) bool { return slices.Contains(h.shards, sh) }
+
 // run runs a change and keeps its effects for later.
 func (h *Hold) run(sh, second *shard, do change) {
-	if !slices.Contains(h.shards, sh) || !slices.Contains(h.shards, cmp.Or(second, sh)) {
+	if !h.has(sh) || !h.has(cmp.Or(second, sh)) {
 		panic("node: a Hold changes a shard that it does not have")
 	}
 	lock(sh, second)

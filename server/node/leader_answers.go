@@ -127,6 +127,8 @@ func (n *Node) taskStep(t *task, passes, sends bool) (done, worked bool) {
 		n.nameQueues(t)
 	case n.lead.running.Load() > 0: // this node has just resigned
 		return false, false
+	case t.shard == 0 && t.pos == 0 && n.clock.Now() < t.askedAt+transitWait && n.withholds(): // the leader would queue those jobs again
+		return false, false
 	default:
 		n.offer(t)
 	}

@@ -93,12 +93,18 @@ func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (
 			g.leaveOut(m.number)
 		}
 		ml.gathered, ml.served = ml.gathered && follows, ml.served && follows
+		if answers && ml.served {
+			v.Gathered = v.Gathered.With(m.number)
+		}
 		sick := ml.status != nil && ml.status.Fitness == wire.Sick
 		mayFollow := !ml.gone && !sick && !(follows && ml.up)
 		g.expected = g.expected || mayFollow && now-g.began < followerWait
 	}
 	if g.retryAt != 0 && now >= g.retryAt {
 		g.again, g.retryAt = true, 0
+	}
+	if g.again || g.pass != nil {
+		v.Gathered = store.Set{}
 	}
 	v.FirstRound, v.Gathering, v.GatheredRules = g.firstRound, g.pass != nil, g.rulesGathered
 	return g.again && g.pass == nil

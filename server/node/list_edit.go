@@ -30,7 +30,7 @@ func (n *Node) Insert(p *Push, g Gap) (waiting int, err error) {
 
 // Set is Push for one element that replaces the job at a position, which counts from the left and must exist.
 func (n *Node) Set(p *Push, at int) (waiting int, err error) {
-	return n.addElement(p, func(s *store.Shard, now int64, spec *store.Spec, fx *store.Effects) (bool, error) {
+	return n.replacing().addElement(p, func(s *store.Shard, now int64, spec *store.Spec, fx *store.Effects) (bool, error) {
 		return s.Set(now, spec, at, fx)
 	})
 }
@@ -62,6 +62,9 @@ func (n *Node) Rename(from, to []byte) error {
 		return true
 	})
 	expires, replaced := n.ExpiresAt(from), n.QueueLen(to)
+	if replaced > 0 {
+		n = n.replacing()
+	}
 	err := n.PreparePush(to, false, n.growthByRename(to, shifts))
 	if err == nil {
 		err = n.reserveShifts(to, shifts, replaced*n.removalSize(to))

@@ -37,6 +37,16 @@ func (n *Node) ExpireLists() {
 	}
 }
 
+// tellExpired tells holders that were away which elements have expired meanwhile. If the log has no space, the next call does.
+func (n *Node) tellExpired() {
+	for i := range n.shards {
+		sh, some := &n.shards[i], false
+		if sh.read(func(s *store.Shard) { some = s.HasExpired() }); some {
+			_ = n.apply(sh, forJobs(listBatch), &LogPos{}, (*store.Shard).TellExpired)
+		}
+	}
+}
+
 // Version describes a list at a moment; see WATCH.
 type Version struct {
 	Source uint64 // the process and epoch in which Change counts

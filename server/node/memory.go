@@ -95,7 +95,7 @@ func memoryLevel(bytes, limit int64) int {
 const evictBatch = 64
 
 // EvictDelivered evicts jobs that can never be delivered again, the oldest of each shard first, until the memory level
-// is below 2. It reports false if it cannot get there.
+// is below 2. It reports false if it cannot get there. In a Hold, it evicts only from the shards of that.
 func (n *Node) EvictDelivered() bool {
 	for n.MemoryLevel() >= 2 {
 		if n.noEviction.Load() || n.evict() == 0 {
@@ -108,6 +108,9 @@ func (n *Node) EvictDelivered() bool {
 // evict evicts one batch from each shard and returns how many jobs that were.
 func (n *Node) evict() (evicted int) {
 	for i := range n.shards {
+		if n.hold != nil && !n.hold.has(&n.shards[i]) {
+			continue
+		}
 		err := n.apply(&n.shards[i], forJobs(evictBatch), &LogPos{},
 			func(s *store.Shard, now int64, fx *store.Effects) { evicted += s.Evict(now, evictBatch, fx) })
 		if err != nil || n.MemoryLevel() < 2 {

@@ -14,7 +14,8 @@ import (
 // Node is a running broker without client connections. All methods are safe for concurrent use.
 type Node struct {
 	*state
-	hold *Hold // nil, except in the Node that Hold.Begin returns
+	hold        *Hold        // nil, except in the Node that Hold.Begin returns
+	replacement *Replacement // nil, except in the Node that With returns
 }
 
 // state is what a Node shares with those of its Holds.

@@ -41,6 +41,7 @@ func (n *Node) upkeep() {
 	n.shareStats()
 	n.estimateQuotas()
 	n.runPeerPurges()
+	n.tellExpired()
 	if n.Size() == 1 {
 		if !n.Unled() {
 			n.updateView()

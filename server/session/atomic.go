@@ -48,7 +48,7 @@ func (s *Session) RefuseList(err error) {
 }
 
 // holds reports whether the hold has begun.
-func (s *Session) holds() bool { return s.Node != s.Broker.Node }
+func (s *Session) holds() bool { return s.Node.Held() }
 
 func (s *Session) beginHold(lists [][]byte, writes bool, g node.Growth) error {
 	if s.hold == nil {
@@ -62,7 +62,7 @@ func (s *Session) beginHold(lists [][]byte, writes bool, g node.Growth) error {
 	}
 	held, err := s.hold.Begin(writes, g)
 	if err == nil {
-		s.Node = held
+		s.Node = held.With(s.replacement)
 	}
 	return err
 }
@@ -70,9 +70,34 @@ func (s *Session) beginHold(lists [][]byte, writes bool, g node.Growth) error {
 // endHold ends the hold, if it has begun.
 func (s *Session) endHold() {
 	if s.holds() {
-		s.Node = s.Broker.Node
+		s.Node = s.Broker.Node.With(s.replacement)
 		s.hold.End(&s.Logged)
 	}
+}
+
+// replacesJobs reports whether a transaction may both add and remove jobs.
+func (s *Session) replacesJobs(t *transaction) bool {
+	adds, removes := false, false
+	for _, args := range t.commands() {
+		cmd := s.find(args[0])
+		onlyAdds := cmd.isAddJob || cmd.Lists == PushesToList
+		adds = adds || onlyAdds || cmd.Lists == EditsList || cmd.Lists == MovesToList
+		removes = removes || !onlyAdds && cmd.Flags&catalog.Write != 0
+	}
+	return adds && removes
+}
+
+// beginReplacement makes other nodes hear of the session's removals only when its additions are safe.
+func (s *Session) beginReplacement() {
+	s.replacement = s.Node.BeginReplacement()
+	s.Node = s.Node.With(s.replacement)
+}
+
+// endReplacement must be called after the end of the hold.
+func (s *Session) endReplacement() {
+	s.Node = s.Broker.Node
+	s.Node.EndReplacement(s.replacement)
+	s.replacement = nil
 }
 
 // listSpan is the part of a transaction from its first list command to its last one.
@@ -247,7 +272,7 @@ func (s *Session) endListSpan(span *listSpan, limit int) {
 			s.sent = append(s.sent, d)
 		}
 		for _, a := range adds[from.adds-base.adds : to.adds-base.adds] {
-			a.at += moved
+			a.at += moved // the reply to EXEC still begins where it did
 			s.pendingAdds = append(s.pendingAdds, a)
 		}
 	}

@@ -14,19 +14,20 @@ import (
 // for success is already written, but this reply and all later ones are not sent yet. Commands after it are executed if
 // they may overtake it (catalog.Overtakes).
 type pendingAdd struct {
-	id      node.ID
-	push    bool         // its jobs are in their list already, so it cannot fail any more
-	left    atomic.Int32 // jobs without enough copies
-	at      int          // the position of its reply in Reply.B
-	size    int          // the length of its reply
-	bytes   int          // the size of the jobs
-	until   int64        // when it times out, in milliseconds; 0: never
-	began   int64        // Ticks() at the start; 0 if the metrics do not need it
-	inExec  bool         // its reply is a part of the reply to EXEC
-	outcome atomic.Int32
-	err     error // of addFailed
-	unique  bool  // the job has a key, so it may have been added later than the command was executed
-	wake    func()
+	id       node.ID
+	push     bool         // its jobs are in their list already, so it cannot fail any more
+	left     atomic.Int32 // jobs without enough copies
+	at       int          // the position of its reply in Reply.B
+	heldFrom int          // that of the whole reply, which may be one to EXEC
+	size     int          // the length of its reply
+	bytes    int          // the size of the jobs
+	until    int64        // when it times out, in milliseconds; 0: never
+	began    int64        // Ticks() at the start; 0 if the metrics do not need it
+	replaces bool         // the same EXEC may have removed a job, so this one stays even if the client goes
+	outcome  atomic.Int32
+	err      error // of addFailed
+	unique   bool  // the job has a key, so it may have been added later than the command was executed
+	wake     func()
 }
 
 // The values of pendingAdd.outcome.
@@ -59,6 +60,9 @@ func (a *pendingAdd) Added(err error) {
 	}
 	a.wake()
 }
+
+// isInExec reports whether its reply is a part of the reply to EXEC.
+func (a *pendingAdd) isInExec() bool { return a.heldFrom != a.at }
 
 // idReply is the length of the reply to ADDJOB: "+", an ID, and the end of the line.
 const idReply = 1 + 40 + 2
@@ -107,7 +111,10 @@ func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
 
 // awaitCopies makes the reply that begins at the position at wait for copies.
 func (s *Session) awaitCopies(a *pendingAdd, at int, timeout int64) {
-	a.at, a.size, a.inExec = at, len(s.Reply.B)-at, s.InExec
+	a.at, a.heldFrom, a.size, a.replaces = at, at, len(s.Reply.B)-at, s.replacement != nil
+	if s.InExec { // a pop is acknowledged when its part of the reply has arrived
+		a.heldFrom = s.execStart
+	}
 	if timeout > 0 {
 		a.until = s.Node.Now() + timeout
 	}
@@ -134,9 +141,13 @@ func (s *Session) settlePendingAdds() bool {
 	readyBefore, now := len(s.Ready()), int64(0)
 	kept := s.pendingAdds[:0]
 	s.nextAddTimeout = 0
-	moved := 0 // how many bytes the following replies have moved
+	moved := 0       // how many bytes the following replies have moved
+	was, is := -1, 0 // where the latest whole reply began, and where it begins now
 	for i, a := range s.pendingAdds {
-		a.at += moved
+		if a.heldFrom != was {
+			was, is = a.heldFrom, a.heldFrom+moved
+		}
+		a.at, a.heldFrom = a.at+moved, is
 		text := ""
 		switch a.outcome.Load() {
 		case addDone:
@@ -164,7 +175,7 @@ func (s *Session) settlePendingAdds() bool {
 				now = s.Node.Now()
 			}
 			if a.until != 0 && now >= a.until {
-				if a.push {
+				if a.push || a.replaces && s.clientLeft {
 					s.abandon(kept, s.pendingAdds[i:])
 					return true
 				}
@@ -217,6 +228,7 @@ func (s *Session) LimitCopiesWait(ms int64) {
 		return
 	}
 	until := s.Node.Now() + ms
+	s.clientLeft = true
 	for _, a := range s.pendingAdds {
 		if a.until == 0 || a.until > until {
 			a.until = until
@@ -225,12 +237,16 @@ func (s *Session) LimitCopiesWait(ms int64) {
 	s.nextAddTimeout = until
 }
 
-// abandon ends the connection without the replies of the late adds and all after them. The first of these is a push whose
-// client has closed its side. It cannot be taken back, and its copies do not exist, so there is no true answer.
+// abandon ends the connection without the replies of the late adds and all after them. The client of the first one has
+// closed its side. It cannot be taken back, and its copies do not exist, so there is no true answer.
 func (s *Session) abandon(kept, late []*pendingAdd) {
-	s.Reply.B, s.parked, s.Closing = s.Reply.B[:late[0].at], nil, true
+	s.Reply.B, s.parked, s.Closing = s.Reply.B[:late[0].heldFrom], nil, true
 	s.cancel(late)
 	s.pendingAdds = kept
+	for k := len(kept); k > 0 && kept[k-1].heldFrom == late[0].heldFrom; k-- { // of the same EXEC
+		s.cancel(kept[k-1 : k])
+		s.pendingAdds = kept[:k-1]
+	}
 }
 
 // asTaken returns the error that says which job has the key already, or nil.
@@ -267,7 +283,7 @@ func (s *Session) replaceByError(a *pendingAdd, text string) int {
 // TTL ends.
 func (s *Session) cancel(adds []*pendingAdd) {
 	for _, a := range adds {
-		if !a.push && a.outcome.Load() == addWaits {
+		if !a.push && !a.replaces && a.outcome.Load() == addWaits {
 			_, _, _, _ = s.Node.GiveUp(&a.id, &node.LogPos{})
 		}
 	}

@@ -87,7 +87,7 @@ func (s *Session) OutputLimit() *config.OutputLimit {
 
 // HasPushes reports whether AddPushes has something to add.
 func (s *Session) HasPushes() bool {
-	return s.pushes.some.Load() && (s.InExec || len(s.pendingAdds) == 0 || !s.pendingAdds[0].inExec)
+	return s.pushes.some.Load() && (s.InExec || len(s.pendingAdds) == 0 || !s.pendingAdds[0].isInExec())
 }
 
 // AddPushes adds what was pushed to the replies. It comes after the replies of earlier commands, but does not wait for
@@ -112,10 +112,10 @@ func (s *Session) AddPushes() {
 	}
 	s.Client.Memory.Set(broker.PartReplies, cap(s.Reply.B))
 	if s.keepUntil = at + len(b); s.InExec {
-		s.replyStart = s.keepUntil
+		s.replyStart, s.execStart = s.keepUntil, s.execStart+len(b)
 	}
 	for _, a := range s.pendingAdds {
-		a.at += len(b) // none is before at
+		a.at, a.heldFrom = a.at+len(b), a.heldFrom+len(b) // none is before at
 	}
 	for i := range s.sent {
 		if d := &s.sent[i]; d.start >= s.sentBytes+uint64(at) {

@@ -15,7 +15,7 @@ const (
 // Ready returns the replies that may be sent after WaitLogged has returned.
 func (s *Session) Ready() []byte {
 	if len(s.pendingAdds) > 0 {
-		return s.Reply.B[:s.pendingAdds[0].at]
+		return s.Reply.B[:s.pendingAdds[0].heldFrom]
 	}
 	return s.Reply.B
 }
@@ -38,7 +38,7 @@ func (s *Session) Sent(n, keep int) {
 	if n < len(s.Reply.B) {
 		s.Reply.B = s.Reply.B[:copy(s.Reply.B, s.Reply.B[n:])]
 		for _, a := range s.pendingAdds {
-			a.at -= n
+			a.at, a.heldFrom = a.at-n, a.heldFrom-n
 		}
 		return
 	}

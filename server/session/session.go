@@ -42,17 +42,20 @@ type Session struct {
 	limits     resp.Limits
 	limitsOf   *config.Config // the configuration that limits were calculated from
 
-	waiter          *waiter       // the GETJOB that waits; nil if none does
-	spareWaiter     *waiter       // reused for the next GETJOB that waits
-	jobWait         *jobWait      // the WAITJOB that waits; nil if none does
-	pendingAdds     []*pendingAdd // the ADDJOBs that wait for copies, in order
-	sparePendingAdd *pendingAdd   // reused for the next ADDJOB
-	pendingAddBytes int           // the size of their jobs
-	nextAddTimeout  int64         // when the first of them times out; 0 if none does
-	parked          [][]byte      // a command that waits for these ADDJOBs; nil if none does
-	sleepUntil      int64         // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
-	halted          bool          // the last result of Halt, or of the same check in Settle
-	stopped         bool          // Stop was called
+	waiter          *waiter           // the GETJOB that waits; nil if none does
+	spareWaiter     *waiter           // reused for the next GETJOB that waits
+	jobWait         *jobWait          // the WAITJOB that waits; nil if none does
+	replacement     *node.Replacement // of the EXEC that runs; nil: it needs none
+	execStart       int               // where the reply to that EXEC begins in Reply.B
+	clientLeft      bool              // it has closed its side of the connection
+	pendingAdds     []*pendingAdd     // the ADDJOBs that wait for copies, in order
+	sparePendingAdd *pendingAdd       // reused for the next ADDJOB
+	pendingAddBytes int               // the size of their jobs
+	nextAddTimeout  int64             // when the first of them times out; 0 if none does
+	parked          [][]byte          // a command that waits for these ADDJOBs; nil if none does
+	sleepUntil      int64             // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
+	halted          bool              // the last result of Halt, or of the same check in Settle
+	stopped         bool              // Stop was called
 
 	requests     requests // commands that wait for the leader
 	link         link     // to the leader

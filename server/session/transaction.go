@@ -119,6 +119,10 @@ func Exec(s *Session, _ [][]byte) {
 	}
 	s.InExec, s.listRefused = true, false
 	defer func() { s.InExec = false }()
+	if s.Node.Size() > 1 && s.replacesJobs(t) {
+		s.beginReplacement()
+		defer s.endReplacement()
+	}
 	defer s.endHold() // if a command panics
 	if len(t.watched) > 0 {
 		if s.beginListSpan(&lists); s.hasChanged(t.watched) {
@@ -129,6 +133,7 @@ func Exec(s *Session, _ [][]byte) {
 			s.endHold()
 		}
 	}
+	s.execStart = len(s.Reply.B)
 	s.Reply.Array(t.n)
 	limit := len(s.Reply.B) + s.ReplyLimit()
 	for i, args := range t.commands() {

@@ -59,6 +59,7 @@
 //	list_model.go the lists of one Redis
 //	list_probes.go   compares the replies of the cluster with it
 //	list_failover.go the same when nodes or the network fail
+//	list_losses.go   an EXEC races with a crash, or an expiry time changes during a partition
 //	replaced.go   loses all nodes for good, one after the other
 //	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash

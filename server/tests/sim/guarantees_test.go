@@ -52,6 +52,8 @@ var proofs = map[string][]proof{
 	},
 	"Missed runs":     {{"run has job", planted.EarlyRun}, {"burst", planted.Burst}},
 	"Transactions":    {{"transaction", planted.EarlyServe}},
+	"Replacing":       {{"replaced", planted.EarlyRemoval}},
+	"Expiry":          {{"expiry", planted.StaleExpiry}},
 	"Moves":           {{"old queue", planted.HalfMove}, {"move keeps copies", planted.DroppedMove}},
 	"One list":        {{"one list", planted.NoYield}, {"handover", planted.NoYield}},
 	"Leader failover": {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}},

@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the programs that use lists while faults happen. They push to an inbox, and pop from it or move its elements
-// to a working list. Each step of the plan is one connection.
+// to a working list, from where an EXEC may replace them. Each step of the plan is one connection.
 
 const (
 	inbox       = "inbox"
@@ -19,9 +19,11 @@ const (
 
 // element is what clients know about an element of these lists.
 type element struct {
+	body     string
 	pushedAt int64
 	holders  []*proc // when its push was confirmed
 	received bool
+	next     []*element // that an EXEC may have put in its place
 }
 
 // useList connects a program to a node.
@@ -41,8 +43,7 @@ func (c *clients) useList(p *proc, step *Step) {
 		}
 	}
 	for range mix(a, 1) % 4 {
-		body, e := elementBody(len(c.elements)), &element{pushedAt: c.s.now}
-		c.elements = append(c.elements, e)
+		body, e := c.newElement()
 		send("LPUSH "+inbox+" "+body, func(string) { e.holders = c.s.holdersOf(body) })
 	}
 	send("LRANGE "+inbox+" 0 -1", c.s.checkPushedOnce)
@@ -52,8 +53,18 @@ func (c *clients) useList(p *proc, step *Step) {
 			continue
 		}
 		send("BLMOVE "+inbox+" "+workingList+" RIGHT LEFT 2", func(reply string) {
-			if c.noteReceived(reply); reply != "nil" {
-				send("LREM "+workingList+" 1 "+reply, func(string) {})
+			if reply == "nil" {
+				return
+			}
+			commands := []string{"LREM " + workingList + " 1 " + reply}
+			if e := c.elementIn(reply); chance(50, a, 6, i) { // the work has failed, and is queued again
+				body, next := c.newElement()
+				e.next, commands = append(e.next, next), []string{"MULTI", commands[0], "LPUSH " + inbox + " " + body, "EXEC"}
+			} else {
+				e.received = true
+			}
+			for _, command := range commands {
+				send(command, func(string) {})
 			}
 		})
 	}
@@ -63,16 +74,33 @@ func (c *clients) useList(p *proc, step *Step) {
 	c.s.in(patience, cn.hangUp)
 }
 
-func elementBody(number int) string { return fmt.Sprint("n", number) }
+func (c *clients) newElement() (body string, e *element) {
+	e = &element{body: fmt.Sprint("n", len(c.elements)), pushedAt: c.s.now}
+	c.elements = append(c.elements, e)
+	return e.body, e
+}
 
-// noteReceived notes the elements in a reply.
-func (c *clients) noteReceived(reply string) {
+// elementIn returns the element in a reply, or nil.
+func (c *clients) elementIn(reply string) *element {
 	for _, word := range wordsIn(reply) {
 		var number int
 		if _, err := fmt.Sscanf(word, "n%d", &number); err == nil {
-			c.elements[number].received = true
+			return c.elements[number]
 		}
 	}
+	return nil
+}
+
+// noteReceived notes the element in a reply.
+func (c *clients) noteReceived(reply string) {
+	if e := c.elementIn(reply); e != nil {
+		e.received = true
+	}
+}
+
+// survives reports whether a client has received an element or a node has it, or the same holds for one that has replaced it.
+func (e *element) survives(exists map[string]bool) bool {
+	return e.received || exists[e.body] || slices.ContainsFunc(e.next, func(next *element) bool { return next.survives(exists) })
 }
 
 // holdersOf returns the running nodes that have a job with this body.
@@ -116,10 +144,10 @@ func (s *sim) checkElements() {
 			return true
 		})
 	}
-	for number, e := range s.clients.elements {
-		lost := !e.received && !exists[elementBody(number)]
+	for _, e := range s.clients.elements {
+		lost := !e.survives(exists)
 		if len(e.holders) > 0 && s.violates("element lost", nil, lost, s.mayLose(e).when(lost)) {
-			s.fail("element lost", nil, "%s was pushed after %d ms. No client has received it, and no node has it", elementBody(number), e.pushedAt)
+			s.fail("element lost", nil, "%s was pushed after %d ms. No client has received it, and no node has it", e.body, e.pushedAt)
 		}
 	}
 	if s.failure != nil {

@@ -161,15 +161,13 @@ func (l *listProbe) checkPushed(p *proc, confirmed []string) {
 	}
 }
 
-// partition splits the cluster in two. Each side must get a leader, and afterwards the one with more followers must have all.
-func (l *listProbe) partition() {
+// split cuts the cluster in two, and waits until each side can have a leader.
+func (l *listProbe) split() (small, large []*proc, heal func()) {
 	s := l.s
-	l.check, l.avoid = "merge", nil
-	l.fill()
 	procs := slices.Clone(s.procs)
 	l.rng.Shuffle(len(procs), func(i, k int) { procs[i], procs[k] = procs[k], procs[i] })
 	few := 1 + l.rng.IntN(len(procs)/2)
-	small, large := procs[:few], procs[few:]
+	small, large = procs[:few], procs[few:]
 	eachWay := func(do func(from, to int)) {
 		for _, a := range small {
 			for _, b := range large {
@@ -180,13 +178,22 @@ func (l *listProbe) partition() {
 	}
 	eachWay(s.net.cut)
 	s.advance(s.now + nodeTimeout + takeoverTime)
+	return small, large, func() { eachWay(s.net.endCut) }
+}
+
+// partition splits the cluster in two. Each side must get a leader, and afterwards the one with more followers must have all.
+func (l *listProbe) partition() {
+	s := l.s
+	l.check, l.avoid = "merge", nil
+	l.fill()
+	small, large, heal := l.split()
 	s.checkOneLeader(small, 0)
 	stays := s.checkOneLeader(large, 0)
 	confirmed := slices.Concat(l.confirmed(l.beginPushes(small[0])), l.confirmed(l.beginPushes(large[0])))
 	if s.violates("merge", nil, len(confirmed) < 8) {
 		s.fail("merge", nil, "in a partition, only the pushes of %s are confirmed", strings.Join(confirmed, ", "))
 	}
-	eachWay(s.net.endCut)
+	heal()
 	s.waitForLinks()
 	if s.checkOneLeader(s.procs, recoveryTime); len(large) > len(small) {
 		s.checkLeaderStays(stays, "has met a leader with fewer followers")

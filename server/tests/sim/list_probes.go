@@ -37,6 +37,7 @@ func (s *sim) probeLists() {
 	l.expireAfter(l.failOver)
 	l.check, l.avoid = "one list", nil
 	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete())
+	l.tryToLose()
 	for _, p := range s.procs {
 		if c := l.conns[p]; c != nil {
 			c.hangUp()

@@ -1,0 +1,54 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The leader's time of a list passes while it cannot hear the other holder.
+func TestExpiryWhileAHolderIsAway(t *testing.T) {
+	t.Parallel()
+	for _, renewed := range []bool{true, false} {
+		m := newMesh(t, 2)
+		m.lead(0)
+		leader, away := m.nodes[0], m.nodes[1]
+		sp := m.spec("q", "element", 2, 2, 300)
+		sp.TTL = Forever
+		id, _ := leader.add(sp)
+		m.pass(10)
+		leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
+		m.pass(10)
+		m.partition([]int{0}, []int{1})
+		leader.s.view.Gathered = Set{}
+		if renewed {
+			away.apply(func(s *Shard) { s.changeExpiry(m.now, s.lookup(listName), 0, &away.fx) })
+		}
+		m.pass(2000)
+		require.Zero(t, leader.s.Len(listName))
+
+		m.heal()
+		m.run(10_000)
+		require.True(t, away.s.lives(&id), "the leader has not heard what it knows")
+		var offered, wanted []ID
+		away.apply(func(s *Shard) {
+			_, offered = s.Offer(m.now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &away.fx)
+		})
+		m.pass(10)
+		leader.apply(func(s *Shard) { wanted = s.Wanted(m.now, leader.numberOf(1), offered, nil, &leader.fx) })
+		away.apply(func(s *Shard) { s.SendWanted(m.now, wanted, &away.fx) })
+		m.pass(10)
+		leader.apply(func(s *Shard) { s.Claim(m.now, 0, 100, &leader.fx) })
+		require.Equal(t, renewed, leader.s.Len(listName) == 1)
+		m.lead(0)
+		for range 2 {
+			leader.apply(func(s *Shard) { s.TellExpired(m.now, &leader.fx) })
+			m.pass(expiredLasts + 1)
+		}
+		require.Equal(t, renewed, leader.s.Len(listName) == 1)
+		require.Equal(t, renewed, away.s.lives(&id))
+		require.False(t, leader.s.HasExpired())
+	}
+}

@@ -1,0 +1,197 @@
+package store
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/store/planted"
+)
+
+// A command or an EXEC may add jobs in place of others that it removes. Other holders get these changes one by one, and may
+// refuse the new jobs. So the removals take effect here at once, but this node withholds them from the other holders.
+//
+// Invariant: no other node hears of a removal until each job that replaces it has its copies, or has ended. If this node is
+// lost before that, the others still have the removed jobs.
+
+// Replacement groups the additions and removals of one command or EXEC, which may be in several shards. Its owner sets it as
+// Effects.Replacement for each of its changes, and then calls Close.
+type Replacement struct {
+	removed []ID         // only the owner appends, until Close
+	unsafe  atomic.Int64 // additions that lack copies, and one more until Close
+	closed  atomic.Bool
+
+	// earlier has the Replacements that wait for this one, because it has removed a job of theirs that no other node holds.
+	earlier []*Replacement
+}
+
+// NewReplacement returns an empty Replacement.
+func NewReplacement() *Replacement {
+	r := &Replacement{}
+	r.unsafe.Store(1)
+	return r
+}
+
+// Close says that the last change is made, and reports whether all additions are safe already. If they are not, the
+// Replacement appears in Effects.Safe later. In both cases, call Settle then.
+func (r *Replacement) Close() (safe bool) {
+	r.skipRelays()
+	r.closed.Store(true)
+	return r.unsafe.Add(-1) == 0
+}
+
+// skipRelays takes over from earlier Replacements that only pass the wait on. Otherwise a node that reaches no peer would keep
+// one for each time that it replaces a job.
+func (r *Replacement) skipRelays() {
+	todo, waits := r.earlier, map[*Replacement]int64{}
+	for r.earlier = nil; len(todo) > 0; todo = todo[1:] {
+		e := todo[0]
+		if waits[e]++; waits[e] == 1 {
+			r.earlier = append(r.earlier, e)
+		} else {
+			e.unsafe.Add(-1) // it needs to wait only once
+		}
+		if len(e.removed) == 0 && e.unsafe.Load() == 1 {
+			todo, e.earlier = append(todo, e.earlier...), nil
+			waits[e] = -1
+		}
+	}
+	r.earlier = slices.DeleteFunc(r.earlier, func(e *Replacement) bool { return waits[e] < 0 })
+}
+
+// Settle is called once, when a Replacement is safe. It returns the removals that are withheld no longer, for Shard.Release.
+func (r *Replacement) Settle() (removed []ID) {
+	for safe := []*Replacement{r}; len(safe) > 0; safe = safe[1:] {
+		removed = append(removed, safe[0].removed...)
+		for _, e := range safe[0].earlier {
+			if e.unsafe.Add(-1) == 0 {
+				safe = append(safe, e)
+			}
+		}
+	}
+	return removed
+}
+
+// replacements has the jobs of a shard that belong to a Replacement that is not safe yet.
+type replacements struct {
+	awaited  map[ID][]*Replacement // additions that lack copies
+	withheld map[ID]struct{}       // removals
+}
+
+// awaitCopies makes a Replacement, which may be nil, wait for a job that it has added.
+func (s *protocol) awaitCopies(id *ID, r *Replacement, fx *Effects) {
+	if r == nil {
+		return
+	}
+	r.unsafe.Add(1)
+	s.addAwaited(id, r)
+	s.reviewAddition(id, fx)
+}
+
+func (s *protocol) addAwaited(id *ID, by ...*Replacement) {
+	if s.replacements.awaited == nil {
+		s.replacements.awaited = map[ID][]*Replacement{}
+	}
+	s.replacements.awaited[*id] = append(s.replacements.awaited[*id], by...)
+}
+
+// passAwaited is called when a job gets a new id in the shard to. Those who waited for the old id wait for the new one.
+func passAwaited(from, to *protocol, old, next *ID) {
+	if waiting := from.replacements.awaited[*old]; waiting != nil {
+		delete(from.replacements.awaited, *old)
+		to.addAwaited(next, waiting...)
+	}
+}
+
+// isSafe reports whether a job outlasts the loss of this node, or needs no copies.
+func (s *protocol) isSafe(h uint32) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if j.state == Acked {
+		return !s.isWithheld(&j.id) // otherwise it has been replaced in its turn
+	}
+	return c == nil || s.confirmed(h).Len() >= int(min(j.repl, max(2, c.sync)))
+}
+
+// reviewAddition is called when a job may have become safe, or has ended.
+func (s *protocol) reviewAddition(id *ID, fx *Effects) {
+	if len(s.replacements.awaited) == 0 || s.claims.byID[*id] != nil {
+		return
+	}
+	if h := s.index.Find(id); h == 0 || s.isSafe(h) {
+		s.noteSafe(id, fx)
+	}
+}
+
+// noteCopied is called when another node has confirmed a copy. A job that was replaced meanwhile is safe, too: that node keeps
+// it while its removal is withheld.
+func (s *protocol) noteCopied(id *ID, fx *Effects) {
+	if len(s.replacements.awaited) > 0 && s.isWithheld(id) {
+		s.noteSafe(id, fx)
+	}
+	s.reviewAddition(id, fx)
+}
+
+func (s *protocol) noteSafe(id *ID, fx *Effects) {
+	for _, r := range s.replacements.awaited[*id] {
+		if r.unsafe.Add(-1) == 0 {
+			fx.Safe = append(fx.Safe, r)
+		}
+	}
+	delete(s.replacements.awaited, *id)
+}
+
+// mayPassWait reports whether those who wait for a job may wait for the Replacement that removes it. A Replacement waits only
+// for later ones, so none waits for itself.
+func (s *protocol) mayPassWait(id *ID) bool {
+	return !slices.ContainsFunc(s.replacements.awaited[*id], func(r *Replacement) bool { return !r.closed.Load() })
+}
+
+// passWait is called before a job is removed that no other node holds. Those who wait for it wait for the Replacement that
+// removes it, which may be nil.
+func (s *protocol) passWait(id *ID, r *Replacement) {
+	if r != nil && s.mayPassWait(id) {
+		r.earlier = append(r.earlier, s.replacements.awaited[*id]...)
+		delete(s.replacements.awaited, *id)
+	}
+}
+
+// withhold keeps the removal of a job from other nodes until a Replacement, which may be nil, is safe.
+func (s *protocol) withhold(id *ID, r *Replacement, fx *Effects) {
+	if r == nil || s.isWithheld(id) || planted.Is(planted.EarlyRemoval) {
+		return
+	}
+	if !s.mayPassWait(id) {
+		s.noteSafe(id, fx)
+	}
+	if s.replacements.withheld == nil {
+		s.replacements.withheld = map[ID]struct{}{}
+	}
+	s.replacements.withheld[*id], r.removed = struct{}{}, append(r.removed, *id)
+}
+
+func (s *protocol) isWithheld(id *ID) bool {
+	if len(s.replacements.withheld) == 0 {
+		return false
+	}
+	_, is := s.replacements.withheld[*id]
+	return is
+}
+
+// Release lets the timers tell other nodes of removals whose Replacement is safe. It writes nothing to the log.
+func (s *Shard) Release(now int64, ids []ID, fx *Effects) {
+	for i := range ids {
+		id := &ids[i]
+		delete(s.replacements.withheld, *id)
+		if h := s.index.Find(id); h != 0 && s.slots.get(h).state == Acked {
+			s.reschedule(h, func() { s.slots.copies(h).actAt, s.slots.copies(h).tries = now, 0 })
+		} else if o := s.orphanAcks[*id]; o != nil {
+			o.ptime, s.orphanNext = now, now
+		}
+		s.reviewAddition(id, fx)
+	}
+	if len(s.replacements.withheld) == 0 {
+		s.replacements.withheld = nil // a map does not shrink
+	}
+}
+
+// Withholds reports whether the removal of some job is withheld.
+func (s *Shard) Withholds() bool { return len(s.replacements.withheld) > 0 }
