@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/disqo/disqo/server/acl"
@@ -28,6 +29,9 @@ func configCommand(s *session.Session, args [][]byte) {
 	switch sub {
 	case "get":
 		pairs := s.Config.Match(string(args[2]))
+		if !s.User().Every() { // with the password of default, it could reach all queues
+			pairs = slices.DeleteFunc(pairs, func(p config.Pair) bool { return p.Name == "requirepass" })
+		}
 		s.Reply.Map(len(pairs))
 		for _, p := range pairs {
 			s.Reply.BulkString(p.Name)
