@@ -78,12 +78,11 @@ func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (
 	if g.began == 0 {
 		g.began = now
 	}
-	working := v.Linked.Or(v.Leavers).Or(v.Congested)
 	g.answering, g.expected = store.Set{}, false
 	for _, m := range members {
 		ml := &m.lead
 		follows := ml.status != nil && ml.status.Leader == t.leader && ml.status.Term == t.since
-		answers := follows && working.Has(m.number)
+		answers := follows && working(v).Has(m.number)
 		if answers && !ml.answers {
 			g.again, g.firstRound = true, g.lastRound+1
 		}
@@ -132,6 +131,7 @@ func (n *Node) workSoon() {
 // keepLists is the upkeep of the leader and of its followers.
 func (n *Node) keepLists() {
 	n.lead.streams.Resume()
+	n.polls.expire(n.clock.Now())
 	n.renewMarks()
 	n.workOnLists()
 }

@@ -78,6 +78,7 @@ type state struct {
 	stats    *stats.Cluster
 	lookups  lookups
 	asking   asks
+	polls    polls
 
 	handoverReserve handoverReserve
 }

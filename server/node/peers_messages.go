@@ -98,6 +98,8 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.receiveLead(from, payload)
 	case wire.KindGather:
 		err = n.receiveGather(peer.number, payload)
+	case wire.KindSurvey:
+		err = n.receiveSurvey(peer.number, payload)
 	case wire.KindBundle:
 		var messages []wire.Envelope
 		if messages, err = wire.DecodeBundle(payload, p.index); err == nil {

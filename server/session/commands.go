@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 )
 
@@ -21,6 +22,8 @@ type Command struct {
 	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
 	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
 	Lists  ListUse
+	// Reads returns what it needs to know about queues that the leader has not gathered. It is nil unless the command only reads.
+	Reads func(args [][]byte) []node.Read
 	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
 	StaysHere bool
 	// AsksNodes says that it does so too if it has the option CLUSTER; see CutCluster.
@@ -143,7 +146,7 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
 		cmd.StaysHere, cmd.AsksNodes, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].AsksNodes, run[row.Name].Repeatable
 		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
-		cmd.isAddJob = row.Name == "addjob"
+		cmd.Reads, cmd.isAddJob = run[row.Name].Reads, row.Name == "addjob"
 		if cmd.Run == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}

@@ -51,6 +51,7 @@ const (
 	KindAsk         // package server/node encodes it
 	KindFinished
 	KindRules
+	KindSurvey // see Survey
 	endOfKinds
 )
 
@@ -111,6 +112,7 @@ var kinds = [endOfKinds]struct {
 	KindAsk:         {"ASK", 0},
 	KindFinished:    {"FINISHED", partCounts | partHolders | partName | partJob | partAttributes},
 	KindRules:       {"RULES", partTime | partName},
+	KindSurvey:      {"SURVEY", 0},
 }
 
 // Known reports whether this version knows the kind.

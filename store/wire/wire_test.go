@@ -84,7 +84,8 @@ func examples() []Message {
 
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
-	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true, KindSubscribers: true, KindAsk: true}
+	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true, KindSubscribers: true, KindAsk: true,
+		KindSurvey: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})

@@ -199,11 +199,11 @@ var partsOf = map[wire.Kind]byte{
 	wire.KindAbsent: partNumber | partHolders, wire.KindSurplus: partHolders,
 }
 
-// kinds returns all kinds of messages about jobs and queues. STATS, PUBLISH, SUBSCRIBERS and ASK have other forms, which
+// kinds returns all kinds of messages about jobs and queues. STATS, PUBLISH, SUBSCRIBERS, ASK and SURVEY have other forms, which
 // tests of package node cover.
 func kinds() (list []wire.Kind) {
 	for k := wire.KindReplJob; k.Known(); k++ {
-		if k != wire.KindStats && k != wire.KindPublish && k != wire.KindSubscribers && k != wire.KindAsk {
+		if k != wire.KindStats && k != wire.KindPublish && k != wire.KindSubscribers && k != wire.KindAsk && k != wire.KindSurvey {
 			list = append(list, k)
 		}
 	}
