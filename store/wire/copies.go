@@ -18,16 +18,19 @@ type Job struct {
 	Repl      uint16
 	Tail      uint8 // the end of its list that is delivered last, 1 for left and 2 for right; 0: not known
 	Expiring  bool  // its list has an expiry time; see List
+
+	DefaultRepl bool // its producer has named no number of copies, so Repl grows with the default
 }
 
 // The flags of a packet with a job.
 const (
-	jobTail     = 1<<2 - 1
-	jobExpiring = 1 << 2
+	jobTail        = 1<<2 - 1
+	jobExpiring    = 1 << 2
+	jobDefaultRepl = 1 << 6
 )
 
 func (j *Job) packAs(kind Kind, id jobid.ID, holders nodeset.Set) packet {
-	flags := j.Tail&jobTail | bit(j.Expiring, jobExpiring)
+	flags := j.Tail&jobTail | bit(j.Expiring, jobExpiring) | bit(j.DefaultRepl, jobDefaultRepl)
 	return packet{kind: kind, id: id, job: j, holders: holders, parts: bit(j.Pushed != 0, partTime), time: j.Pushed, flags: flags}
 }
 
@@ -46,17 +49,21 @@ type Copy struct {
 	Number     uint32 // of the latest announcement that the sender knows; see Location
 	Leased     bool   // a consumer may have the job
 	ForLeader  bool   // the receiver leads, and needs the job for a list
+
+	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody. Only nodes that know KindSurvey do that.
+	WithoutBody bool
 }
 
 const (
-	copyLeased    = 1 << 3
-	copyForLeader = 1 << 5
+	copyLeased      = 1 << 3
+	copyForLeader   = 1 << 5
+	copyWithoutBody = 1 << 7
 )
 
 func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
-	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader)
+	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader) | bit(c.WithoutBody, copyWithoutBody)
 	if c.Attributes != nil && len(c.Attributes.Group) > 0 {
 		p.parts, p.name = p.parts|partName, c.Attributes.Group
 	}
@@ -66,7 +73,7 @@ func (c *Copy) packAs(kind Kind) packet {
 func (p *packet) copy() Copy {
 	return Copy{
 		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
-		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader),
+		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader), WithoutBody: p.has(copyWithoutBody),
 	}
 }
 
@@ -110,6 +117,22 @@ const refusedHoldsCopy = 1 << 0
 
 func (m *Refused) pack() packet {
 	return packet{kind: KindRefused, id: m.ID, serial: m.Handover, flags: bit(m.HoldsCopy, refusedHoldsCopy)}
+}
+
+// NeedBody answers a ReplJob or YourJob without a body: the sender does not hold the job.
+type NeedBody struct {
+	ID        jobid.ID
+	Handover  uint8
+	OfYourJob bool
+}
+
+const (
+	refusedNeedBody  = 1 << 1
+	refusedOfYourJob = 1 << 2
+)
+
+func (m *NeedBody) pack() packet {
+	return packet{kind: KindRefused, id: m.ID, serial: m.Handover, flags: refusedNeedBody | bit(m.OfYourJob, refusedOfYourJob)}
 }
 
 // Holders names nodes that may hold the job.

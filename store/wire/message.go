@@ -94,6 +94,9 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindGotJob:
 		return r.GotJob(GotJob{ID: p.id, Handover: p.serial})
 	case KindRefused:
+		if p.has(refusedNeedBody) {
+			return &NeedBody{ID: p.id, Handover: p.serial, OfYourJob: p.has(refusedOfYourJob)}
+		}
 		return &Refused{ID: p.id, Handover: p.serial, HoldsCopy: p.has(refusedHoldsCopy)}
 	case KindHolders:
 		switch {

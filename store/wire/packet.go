@@ -155,6 +155,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 		p.job = reused.newJob()
 		p.job.read(&r, &p.id)
 		p.job.Pushed, p.job.Tail, p.job.Expiring = p.time, p.flags&jobTail, p.has(jobExpiring)
+		p.job.DefaultRepl = p.has(jobDefaultRepl)
 	}
 	if parts&partAttributes != 0 {
 		p.attributes = r.attributes()
