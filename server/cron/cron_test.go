@@ -78,7 +78,7 @@ func TestSpellings(t *testing.T) {
 		for _, text := range list {
 			w := parse(t, text)
 			require.Equal(t, want, w.spell(false), text)
-			require.Empty(t, w.Warning(), text)
+			require.True(t, w.Warning() == "" || w.earlier != nil, text)
 			old, err := ParseLegacy(w.Legacy(text))
 			require.NoError(t, err, text)
 			require.True(t, old.Equal(w), text)
@@ -87,6 +87,7 @@ func TestSpellings(t *testing.T) {
 	require.Contains(t, parse(t, "*/90 * * * *").Warning(), "@every")
 }
 
+// What is no valid crontab is refused, or gets the reason as a warning if version 0.2 took it.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
 	for want, list := range map[string][]string{
@@ -109,8 +110,12 @@ func TestRefusals(t *testing.T) {
 		"may have 1024":        {strings.Repeat("1,", 600) + "1 * * * *"},
 	} {
 		for _, text := range list {
-			_, err := Parse(text)
-			require.ErrorContains(t, err, want, text)
+			w, err := Parse(text)
+			if _, errOld := parseLegacy(text); errOld == nil && err == nil {
+				require.Contains(t, w.Warning(), want, text)
+			} else {
+				require.ErrorContains(t, err, want, text)
+			}
 		}
 	}
 }
@@ -133,6 +138,33 @@ func TestLegacy(t *testing.T) {
 	w, _ := ParseLegacy("TZ=UTC 30 4 28 * 2")
 	require.Equal(t, "Tue Jul 28 04:30", runs(t, w, "2026-05-20 00:00", 1))
 	require.Equal(t, "30 4 * * 2", parse(t, "30 4 28 * 2").Legacy("30 4 28 * 2"))
+}
+
+// What programs for version 0.2 declare is accepted. It has a warning if its meaning has changed, or is not that of a crontab.
+func TestExpressionsOfOldPrograms(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ text, means, warning string }{
+		{"0 9 1-7 * MON", "0 9 1-7 * 1", "one field of days is enough; version 0.2 read it as '0 9 1-7 * 1', where both"},
+		{"0 9 1-31 * 2", "0 9 * * *", "version 0.2 read it as '0 9 * * 2'"},
+		{"0 9, 17 * * *", "0 9,17 * * *", "version 0.2 read it as '9 17 * * *'"},
+		{"0 1,,2 * * *", "0 1-2 * * *", "next to a comma"},
+		{"0 9 * * 1,", "0 9 * * 1", "next to a comma"},
+		{"0 *-5 * * *", "0 * * * *", "is no hour"},
+		{"? 0 12 * * *", "* 0 12 * * *", "? is only for"},
+		{"@every 1M", "@every 1m0s", "months or minutes"},
+		{"0 9 1-7 * Monday", "0 9 1-7 * 1", ""},
+		{"0 9 * * MON#1", "0 9 * * 1#1", ""},
+		{"0 0 */2 * MON", "0 0 1,3,5,7,9,11,13,15,17,19,21,23,25,27,29,31 * 1", ""},
+	} {
+		w := parse(t, test.text)
+		require.Equal(t, test.means, w.spell(false), test.text)
+		require.Contains(t, w.Warning(), test.warning, test.text)
+		require.Equal(t, test.warning == "", w.Warning() == "", test.text)
+	}
+	for _, text := range []string{"@every 1.5s", "TZ=UTC @every 1.5s", "TZ=UTC TZ=UTC @daily"} {
+		_, err := Parse(text)
+		require.Error(t, err, "no version accepts %s", text)
+	}
 }
 
 func TestZonesAreShared(t *testing.T) {

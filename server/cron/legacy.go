@@ -12,7 +12,7 @@ import (
 )
 
 // Version 0.2 stored expressions that mean something else to Parse: it needs both fields of days to match, and each blank
-// ends a field. It also shares clusters and logs with this version, and ignores a schedule that it cannot read.
+// ends a field. Its programs still declare them. Later versions store a schedule in its form if that has the same meaning.
 
 var legacyParser = gocron.MustNewParser(gocron.SecondOptional | gocron.Minute | gocron.Hour | gocron.Dom | gocron.Month | gocron.Dow |
 	gocron.Descriptor | gocron.Extended)
@@ -23,8 +23,9 @@ var errLegacy = errors.New("it is no expression that this version knows")
 func ParseLegacy(text string) (*Times, error) {
 	w, err := parseLegacy(text)
 	if err == nil {
-		now, err := Parse(text)
-		w.outdated = err != nil || !now.Equal(w)
+		var now *Times
+		now, w.ambiguous = parseCrontab(text)
+		w.outdated = now != nil && !now.Equal(w)
 	}
 	return w, err
 }
@@ -35,7 +36,7 @@ func parseLegacy(text string) (*Times, error) {
 		text = strings.TrimSpace(zone + "@" + word + " " + strings.Join(strings.Fields(d), ""))
 	}
 	zone := time.Local
-	if strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=") {
+	if hasZone(text) {
 		prefix, rest, _ := strings.Cut(text, " ")
 		_, name, _ := strings.Cut(prefix, "=")
 		if strings.HasPrefix(name, `"`) || strings.HasPrefix(name, "'") {
@@ -45,6 +46,9 @@ func parseLegacy(text string) (*Times, error) {
 			return nil, fmt.Errorf("%s is no time zone that this node knows", quote(name))
 		}
 		text = strings.TrimSpace(rest)
+	}
+	if d, _ := time.ParseDuration(strings.TrimPrefix(text, "@every ")); d%time.Second != 0 || hasZone(text) {
+		return nil, errLegacy // the library would round the interval, or take a second zone
 	}
 	parsed, _ := legacyParser.Parse(text)
 	switch s := parsed.(type) {
@@ -61,6 +65,10 @@ func parseLegacy(text string) (*Times, error) {
 		return &Times{every: s.Interval, aligned: true}, nil
 	}
 	return nil, errLegacy
+}
+
+func hasZone(text string) bool {
+	return strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=")
 }
 
 // Legacy returns the expression for version 0.2. typed is what Parse has read: it is the result if that version

@@ -14,10 +14,27 @@ const MaxLen = 1024
 
 // Parse reads an expression: five fields as in a crontab, six with the seconds first, @daily and the like, or @every with
 // a duration. CRON_TZ= or TZ= and a time zone may come before it. The text of an error is for the user.
+//
+// Programs for version 0.2 declare their schedules again at each start. So what only that version can read keeps its
+// meaning, and what it reads differently gets a warning.
 func Parse(text string) (*Times, error) {
 	if len(text) > MaxLen {
 		return nil, fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxLen)
 	}
+	w, err := parseCrontab(text)
+	switch old, errOld := parseLegacy(text); {
+	case errOld != nil:
+	case err != nil:
+		old.ambiguous = err
+		return old, nil
+	case !old.Equal(w):
+		w.earlier = old
+	}
+	return w, err
+}
+
+// parseCrontab is Parse without regard to version 0.2.
+func parseCrontab(text string) (*Times, error) {
 	text, zone := unquote(tidy(text)), time.Local
 	if m := zonePrefix.FindStringSubmatch(text); m != nil {
 		if zone = guessZone(unquote(m[1])); zone == nil {

@@ -13,7 +13,11 @@ type Times struct {
 	aligned  bool                 // the interval counts from 1970, not from the previous run
 	periodic bool                 // the line follows the clock when that is put back, so it runs in both hours
 	longStep bool                 // a step is longer than its field, as in */90 for minutes
-	outdated bool                 // version 0.2 has read the expression, and Parse would not read it so
+
+	// Version 0.2 reads some expressions differently. At most one of these is set.
+	outdated  bool   // these are the times of that version, and Parse would find others
+	ambiguous error  // these are the times of that version, because the expression is no valid crontab for this reason
+	earlier   *Times // these are the times of a crontab, and that version had other ones
 }
 
 // searchYears is how far Next looks. A fifth Monday in February may be 40 years away.
@@ -73,13 +77,38 @@ func (w *Times) eitherDay() bool { return w.calendar != nil && w.calendar.DowOrD
 func (w *Times) Warning() string {
 	switch {
 	case w.outdated:
-		meaning := "'" + w.spell(false) + "'"
-		if c := w.calendar; c != nil && c.Dom != fields[day].all() && c.Dow != fields[weekday].all() {
-			meaning += ", where both fields of days must match"
-		}
-		return "it keeps the meaning that version 0.2 gave it: " + meaning + "; if it is declared again, it is read as in a crontab"
+		return "it keeps the meaning that version 0.2 gave it: " + w.meaning() + "; if it is declared again, it is read as in a crontab"
+	case w.ambiguous != nil:
+		return "it keeps the meaning that version 0.2 gave it: " + w.meaning() + "; correct it, because " + w.ambiguous.Error()
+	case w.earlier != nil && w.earlier.namesBothDays():
+		return w.difference() + "; write MON#1 for the first Monday of a month, or a weekday's full name if either day is meant"
+	case w.earlier != nil:
+		return w.difference() + "; write the one that is meant"
 	case w.longStep:
 		return "a step is longer than its field, so as in cron only the first value counts; for an interval, write @every, as in '@every 90m'"
 	}
 	return ""
+}
+
+// difference says what the expression means now, and what it meant to version 0.2.
+func (w *Times) difference() string {
+	return "it is read as in a crontab: " + w.meaning() + "; version 0.2 read it as " + w.earlier.meaning()
+}
+
+// meaning describes the times for a warning.
+func (w *Times) meaning() string {
+	switch text := "'" + w.spell(false) + "'"; {
+	case w.eitherDay():
+		return text + ", where one field of days is enough"
+	case w.namesBothDays():
+		return text + ", where both fields of days must match"
+	default:
+		return text
+	}
+}
+
+// namesBothDays reports whether the days of the month and the days of the week are both restricted.
+func (w *Times) namesBothDays() bool {
+	c := w.calendar
+	return c != nil && c.Dom != fields[day].all() && c.Dow != fields[weekday].all()
 }

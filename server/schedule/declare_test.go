@@ -73,7 +73,8 @@ func TestSchedulesOfOtherVersions(t *testing.T) {
 	}
 	n.declare("a", "TZ=UTC 30 4 28 * 2", "q", "b")
 	list = n.listed()
-	require.Equal(t, []any{1, "2026-05-05", ""}, []any{len(list), list[0].Next.UTC().Format(time.DateOnly), list[0].Warning})
+	require.Equal(t, []any{1, "2026-05-05"}, []any{len(list), list[0].Next.UTC().Format(time.DateOnly)})
+	require.Contains(t, list[0].Warning, "it is read as in a crontab")
 	require.JSONEq(t, `{"when":"CRON_TZ=UTC 30 4 * * 2","cron":"TZ=UTC 30 4 28 * 2",`+job, n.Stored("a").Text)
 }
 
