@@ -19,7 +19,6 @@ type Client struct {
 	nodes      nodes
 	ttls       queueTTLs
 	answerTime time.Duration // for a reply, after what the broker may wait
-	invalid    error         // why the options cannot be used
 	warn       func()        // names the options without effect, once
 }
 
@@ -27,14 +26,11 @@ type Client struct {
 // password, TLS and so on. It connects when it is first used. Later it also uses the nodes of the cluster that are not
 // in Addrs.
 //
-// With MasterName, each call returns an error. Options that mean nothing to Disqo, such as those for Redis Cluster and
-// for retries, cause a warning at the first use.
+// Options that mean nothing to this client, such as those for Redis Cluster, for Sentinel and for retries, cause a warning
+// at the first use.
 func New(o *redis.UniversalOptions) *Client {
 	o = cmp.Or(o, &redis.UniversalOptions{})
 	c := &Client{answerTime: cmp.Or(max(0, o.ReadTimeout), usualAnswerTime)}
-	if o.MasterName != "" {
-		c.invalid = errSentinel
-	}
 	unused := unusedOptions(o)
 	c.warn = sync.OnceFunc(func() {
 		if len(unused) > 0 {
@@ -68,9 +64,6 @@ func (c *Client) Do(ctx context.Context, args ...any) (reply any, err error) {
 // try calls run with one node after another until one answers, or all were tried. The first one may be given. Each has
 // the time limit. Without repeat, it stops when the command may have been executed.
 func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, first *node, run func(context.Context, *node) error) error {
-	if c.invalid != nil {
-		return c.invalid
-	}
 	c.warn()
 	var lost error
 	var doubt error // ErrUnanswered, once a node may have executed the command

@@ -3,15 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
-
-var errSentinel = errors.New("disqo: MasterName is for Redis Sentinel, which Disqo does not have: remove it, and list the nodes in Addrs")
 
 // connectionsMax stands for no limit. Each handler of a worker waits with a connection of its own.
 const connectionsMax = 1 << 16
@@ -54,6 +51,7 @@ func unusedOptions(o *redis.UniversalOptions) (names []string) {
 		"DialerRetries":            o.DialerRetries > 1,
 		"DialerRetryTimeout":       o.DialerRetryTimeout > 0,
 		"ReadTimeout":              o.ReadTimeout < 0,
+		"MasterName":               o.MasterName != "",
 		"SentinelUsername":         o.SentinelUsername != "",
 		"SentinelPassword":         o.SentinelPassword != "",
 		"IsClusterMode":            o.IsClusterMode,

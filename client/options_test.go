@@ -73,18 +73,12 @@ func TestReadTimeout(t *testing.T) {
 func TestOptionsWithoutEffect(t *testing.T) {
 	t.Parallel()
 	addrs := []string{servertest.Start(t).Addr}
-	c := connectWith(t, redis.UniversalOptions{Addrs: addrs, MaxRetries: 3, RouteRandomly: true})
+	c := connectWith(t, redis.UniversalOptions{Addrs: addrs, MasterName: "main", MaxRetries: 3, RouteRandomly: true})
 	var log servertest.Log
 	c.Log = slog.New(slog.NewTextHandler(&log, nil))
 	add(t, c, "q")
 	add(t, c, "q")
-	require.Equal(t, 1, strings.Count(log.String(), "[MaxRetries RouteRandomly]"))
-
-	c = connectWith(t, redis.UniversalOptions{Addrs: addrs, MasterName: "main"})
-	_, err := c.Add(t.Context(), "q", nil)
-	require.ErrorContains(t, err, "MasterName")
-	w := client.Worker{Client: c, Queues: []string{"q"}, Handle: returning(nil)}
-	require.ErrorContains(t, w.Run(t.Context()), "MasterName")
+	require.Equal(t, 1, strings.Count(log.String(), "[MasterName MaxRetries RouteRandomly]"))
 }
 
 // If no connection is made, no job can have been added, whatever the error of the Dialer is.
