@@ -37,7 +37,7 @@ func (s *Server) listenHTTP(cfg *config.Config) error {
 	if s.broadcasts, err = readBroadcasts(cfg.Path(cfg.ClusterConfigFile) + ".restmq"); err != nil {
 		return err
 	}
-	s.httpAPI = httpapi.New(httpBroker{s})
+	s.httpAPI = httpapi.New(httpBroker{s}, s.Hourly)
 	s.http = &http.Server{
 		Handler: s.httpAPI, ReadHeaderTimeout: httpHeaderTime, ReadTimeout: httpReadTime, WriteTimeout: httpWriteTime,
 		IdleTimeout: httpIdleTime, MaxHeaderBytes: httpHeaderBytes, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),

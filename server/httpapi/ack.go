@@ -1,11 +1,14 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/disqo/disqo/server/node"
 )
@@ -20,7 +23,7 @@ func errBadID(id string) error {
 
 // ack handles POST /v1/jobs:ack.
 func (g gateway) ack(w http.ResponseWriter, r *http.Request) {
-	acks, nacks, err := readAcks(w, r)
+	acks, nacks, err := g.readAcks(w, r)
 	var a *Answer
 	if err == nil {
 		a, err = g.call(r, append(acks, nacks...)...)
@@ -42,7 +45,7 @@ func sumOf(replies []any) (sum int64) {
 }
 
 // readAcks returns the commands for the body of a request.
-func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, err error) {
+func (g gateway) readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, err error) {
 	raw, err := readBody(w, r, requestBytesMax)
 	if err != nil {
 		return nil, nil, err
@@ -51,7 +54,7 @@ func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, e
 		Ack  []json.RawMessage `json:"ack"`
 		Nack []json.RawMessage `json:"nack"`
 	}
-	if err := decodeStrictly(raw, &in); err != nil {
+	if err := g.decodeLeniently(r, raw, &in, ackFields); err != nil {
 		return nil, nil, badRequest(`it takes {"ack":[id or {"id":...,"result":...}, ...],"nack":[id or {"id":...,"delay":...,"reason":...}, ...]}: %v`, err)
 	}
 	if acks, err = ackCommands(in.Ack); err != nil {
@@ -59,13 +62,13 @@ func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, e
 	}
 	for _, item := range in.Nack {
 		var one nackRequest
-		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
+		if json.Unmarshal(item, &one.ID) != nil && g.decodeLeniently(r, item, &one, nackFields) != nil {
 			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, group and reason")
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, nil, errBadID(one.ID)
 		}
-		if one.Group && (one.Delay == nil || *one.Delay <= 0) {
+		if one.restsGroup() && (one.Delay == nil || *one.Delay <= 0) {
 			return nil, nil, badRequest("group lets the group of %s rest for the time of delay: add a delay; nothing was done", one.ID)
 		}
 		nacks = append(nacks, one.command())
@@ -74,6 +77,30 @@ func readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [][][]byte, e
 		return nil, nil, badRequest("there is nothing to acknowledge, or there are more than %d nacks and results", batchJobsMax)
 	}
 	return acks, nacks, nil
+}
+
+// The fields that cause no warning. A worker may give a job back as the object that it got from jobs:get.
+var (
+	ackFields  = []string{"ack", "nack"}
+	nackFields = []string{"id", "delay", "free", "group", "reason",
+		"queue", "queueKey", "body", "encoding", "nacks", "additionalDeliveries", "token", "tries"}
+)
+
+// decodeLeniently is json.Unmarshal for an object. Like version 0.2, it ignores unknown fields, but it logs them.
+func (g gateway) decodeLeniently(r *http.Request, raw []byte, into any, known []string) error {
+	if decodeStrictly(raw, into) == nil {
+		return nil
+	}
+	var fields map[string]json.RawMessage
+	if err := cmp.Or(json.Unmarshal(raw, into), json.Unmarshal(raw, &fields)); err != nil {
+		return err
+	}
+	for name := range fields {
+		if !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
+			g.warnIgnored(r, "the unknown field", name)
+		}
+	}
+	return nil
 }
 
 // ackRequest is an element of "ack" in a request.
@@ -128,9 +155,12 @@ type nackRequest struct {
 	ID     string `json:"id"`
 	Delay  *int64 `json:"delay"`
 	Free   bool   `json:"free"`
-	Group  bool   `json:"group"`
+	Group  any    `json:"group"` // true lets the group rest; a job that is sent back whole has the key of its group here
 	Reason string `json:"reason"`
 }
+
+// restsGroup reports whether the job's whole group shall rest for the time of the delay.
+func (f *nackRequest) restsGroup() bool { return f.Group == true }
 
 func (f *nackRequest) command() [][]byte {
 	cmd := newCommand("NACK", f.ID)
@@ -140,7 +170,7 @@ func (f *nackRequest) command() [][]byte {
 	if f.Free {
 		cmd = append(cmd, []byte("FREE"))
 	}
-	if f.Group {
+	if f.restsGroup() {
 		cmd = append(cmd, []byte("GROUP"))
 	}
 	if f.Reason != "" {

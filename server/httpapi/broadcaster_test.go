@@ -250,7 +250,7 @@ func TestSlowSubscriber(t *testing.T) {
 // A long poll may take longer than the deadlines for other requests.
 func TestLongPollOutlivesDeadlines(t *testing.T) {
 	t.Parallel()
-	side := New(&fakeBroker{})
+	side := New(&fakeBroker{}, nil)
 	site := httptest.NewUnstartedServer(side)
 	site.Config.ReadTimeout, site.Config.WriteTimeout = callDuration/10, callDuration/5
 	site.Start()

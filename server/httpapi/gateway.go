@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ type gateway struct {
 	broker      Broker
 	broadcaster *broadcaster
 	readers     *readers
+	hourly      func(subject string) *slog.Logger
 }
 
 const (

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -27,9 +28,10 @@ func (s *Server) Run() { s.broadcaster.run() }
 // Close ends Run and all streams of events. It may be called more than once.
 func (s *Server) Close() { s.once.Do(func() { close(s.broadcaster.quit) }) }
 
-// New returns the handler for all HTTP requests to a broker.
-func New(b Broker) *Server {
-	g := gateway{b, newBroadcaster(b), &readers{queues: map[string][]*reader{}}}
+// New returns the handler for all HTTP requests to a broker. hourly returns the log for a warning that may repeat with each
+// request.
+func New(b Broker, hourly func(subject string) *slog.Logger) *Server {
+	g := gateway{b, newBroadcaster(b), &readers{queues: map[string][]*reader{}}, hourly}
 	mux, origins := http.NewServeMux(), http.NewCrossOriginProtection()
 	serveHealth(b, mux)
 	mux.Handle("GET "+metricsPath, authenticate(b, metricsHandler(b)))
@@ -62,6 +64,7 @@ func serveHealth(b Broker, mux *http.ServeMux) {
 // routeHandler checks the query of a request, converts JSON to UTF-8, and calls the function of the route.
 func (g gateway) routeHandler(route *route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = g.tolerate(route, r)
 		err := route.check(r.URL)
 		if err == nil && route.contentType == jsonType {
 			err = convertJSONBody(w, r, requestBytesMax)

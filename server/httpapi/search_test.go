@@ -102,13 +102,11 @@ func TestParametersThatWouldBeIgnored(t *testing.T) {
 	s := start(t)
 	job := "POST /v1/jobs/" + s.add("q", "x", "")
 	for request, want := range map[string]string{
-		job + ":kick?delay=5":                             `no parameter "delay" for :kick; known are: cluster`,
+		job + ":kick?group=true":                          `no parameter "group" for :kick; known are: cluster`,
 		job + ":nack?cluster=true":                        `no parameter "cluster" for :nack`,
-		job + ":working?reason=x":                         `for :working; it takes none`,
-		"POST /v1/queues/q:purge?count=1":                 `no parameter "count" for :purge`,
+		job + ":working?cluster=1":                        `for :working; it takes none`,
 		"POST /v1/queues/q:purge?reason=x":                `no parameter "reason" for :purge`,
-		"POST /v1/queues/q:resume?direction=in":           `for :resume`,
-		"POST /v1/queues/q:purge?state=dead&State=queued": `"state" has several values`,
+		"POST /v1/queues/q:kick?reason=a&Reason=b":        `"reason" has several values`,
 		"POST /v1/queues/q:kick?bcast=true&cluster=false": `mean the same`,
 		"GET /v1/jobs?text=a&match=b":                     `not for both`,
 		"GET /v1/jobs?cluster=maybe":                      `cluster is true or false`,
@@ -122,8 +120,8 @@ func TestParametersThatWouldBeIgnored(t *testing.T) {
 	for _, body := range []string{`{}`, `{"ids":[]}`, `{"ids":["$","x"]}`, `{"ids":["$"],"queue":"q"}`, `{"ids":["$"]} {}`} {
 		s.must(400, "POST", "/v1/jobs:delete", strings.ReplaceAll(body, "$", id))
 	}
-	for _, body := range []string{`{"ack":["$"],"nak":[]}`, `{"ack":[{"id":"$","reslt":"x"}]}`, `{"ack":[{"id":"$","result":1}]}`,
-		`{"ack":[{"id":"$","result":"\ud800"}]}`, `{"ack":["$"],"nack":[{"id":"$","dely":1}]}`} {
+	for _, body := range []string{`{"akc":["$"]}`, `{"ack":[{"id":"$","reslt":"x"}]}`, `{"ack":[{"id":"$","result":1}]}`,
+		`{"ack":[{"id":"$","result":"\ud800"}]}`, `{"ack":["$"],"nack":[{"id":"$","delay":"1"}]}`} {
 		s.must(400, "POST", "/v1/jobs:ack", strings.ReplaceAll(body, "$", id))
 	}
 	require.Equal(t, ":2\r\n", s.c.Do("QLEN", "q"))
