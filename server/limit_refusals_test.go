@@ -45,7 +45,7 @@ func TestClientNoEvict(t *testing.T) {
 	require.Contains(t, exempt.Do("CLIENT", "INFO"), " flags=e ")
 	require.Equal(t, ok, exempt.Do("ACL", "SETUSER", "worker", "on", ">secret", "~*", "+@all", "-@admin"))
 	require.Equal(t, ok, other.Do("AUTH", "worker", "secret"))
-	servertest.Replied(t, "-NOPERM...", other.Do("CLIENT", "NO-EVICT", "on"))
+	require.Equal(t, ok, other.Do("CLIENT", "NO-EVICT", "on"), "but it is not exempt")
 
 	require.Equal(t, ok, exempt.Do("CLIENT", "SETNAME", strings.Repeat("x", 2*megabyte)))
 	require.Equal(t, ok, other.Do("CLIENT", "SETNAME", strings.Repeat("x", megabyte)))
@@ -59,7 +59,7 @@ func TestRefusalsNameTheirDirective(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t, "--http-port", "any", "--max-job-size", "200kb", "--max-arguments", "16", "--maxmemory-clients", "512kb")
 	c, word := srv.Dial(t), strings.Repeat("x", 200<<10)
-	require.Regexp(t, `^-ERR command of \d+ bytes exceeds the limit of \d+ .*max-job-size and max-arguments`, c.Do("RPUSH", "q", word, word))
+	require.Regexp(t, `^-FAILED command of \d+ bytes exceeds the limit of \d+ .*max-job-size and max-arguments`, c.Do("RPUSH", "q", word, word))
 	request := func(body string) string {
 		response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/v1/queues/q/jobs", srv.Broker.HTTPPort), "text/plain", strings.NewReader(body))
 		require.NoError(t, err)

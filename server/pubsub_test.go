@@ -128,7 +128,7 @@ func TestPubSubStats(t *testing.T) {
 	require.Equal(t, ":2\r\n", c.Do("SAY", "a", "x"))
 	require.Contains(t, readMonitor(t, monitor), `"SAY" "a" "x"`)
 	require.Contains(t, c.Do("SLOWLOG", "GET"), bulk("SAY"))
-	require.Contains(t, c.Do("PUBLISH", "a", "x"), "-ERR unknown command")
+	require.Contains(t, c.Do("PUBLISH", "a", "x"), "-FAILED unknown command")
 	require.Contains(t, c.Do("COMMAND", "INFO", "subscribe"), "+pubsub\r\n")
 	require.Contains(t, c.Do("SAY", "a", strings.Repeat("x", 4<<20)), ":2\r\n")
 }
@@ -140,7 +140,7 @@ func TestSizeOfMessages(t *testing.T) {
 	for _, jobSize := range []string{"1kb", "4mb", "16mb"} {
 		c := servertest.Start(t, "--max-job-size", jobSize, "--rename-command", "publish", "say").Dial(t)
 		require.Equal(t, ":0\r\n", c.Do("Say", "a", largest))
-		require.Equal(t, "-ERR a message has at most 8388608 bytes, and this one has 8388609\r\n", c.Do("SAY", "a", largest+"x"))
+		require.Equal(t, "-FAILED a message has at most 8388608 bytes, and this one has 8388609\r\n", c.Do("SAY", "a", largest+"x"))
 		if jobSize != "16mb" {
 			require.Contains(t, c.Do("RPUSH", "a", largest), "exceeds max-job-size")
 		}
@@ -156,7 +156,7 @@ func TestChannelsOfTheBroker(t *testing.T) {
 	waiter.Send("WAITJOB " + id + " 0\r\n")
 	eventually(t, "it waits", func() bool { return strings.Contains(c.Do("PUBSUB", "CHANNELS"), id) })
 	for _, channel := range []string{"disqo:job:" + id, "disqo:job:", "disqo:dead:q"} {
-		require.Contains(t, c.Do("PUBLISH", channel, "done"), "-ERR only the broker publishes")
+		require.Contains(t, c.Do("PUBLISH", channel, "done"), "-FAILED only the broker publishes")
 	}
 	require.Equal(t, ":0\r\n", c.Do("PUBLISH", "disqo:celery.pidbox", "x"))
 	require.Equal(t, ":1\r\n", c.Do("BURY", id))

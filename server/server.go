@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/command"
@@ -101,6 +102,11 @@ func New(o Options) (*Server, error) {
 	}
 	s.limitMaxClients(cfg)
 	s.Config.OnChange(s.Apply)
+	if hidden := s.commands.Hidden(); len(hidden) > 0 {
+		s.Log.Warn("rename-command uses the names of newer commands, which clients cannot call now; choose other names", "names", hidden)
+	}
+	s.warnOfLimitedUsers(acl.Users{}, cfg.User)
+	s.Config.OnChange(s.followUsers)
 	return s, nil
 }
 

@@ -244,6 +244,13 @@ func (u *User) May(r Rights) bool { return u.rights.has(r) || r == rightQGet && 
 // Every reports whether the user may use every queue.
 func (u *User) Every() bool { return u.allQueues }
 
+// Tenant reports whether the user has some queues, but not all. It sees the node as if there were no others. A user without
+// any queue is no tenant: it exists to monitor or operate the node, so it gets the totals, though no job.
+func (u *User) Tenant() bool { return len(u.patterns) > 0 }
+
+// Counts reports whether the numbers that the user gets include a queue.
+func (u *User) Counts(queue string) bool { return !u.Tenant() || u.Queue(queue) }
+
 // Queue reports whether the user may use this queue.
 func (u *User) Queue(name string) bool {
 	if u.allQueues {

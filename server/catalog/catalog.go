@@ -38,7 +38,7 @@ const (
 	NamesChannels                   // its arguments are channels
 	NamesPatterns                   // its arguments are patterns for channels
 	Subscribed                      // allowed to RESP2 clients that have subscribed to channels
-	AllQueues                       // shows or changes any queue, or who may; refused to users who are limited to some
+	AllQueues                       // shows or deletes the jobs of any queue, or grants access to them; needs the rule ~*
 )
 
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "random", "loading", "skip_monitor", "fast", "pubsub"}
@@ -61,14 +61,14 @@ type Command struct {
 	Keys  Keys
 	ACL   ACL // the right that it needs; the zero value: all rights, so a forgotten one opens nothing
 	Sub   []Sub
-	Safe  []string // subcommands for which AllQueues does not hold
+	Wide  []string // subcommands for which AllQueues holds
 	Usage []string // one line for the command, or for each subcommand, if it has options; see UsageOf
 }
 
 // NeedsAllQueues reports whether only users who may access all queues may run the command. sub is its subcommand in lower
 // case, or "".
 func (c *Command) NeedsAllQueues(sub string) bool {
-	return c.Flags&AllQueues != 0 && sub != "help" && !slices.Contains(c.Safe, sub)
+	return c.Flags&AllQueues != 0 || slices.Contains(c.Wide, sub)
 }
 
 // HasSubcommands reports whether the first argument is a subcommand.

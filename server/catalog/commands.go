@@ -12,23 +12,23 @@ var Commands = []Command{
 	{Name: "info", Arity: -1, Flags: ReadOnly | Loading, ACL: ACL{"inspect", 10}, Usage: []string{
 		"INFO [section]",
 	}},
-	{Name: "shutdown", Arity: -1, Flags: ReadOnly | Admin | Loading | NotInMulti | AllQueues, ACL: ACL{"admin", 39}, Usage: []string{
+	{Name: "shutdown", Arity: -1, Flags: ReadOnly | Admin | Loading | NotInMulti, ACL: ACL{"admin", 39}, Usage: []string{
 		"SHUTDOWN [REWRITE-AOF]",
 	}},
 	{Name: "monitor", Arity: 1, Flags: ReadOnly | Admin | NotInMulti | AllQueues, ACL: ACL{"admin", 38}},
-	{Name: "debug", Arity: -2, Flags: Admin | NotInMulti | AllQueues, ACL: ACL{"admin", 36}, Safe: []string{"sleep", "error", "structsize"}, Usage: []string{
+	{Name: "debug", Arity: -2, Flags: Admin | NotInMulti, ACL: ACL{"admin", 36}, Usage: []string{
 		"DEBUG FLUSHALL",
 		"DEBUG SLEEP seconds",
 		"DEBUG ERROR text",
 		"DEBUG STRUCTSIZE",
 	}},
-	{Name: "config", Arity: -2, Flags: ReadOnly | Admin | Secret | AllQueues, ACL: ACL{"admin", 35}, Usage: []string{
+	{Name: "config", Arity: -2, Flags: ReadOnly | Admin | Secret, ACL: ACL{"admin", 35}, Usage: []string{
 		"CONFIG GET pattern",
 		"CONFIG SET name value [name value ...]",
 		"CONFIG RESETSTAT",
 		"CONFIG REWRITE",
 	}},
-	{Name: "cluster", Arity: -2, Flags: ReadOnly | Admin | AllQueues, ACL: ACL{"admin", 34}, Safe: []string{"info", "nodes", "myid", "saveconfig", "slots", "shards"}, Sub: []Sub{{"info", ACL{"inspect", 17}}, {"nodes", ACL{"inspect", 18}}, {"myid", ACL{"inspect", 19}}}, Usage: []string{
+	{Name: "cluster", Arity: -2, Flags: ReadOnly | Admin, ACL: ACL{"admin", 34}, Sub: []Sub{{"info", ACL{"inspect", 17}}, {"nodes", ACL{"inspect", 18}}, {"myid", ACL{"inspect", 19}}}, Usage: []string{
 		"CLUSTER MEET host port [bus-port]",
 		"CLUSTER NODES",
 		"CLUSTER MYID",
@@ -53,7 +53,7 @@ var Commands = []Command{
 		"CLIENT NO-EVICT ON|OFF",
 		"CLIENT NO-TOUCH ON|OFF",
 	}},
-	{Name: "slowlog", Arity: -2, Flags: ReadOnly | AllQueues, ACL: ACL{"admin", 40}, Usage: []string{
+	{Name: "slowlog", Arity: -2, Flags: ReadOnly, ACL: ACL{"admin", 40}, Wide: []string{"get"}, Usage: []string{
 		"SLOWLOG GET [n]",
 		"SLOWLOG LEN",
 		"SLOWLOG RESET",
@@ -132,8 +132,8 @@ var Commands = []Command{
 	{Name: "qpurge", Arity: -2, Flags: Write | NamesQueue, ACL: ACL{"admin", 25}, Usage: []string{
 		"QPURGE queue [STATE QUEUED|ACTIVE|DELAYED|WAIT-REPL|DEAD]... [BCAST]",
 	}},
-	{Name: "backup", Arity: 2, Flags: ReadOnly | Admin | NotInMulti | AllQueues, ACL: ACL{"admin", 29}},
-	{Name: "acl", Arity: -2, Flags: Admin | Secret | AllQueues, ACL: ACL{"admin", 27}, Safe: []string{"whoami", "cat"}, Sub: []Sub{{"whoami", everyone}}, Usage: []string{
+	{Name: "backup", Arity: 2, Flags: ReadOnly | Admin | NotInMulti, ACL: ACL{"admin", 29}},
+	{Name: "acl", Arity: -2, Flags: Admin | Secret, ACL: ACL{"admin", 27}, Wide: []string{"setuser", "log"}, Sub: []Sub{{"whoami", everyone}}, Usage: []string{
 		"ACL SETUSER name [rule ...]",
 		"ACL GETUSER name",
 		"ACL DELUSER name [name ...]",

@@ -1,6 +1,12 @@
 package catalog
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
+
+// noValues is also the advice for the writes that unsupported does not name.
+const noValues = "Disqo keeps jobs and no other values; put them into the jobs, or keep a Redis for them"
 
 // unsupported has the commands of Redis that Disqo does not have, and what to use instead. Programs that need them fail
 // at their first such command, and learn why.
@@ -17,7 +23,7 @@ var unsupported = []struct{ names, instead string }{
 		"use ADDJOB, GETJOB and ACKJOB: each job goes to one consumer, and comes again if it is not acknowledged"},
 	{"get set setnx setex psetex getset getdel getex mget mset msetnx append incr incrby incrbyfloat decr decrby strlen getrange setrange " +
 		"substr getbit setbit bitcount bitop bitpos bitfield bitfield_ro pfadd pfcount pfmerge lcs geoadd geodist geohash geopos geosearch",
-		"Disqo keeps jobs and no other values; put them into the jobs, or keep a Redis for them"},
+		noValues},
 	{"copy move swapdb sort sort_ro restore dump migrate", "use RENAME or LMOVE to move elements to another list"},
 	{"object memory randomkey touch", "use QSTAT"},
 	{"ssubscribe sunsubscribe spublish", "use SUBSCRIBE and PUBLISH, which reach all nodes"},
@@ -39,4 +45,13 @@ func init() {
 }
 
 // InsteadOf returns what to use instead of a command of Redis that Disqo does not have. It returns "" for other names.
-func InsteadOf(name string) string { return insteadOf[strings.ToLower(name)] }
+func InsteadOf(name string) string {
+	name = strings.ToLower(name)
+	if instead := insteadOf[name]; instead != "" || !redisWrites[name] {
+		return instead
+	}
+	if slices.ContainsFunc(Commands, func(c Command) bool { return c.Name == name }) {
+		return ""
+	}
+	return noValues
+}

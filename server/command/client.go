@@ -114,11 +114,11 @@ func clientList(s *session.Session, args [][]byte) {
 	s.Reply.BulkString(b.String())
 }
 
-// visibleClients returns the clients that CLIENT LIST and CLIENT KILL reach. For a user who is limited to some queues,
-// these are its own: others may work on other queues.
+// visibleClients returns the clients that CLIENT LIST and CLIENT KILL reach. For a tenant, these are its own: others may
+// work on other queues.
 func visibleClients(s *session.Session) []*broker.Client {
 	list, u := s.Clients.All(), s.User()
-	if u.Every() {
+	if !u.Tenant() {
 		return list
 	}
 	return slices.DeleteFunc(list, func(c *broker.Client) bool { return c.UserName() != u.Name })
@@ -204,7 +204,7 @@ func clientUnblock(s *session.Session, rest [][]byte) {
 		return
 	}
 	c, u := s.Clients.Get(id), s.User()
-	ends := c != nil && (u.Every() || c.UserName() == u.Name) && c.Blocked.Load() && c.Unblock.CompareAndSwap(0, how)
+	ends := c != nil && (!u.Tenant() || c.UserName() == u.Name) && c.Blocked.Load() && c.Unblock.CompareAndSwap(0, how)
 	if replyBool(s, ends); ends {
 		c.Wake()
 		awaitUnblocked(s, c)
@@ -229,10 +229,6 @@ func awaitUnblocked(s *session.Session, c *broker.Client) {
 
 // clientPause delays all commands of all clients for some milliseconds.
 func clientPause(s *session.Session, ms []byte) {
-	if !s.User().Every() {
-		s.Reply.Error(s.RefuseLimited("client|pause"))
-		return
-	}
 	n, err := session.ParseTimeout(ms)
 	if err != nil {
 		s.Fail(err)

@@ -8,16 +8,18 @@ import (
 // rightKill is the right to close the connections of others.
 var rightKill, _ = acl.RightFor("client", "kill")
 
-// clientNoEvict is CLIENT NO-EVICT ON|OFF. Others are closed in place of such a client, so as in Redis it is for
-// administrators.
+// clientNoEvict is CLIENT NO-EVICT ON|OFF. Others are closed in place of such a client, so only administrators
+// are exempt. The rest get OK too, because libraries send it when they connect, and give up after an error.
 func clientNoEvict(s *session.Session, mode []byte) {
 	on, u := session.Is(mode, "ON"), s.User()
-	mayKill := u.May(rightKill) && u.Every()
+	mayKill := u.May(rightKill) && !u.Tenant()
 	switch {
 	case !on && !session.Is(mode, "OFF"):
 		s.Fail(session.ErrSyntax)
 	case on && !mayKill:
-		s.Reply.Error(session.NoCommandPermission(u, "client|no-evict"))
+		s.Hourly("NO-EVICT of "+u.Name).Warn("a part of a request is ignored", "request", "CLIENT NO-EVICT ON",
+			"ignored", "the exemption, which needs +client|kill and ~*", "user", u.Name, "client", s.Client.Addr)
+		s.Reply.Status("OK")
 	default:
 		s.Client.Memory.NoEvict.Store(on) // HTTP clients cannot send this, and all others have an account
 		s.Reply.Status("OK")

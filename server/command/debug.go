@@ -15,6 +15,8 @@ const maxSleep = 3_600_000
 func debug(s *session.Session, args [][]byte) {
 	sub, rest := session.Lower(args[1]), args[2:]
 	switch {
+	case sub == "flushall" && s.User().Tenant():
+		s.Reply.Error(s.RefuseLimited("debug|flushall"))
 	case sub == "flushall":
 		if err := s.Node.Flush(&s.Logged); err != nil {
 			s.Fail(err)

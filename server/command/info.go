@@ -208,7 +208,7 @@ func infoCPU(_ *session.Session, p func(string, any)) {
 func infoKeyspace(s *session.Session, p func(string, any)) {
 	lists, databases := map[int]int{}, s.Config.Get().Databases
 	s.Node.ScanLists(0, -1, func(full string) bool {
-		if s.User().Queue(full) {
+		if s.User().Counts(full) {
 			lists[session.DatabaseOf(full, databases)]++
 		}
 		return true

@@ -5,10 +5,10 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// INFO counts only the queues that the user may access, and their jobs.
+// For a tenant, INFO counts only its queues and their jobs.
 
 func visibleJobs(s *session.Session) (jobs int) {
-	if s.User().Every() {
+	if !s.User().Tenant() {
 		return s.Node.Jobs()
 	}
 	for _, n := range visibleCounts(s).Jobs {
@@ -18,7 +18,7 @@ func visibleJobs(s *session.Session) (jobs int) {
 }
 
 func visibleQueues(s *session.Session) (queues int) {
-	if s.User().Every() {
+	if !s.User().Tenant() {
 		return s.Node.Queues()
 	}
 	eachVisibleQueue(s, false, func(*node.QueueStat) { queues++ })
@@ -26,7 +26,7 @@ func visibleQueues(s *session.Session) (queues int) {
 }
 
 func visibleCounts(s *session.Session) (sum node.Counts) {
-	if s.User().Every() {
+	if !s.User().Tenant() {
 		return s.Node.Counts()
 	}
 	eachVisibleQueue(s, true, func(q *node.QueueStat) { sum.Add(&q.Counts) })

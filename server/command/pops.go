@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -48,9 +49,19 @@ func pop(side node.Side) func(*session.Session, [][]byte) {
 
 // take replies with elements, if the names of the lists are valid.
 func take(s *session.Session, p *session.Pop) {
-	if validNames(s, p.Queues) {
+	if validSources(s, p.Queues) {
 		s.Pop(p)
 	}
+}
+
+// longestSource is the highest value of max-queue-name.
+const longestSource = math.MaxUint16
+
+// validSources is validNames for lists that only lose elements. Their names may exceed max-queue-name: such a list is
+// empty, or it was filled before the limit was lowered.
+func validSources(s *session.Session, lists [][]byte) bool {
+	i := slices.IndexFunc(lists, func(name []byte) bool { return len(name) > longestSource })
+	return i < 0 || validNames(s, lists[i:])
 }
 
 // validNames replies with an error if the name of a list is too long.
@@ -171,7 +182,7 @@ func move(s *session.Session, args [][]byte, from, to node.Side, seconds []byte)
 	}
 	if err != nil {
 		s.Fail(err)
-	} else if validNames(s, args[1:3]) {
+	} else if validSources(s, args[1:2]) && validNames(s, args[2:3]) {
 		s.Move(&node.Move{From: args[1], Side: from, To: args[2], ToSide: to}, seconds != nil, timeout)
 	}
 }

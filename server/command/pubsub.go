@@ -8,16 +8,19 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
+const errOwnChannel session.Fault = "ERR only the broker publishes on channels that begin with " + node.JobChannel + " or " + node.DeadChannel +
+	"; use another name"
+
 // PUBLISH channel message.
 func publish(s *session.Session, args [][]byte) {
 	channel, message := args[1], args[2]
 	switch size := len(channel) + len(message); {
 	case broker.OwnsChannel(channel):
-		s.Errorf("ERR only the broker publishes on channels that begin with %s or %s; use another name", node.JobChannel, node.DeadChannel)
+		s.Refuse(errOwnChannel)
 	case len(message) > node.PublishMax:
-		s.Fail(&resp.TooLargeError{Size: int64(len(message)), Limit: node.PublishMax, Message: true})
+		s.Refuse(&resp.TooLargeError{Size: int64(len(message)), Limit: node.PublishMax, Message: true})
 	case size > node.PublishTotalMax:
-		s.Fail(&resp.TooLargeError{Size: int64(size), Limit: node.PublishTotalMax, Whole: true})
+		s.Refuse(&resp.TooLargeError{Size: int64(size), Limit: node.PublishTotalMax, Whole: true})
 	default:
 		s.Node.AwaitPublish(size)
 		s.Reply.Int(int64(s.Publish(channel, message)))
@@ -80,7 +83,7 @@ func listChannels(s *session.Session, patterns [][]byte) {
 	}
 }
 
-// countSubscribers is PUBSUB NUMSUB. A channel that is hidden from the user has no subscribers.
+// countSubscribers is PUBSUB NUMSUB. For a tenant, a hidden channel has no subscribers.
 func countSubscribers(s *session.Session, channels [][]byte) {
 	visible, err := s.VisibleChannels(channels)
 	if err != nil {
@@ -90,7 +93,7 @@ func countSubscribers(s *session.Session, channels [][]byte) {
 	s.Reply.Array(2 * len(channels))
 	for i, name := range channels {
 		n := 0
-		if visible[i] {
+		if visible[i] || !s.User().Tenant() {
 			n = s.PubSub.Subscribers(string(name))
 		}
 		s.Reply.Bulk(name)

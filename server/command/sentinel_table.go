@@ -62,7 +62,7 @@ func works(s *session.Session, cmd *session.Command) bool {
 
 func wrongPort(s *session.Session, args [][]byte) {
 	master := s.Sentinel.Master(s.Client)
-	s.Errorf("ERR unknown command '%s': this is sentinel-port; send it to %s", resp.Echo(args[0]), master.Address())
+	s.Refuse(session.Fault("ERR unknown command '" + resp.Echo(args[0]) + "': this is sentinel-port; send it to " + master.Address()))
 }
 
 // onEvents returns SUBSCRIBE or one of its relatives for the events of the sentinel.

@@ -14,6 +14,7 @@
 //	pushes.go     close clients that read MONITOR or messages of channels too slowly
 //	memory.go     count what the client holds, and wait for memory
 //	receipt.go    find out which jobs have arrived at the client
+//	proxy.go      say why a connection with a PROXY header is closed
 //	guest.go      run the commands that another node forwards
 //	http.go       do the same for HTTP clients; http_memory.go counts what they hold
 package conn
@@ -189,7 +190,7 @@ func (c *Conn) run(now time.Time) {
 		cmd, ok, err := c.dec.Next(c.s.Limits())
 		if err != nil {
 			c.reserved = 0
-			c.s.RefuseInput(err)
+			c.s.RefuseInput(c.dec.Refused(), err)
 			continue
 		}
 		if !ok {

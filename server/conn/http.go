@@ -25,6 +25,7 @@ type HTTP struct {
 	group   *sync.WaitGroup
 	socket  syscall.RawConn
 	written atomic.Uint64 // bytes that the kernel has accepted
+	begun   atomic.Bool   // Read has been called
 
 	mu           sync.Mutex
 	replies      []sentReply // responses with jobs that may not have arrived, in order; the socket buffer limits their number

@@ -3,9 +3,12 @@ package conn
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/disqo/disqo/server/session"
 )
 
 // handshakeTimeout limits the time for a TLS handshake.
@@ -71,6 +74,9 @@ func (c *Conn) handshake() error {
 	ctx, cancel := context.WithTimeout(c.b.Ending(), handshakeTimeout)
 	defer cancel()
 	err := tc.HandshakeContext(ctx)
+	if record := (tls.RecordHeaderError{}); errors.As(err, &record) && beginsProxyHeader(record.RecordHeader[:]) {
+		session.WarnOfProxy(c.b, c.Client.Addr, "TLS")
+	}
 	c.lastRead = time.Now() // auth-timeout and timeout start now
 	c.lastReadNanos.Store(c.lastRead.UnixNano())
 	return err

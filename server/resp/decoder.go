@@ -30,6 +30,7 @@ type Decoder struct {
 	state   scanState // how much of the command at buf[r:] was parsed
 	partial bool      // the last Next stopped within a command
 	err     error     // the *ProtocolError that ended the stream
+	refused string    // see Refused
 	args    [][]byte  // the arguments of all commands since the last Space, and free capacity
 }
 
@@ -58,6 +59,13 @@ func (d *Decoder) Next(lim *Limits) (cmd Command, ok bool, err error) {
 	}
 	d.partial = d.state.argsLeft > 0 || d.r < d.w
 	return Command{}, false, d.err
+}
+
+// Refused returns the name of the command that has exceeded a limit, after Next has returned that error. It is "" if the
+// name is not known. Call it once for each error.
+func (d *Decoder) Refused() (name string) {
+	name, d.refused = d.refused, ""
+	return name
 }
 
 // Partial reports whether the last Next stopped within a command, even one that is being skipped. Then the client

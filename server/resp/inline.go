@@ -36,6 +36,7 @@ func (d *Decoder) takeInline(lim *Limits) (Command, bool, error) {
 			return Command{}, false, err
 		}
 		if int64(len(arg)) > lim.MaxBulk {
+			d.refused = string(args[0][:min(len(args[0]), refusedNameMax)])
 			return Command{}, true, &TooLargeError{Size: int64(len(arg)), Limit: lim.MaxBulk}
 		}
 	}

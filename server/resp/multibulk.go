@@ -90,6 +90,7 @@ func (d *Decoder) scanCount(lim *Limits) (bool, error) {
 		return false, err
 	}
 	if err := lim.checkCount(n); err != nil {
+		d.noteRefused()
 		return false, err
 	}
 	d.state.argCount = int(max(n, 0))
@@ -112,6 +113,7 @@ func (d *Decoder) scanBulk(lim *Limits) (bool, error) {
 		return false, err
 	}
 	if err := lim.checkBulk(n); err != nil {
+		d.noteRefused()
 		return false, err
 	}
 	s.bulkSize, s.inBulk = int(n), true
@@ -120,11 +122,27 @@ func (d *Decoder) scanBulk(lim *Limits) (bool, error) {
 		if s.tooLarge = lim.checkSize(n, total); s.tooLarge != nil && d.hasMessage(lim) {
 			s.tooLarge = lim.checkMessage(n, total)
 		}
+		if s.tooLarge != nil {
+			d.noteRefused()
+		}
 	}
 	if s.tooLarge != nil {
 		d.discard(s.pos)
 	}
 	return true, nil
+}
+
+// refusedNameMax is the length of the longest name that Decoder.Refused returns.
+const refusedNameMax = 64
+
+// noteRefused remembers the name of the command at buf[r:], if that has arrived and was not discarded.
+func (d *Decoder) noteRefused() {
+	b := d.buf[d.r:d.w]
+	if count, at := shortHeader(b, 0, '*'); count > 0 && d.state.dropped == 0 {
+		if n, at := shortHeader(b, at, '$'); n > 0 && n <= refusedNameMax && at+n <= len(b) {
+			d.refused = string(b[at : at+n])
+		}
+	}
 }
 
 // hasMessage reports whether the argument that begins now is the message of Limits.MessageCommand: the last of three.

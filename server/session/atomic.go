@@ -44,7 +44,7 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 // RefuseList replies that a list command cannot be done for a reason that Redis does not have, such as a limit.
 func (s *Session) RefuseList(err error) {
 	s.listRefused = true
-	s.Fail(err)
+	s.Refuse(err)
 }
 
 // holds reports whether the hold has begun.
@@ -259,7 +259,7 @@ func (s *Session) endListSpan(span *listSpan, limit int) {
 		if s.SelectDatabase(p.database); len(s.Reply.B) < limit {
 			s.run(p.cmd, p.args)
 		} else {
-			s.Reply.Error(errExecFull)
+			s.Reply.Error(Refusal(p.cmd.Name, errExecFull))
 		}
 		from, to := p.at, end
 		if i+1 < len(span.postponed) {

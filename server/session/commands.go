@@ -128,6 +128,7 @@ type Commands struct {
 	byName   map[string]*Command // by the name that clients use
 	original map[string]*Command // by the name in the catalog
 	public   []string            // names that errors may suggest; names from rename-command may be secret
+	hidden   []string            // see Hidden
 
 	publishName string // what clients call PUBLISH; "" if it is disabled
 }
@@ -166,8 +167,11 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 			continue
 		case len(to) > longestName:
 			return nil, fmt.Errorf("rename-command %s %s: the new name is longer than %d bytes", r.From, r.To, longestName)
-		case c.byName[to] != nil:
+		case c.byName[to] != nil && !c.yields(to):
 			return nil, fmt.Errorf("rename-command %s %s: there is another command of that name", r.From, r.To)
+		}
+		if c.byName[to] != nil {
+			c.hidden = append(c.hidden, to)
 		}
 		c.byName[to] = original[strings.ToLower(r.From)]
 	}
@@ -184,6 +188,14 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 	}
 	return c, nil
 }
+
+// yields reports whether rename-command may give the name of this command to another one.
+func (c *Commands) yields(name string) bool {
+	return c.byName[name] == c.original[name] && catalog.IsRecent(name)
+}
+
+// Hidden returns the commands whose names rename-command has given to others.
+func (c *Commands) Hidden() []string { return c.hidden }
 
 // All returns all commands, in the order of the catalog.
 func (c *Commands) All() []*Command { return c.all }

@@ -38,6 +38,16 @@ const (
 	errTimeoutSign  Fault = "ERR timeout is negative"
 )
 
+// Refusal returns the text of an error with which a command is refused for a reason that Redis does not have. If the
+// command is one of Redis' writes, the code FAILED takes the place of ERR: phpredis throws no exception for ERR, and
+// programs such as Laravel then take the write for done.
+func Refusal(command, text string) string {
+	if reason, isPlain := strings.CutPrefix(text, "ERR "); isPlain && catalog.IsRedisWrite(command) {
+		return "FAILED " + reason
+	}
+	return text
+}
+
 // sickError is the error of a node that cannot work. It has the code for which clients go to another node.
 func sickError(sick *broker.Sickness) string {
 	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason

@@ -48,13 +48,7 @@ func (s *Session) Execute(args [][]byte) {
 // full are the arguments with the full names of queues. fault is the text of an error reply, or "".
 func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault string) {
 	if cmd = s.find(args[0]); cmd == nil {
-		if Is(args[0], "POST") || Is(args[0], "HOST:") {
-			s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it",
-				"client", s.Client.Addr)
-			s.Closing = true
-		}
-		s.logUnsupported(args[0])
-		return nil, nil, s.Commands.unknown(args[0])
+		return nil, nil, s.refuseUnknown(args)
 	}
 	if !cmd.validArgCount(args) {
 		return cmd, nil, cmd.argCountError(args)
@@ -85,20 +79,6 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
 	}
 	return cmd, args, ""
-}
-
-// logUnsupported logs a command of Redis that Disqo does not have, once for each name. Some programs hide the error, and lose
-// the element that they have just popped.
-func (s *Session) logUnsupported(name []byte) {
-	command := Lower(name[:min(len(name), longestName)])
-	instead := catalog.InsteadOf(command)
-	if instead == "" || !s.Authenticated(s.Config.Get()) {
-		return
-	}
-	if _, logged := s.Commands.logged.LoadOrStore(command, true); !logged {
-		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/lists.md says which programs work",
-			"command", strings.ToUpper(command), "instead", instead, "client", s.Client.Addr)
-	}
 }
 
 // recentCommand is a command with its name as the client has written it.
@@ -191,9 +171,15 @@ func (s *Session) needsMemory(cmd *Command) bool {
 // Fail replies with an error.
 func (s *Session) Fail(err error) {
 	fault := faultOf(err)
-	_, s.hitLimit = fault.(LimitFault)
-	s.Reply.Error(fault.Error())
+	if _, s.hitLimit = fault.(LimitFault); s.hitLimit {
+		s.Refuse(fault)
+	} else {
+		s.Reply.Error(fault.Error())
+	}
 }
+
+// Refuse replies to the current command with an error that Redis does not have; see Refusal.
+func (s *Session) Refuse(err error) { s.Reply.Error(Refusal(s.Client.LastCommand(), ErrorText(err))) }
 
 // Errorf replies with an error. The text must begin with the error code.
 func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(format, a...)) }

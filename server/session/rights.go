@@ -1,6 +1,9 @@
 package session
 
 import (
+	"bytes"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
@@ -55,7 +58,7 @@ func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault strin
 	if u.Every() {
 		return ""
 	}
-	if cmd.NeedsAllQueues(sub) {
+	if cmd.NeedsAllQueues(sub) || reachesAccess(cmd, sub, args) || hearsNothing(u, cmd, args) {
 		return s.RefuseLimited(fullName(cmd, args))
 	}
 	object, job, found := s.forbidden(u, cmd, args)
@@ -67,6 +70,36 @@ func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault strin
 		what = queueOfJob
 	}
 	return s.RefuseQueue(u, what, object)
+}
+
+// accessDirectives decide who gets in. Whoever sets one, or reads a password, can reach all jobs.
+var accessDirectives = []string{"requirepass", "protected-mode", "cluster-secret", "cluster-secret-also", "sentinel-pass"}
+
+// reachesAccess reports whether a command sets one of accessDirectives, or asks for the password by name.
+func reachesAccess(cmd *Command, sub string, args [][]byte) bool {
+	if cmd.Name != "config" || len(args) < 3 {
+		return false
+	}
+	for i := 2; sub == "set" && i < len(args); i += 2 {
+		if slices.Contains(accessDirectives, Lower(args[i])) {
+			return true
+		}
+	}
+	return sub == "get" && Is(args[2], "REQUIREPASS")
+}
+
+// hearsNothing reports whether a user without any queue subscribes to a pattern for the broker's channels. They carry only
+// the jobs of the user's queues, so it would wait for ever.
+func hearsNothing(u *acl.User, cmd *Command, args [][]byte) bool {
+	if cmd.Flags&catalog.NamesPatterns == 0 || u.Tenant() {
+		return false
+	}
+	return slices.ContainsFunc(args[1:], func(pattern []byte) bool {
+		prefix, open := bytes.CutSuffix(pattern, []byte("*"))
+		coversOwn := strings.HasPrefix(node.JobChannel, string(prefix)) || strings.HasPrefix(node.DeadChannel, string(prefix))
+		meansOwn := open && coversOwn && bytes.HasPrefix(prefix, []byte("disqo")) // * also stands for the user's own channels
+		return meansOwn || broker.OwnsChannel(pattern)
+	})
 }
 
 // queueOfJob stands for a job's queue in errors, which must not tell its name.

@@ -261,16 +261,19 @@ const (
 )
 
 // RefuseInput replies to input that is not a command, and closes the connection. After an argument that is too large,
-// the connection stays open.
-func (s *Session) RefuseInput(err error) {
+// the connection stays open. command is the name that the input begins with, or "".
+func (s *Session) RefuseInput(command string, err error) {
 	from := s.beginReply()
 	var large *resp.TooLargeError
 	text, skipped := "ERR "+err.Error(), errors.As(err, &large)
 	if skipped && large.Whole && large.Limit == s.limits.MaxCommand {
 		text += " (it follows from max-job-size and max-arguments); send several commands"
 	}
+	if cmd := s.Commands.Find([]byte(command)); cmd != nil { // it may be renamed
+		command = cmd.Name
+	}
 	defer s.deferReplies(from)
-	if s.Reply.Error(text); !skipped {
+	if s.Reply.Error(Refusal(command, text)); !skipped {
 		s.Closing = true
 		return
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"iter"
 
 	"github.com/tidwall/redcon"
@@ -56,8 +57,9 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	if t.n >= cfg.MultiMaxCommands || size > cfg.MultiMaxBytes {
 		t.abort()
-		s.Errorf("ERR MULTI takes at most %d commands (multi-max-commands) and %d bytes (multi-max-bytes); nothing of it will be executed",
-			cfg.MultiMaxCommands, cfg.MultiMaxBytes)
+		s.Reply.Error(Refusal(cmd.Name, fmt.Sprintf(
+			"ERR MULTI takes at most %d commands (multi-max-commands) and %d bytes (multi-max-bytes); nothing of it will be executed",
+			cfg.MultiMaxCommands, cfg.MultiMaxBytes)))
 		return
 	}
 	if err := s.growTransaction(int(size) + 16); err != nil {
@@ -150,7 +152,7 @@ func Exec(s *Session, _ [][]byte) {
 // execOne executes a command of EXEC, unless the replies have reached limit.
 func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 	if len(s.Reply.B) >= limit {
-		s.Reply.Error(errExecFull)
+		s.Reply.Error(Refusal(s.find(args[0]).Name, errExecFull))
 		return
 	}
 	cmd, full, fault := s.admit(args) // an earlier command may have changed what the client may run
@@ -159,9 +161,9 @@ func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 	case fault != "":
 		s.Reply.Error(fault)
 	case isList && lists.err != nil:
-		s.Fail(lists.err)
+		s.Reply.Error(Refusal(cmd.Name, ErrorText(lists.err)))
 	case isList && s.listRefused:
-		s.Reply.Error(errAfterRefusal)
+		s.Reply.Error(Refusal(cmd.Name, errAfterRefusal))
 	case s.holds() && !runsInHold(cmd):
 		s.postpone(lists, cmd, full)
 	case lists.first >= 0:

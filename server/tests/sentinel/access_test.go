@@ -22,12 +22,14 @@ func TestOtherCommandsAreRefused(t *testing.T) {
 	require.ElementsMatch(t, strings.Fields("auth client command hello info ping psubscribe punsubscribe quit role sentinel subscribe unsubscribe"), offered)
 	for _, name := range servertest.Decode(t, data.Do("COMMAND", "LIST")).([]any) {
 		if !slices.Contains(offered, name) {
-			want := "-ERR unknown command '" + name.(string) + "': this is sentinel-port; send it to " + leader.Addr + "\r\n"
-			require.Equal(t, want, c.Do(name.(string)))
-			require.Equal(t, want, c.Do(name.(string), "q", "x", "0"))
-			require.Equal(t, want, c.Do(name.(string), "NOHANG", "FROM", "q"))
+			want := "^-(ERR|FAILED) unknown command '" + name.(string) + "': this is sentinel-port; send it to " + leader.Addr + "\r\n$"
+			require.Regexp(t, want, c.Do(name.(string)))
+			require.Regexp(t, want, c.Do(name.(string), "q", "x", "0"))
+			require.Regexp(t, want, c.Do(name.(string), "NOHANG", "FROM", "q"))
 		}
 	}
+	servertest.Replied(t, "-FAILED ...", c.Do("RPUSH", "q", "x"))
+	servertest.Replied(t, "-ERR ...", c.Do("LLEN", "q"))
 	for _, sub := range []string{"LIST", "KILL TYPE normal", "PAUSE 1000", "NO-EVICT ON", "UNBLOCK 1"} {
 		servertest.Replied(t, "-ERR unknown subcommand ...", c.Do(strings.Fields("CLIENT "+sub)...))
 	}

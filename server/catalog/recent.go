@@ -1,0 +1,14 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+)
+
+// recent has the commands that version 0.2 does not have.
+var recent = strings.Fields("runschedule workers qset qunset qget qgroups linsert lset rename renamenx expire pexpire expireat pexpireat " +
+	"persist ttl pttl expiretime pexpiretime flushdb flushall watch unwatch role sentinel")
+
+// IsRecent reports whether a command is younger than configuration files whose rename-command may use its name. There the
+// name keeps its meaning. name is in lower case.
+func IsRecent(name string) bool { return slices.Contains(recent, name) }

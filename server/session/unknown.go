@@ -1,0 +1,57 @@
+package session
+
+import (
+	"strings"
+
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/catalog"
+)
+
+// errProxy does not begin with ERR, because it is what the client gets for its first command; see Refusal.
+const errProxy = "DENIED Disqo does not speak the PROXY protocol: switch it off at the load balancer"
+
+// isProxyHeader reports whether an inline command is really a header of the PROXY protocol. Version 1 is one line.
+// Version 2 begins with two empty lines and one that has only a zero byte.
+func isProxyHeader(args [][]byte) bool {
+	if len(args) == 1 {
+		return string(args[0]) == "\x00"
+	}
+	return string(args[0]) == "PROXY" && (Is(args[1], "TCP4") || Is(args[1], "TCP6") || Is(args[1], "UNKNOWN"))
+}
+
+// refuseUnknown returns the error for an unknown command. It closes a connection that speaks another protocol.
+func (s *Session) refuseUnknown(args [][]byte) (fault string) {
+	switch name := args[0]; {
+	case isProxyHeader(args): // the client does not know of the header, so it would take each reply for that of its next command
+		WarnOfProxy(s.Broker, s.Client.Addr, "RESP")
+		s.Closing = true
+		return errProxy
+	case Is(name, "POST") || Is(name, "HOST:"):
+		s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it",
+			"client", s.Client.Addr)
+		s.Closing = true
+	}
+	name := string(args[0][:min(len(args[0]), longestName)])
+	s.logUnsupported(name)
+	return Refusal(name, s.Commands.unknown(args[0]))
+}
+
+// WarnOfProxy logs that a connection is closed because it began with a header of the PROXY protocol.
+func WarnOfProxy(b *broker.Broker, client, protocol string) {
+	b.Hourly("PROXY before "+protocol).Warn("a connection began with a PROXY header, and is closed; switch that protocol off at the load balancer",
+		"client", client, "protocol", protocol)
+}
+
+// logUnsupported logs a command of Redis that Disqo does not have, once for each name. Some programs hide the error, and lose
+// the element that they have just popped.
+func (s *Session) logUnsupported(name string) {
+	instead := catalog.InsteadOf(name)
+	if instead == "" || !s.Authenticated(s.Config.Get()) {
+		return
+	}
+	name = strings.ToUpper(name)
+	if _, logged := s.Commands.logged.LoadOrStore(name, true); !logged {
+		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/lists.md says which programs work",
+			"command", name, "instead", instead, "client", s.Client.Addr)
+	}
+}
