@@ -49,6 +49,7 @@ type inboundLink struct {
 	hello    Hello         // set by readHello
 	previous *inboundLink  // the node's link before this one, if it may still receive
 	done     chan struct{} // closed after the last Receive
+	opened   bool          // a frame has come after the hello
 	pong     []byte
 }
 
@@ -232,7 +233,9 @@ func (in *inboundLink) deliverFrames() (err error) {
 		if f, ok, err = in.frames.next(); !ok {
 			break
 		}
-		count++
+		if count++; !in.opened {
+			in.noteOpened()
+		}
 		switch {
 		case f.typ >= FirstType:
 			in.links.o.Receive(in.hello.ID, in.hello.Session, f.typ, f.payload)
@@ -250,6 +253,12 @@ func (in *inboundLink) deliverFrames() (err error) {
 	}
 	in.links.framesReceived.Add(count)
 	return err
+}
+
+func (in *inboundLink) noteOpened() {
+	if in.opened = true; in.links.o.Opened != nil {
+		in.links.o.Opened(in.hello.ID, in.hello.Session)
+	}
 }
 
 // write sends a frame back to the dialling node.

@@ -233,7 +233,7 @@ func (k *link) readReplies() error {
 		l.framesReceived.Add(1)
 		switch f.typ {
 		case typePong:
-			if err := k.peer.readPong(f.payload); err != nil {
+			if err := k.readPong(f.payload); err != nil {
 				return err
 			}
 		case typeClose:

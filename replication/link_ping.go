@@ -115,13 +115,18 @@ func (p *peer) readPing(ping []byte) {
 }
 
 // readPong reads the answer to a ping.
-func (p *peer) readPong(payload []byte) error {
+func (k *link) readPong(payload []byte) error {
 	if len(payload) < pingSize {
 		return fmt.Errorf("a pong of %d bytes", len(payload))
 	}
+	p, number := k.peer, binary.LittleEndian.Uint64(payload)
+	if number&receiptFlag != 0 {
+		k.out.noteReceipt(int64(number &^ receiptFlag))
+		return nil
+	}
 	p.mu.Lock()
 	pinged := p.pingTime
-	current := binary.LittleEndian.Uint64(payload) == p.pingNumber && !pinged.IsZero()
+	current := number == p.pingNumber && !pinged.IsZero()
 	p.mu.Unlock()
 	if current {
 		p.recordReply(time.Since(pinged))

@@ -70,6 +70,16 @@ func (l *Links) HasCapacity(to store.NodeID) bool {
 	return k != nil && k.out.hasCapacity()
 }
 
+// Room returns how many bytes of bulk may be posted to a peer now; see outbox_window.go. It is 0 or less if the link is busy, or
+// if there is none. Like Post, it may be called while a shard's lock is held.
+func (l *Links) Room(to store.NodeID) int {
+	k := l.link(to)
+	if k == nil {
+		return 0
+	}
+	return int(k.out.room())
+}
+
 // link returns the established link to a peer, or nil.
 func (l *Links) link(to store.NodeID) *link {
 	if p := l.peer(to); p != nil {

@@ -26,7 +26,7 @@ const (
 	defaultMaxFrame    = 8 << 20
 )
 
-// Options connect Links to the node that they belong to. All functions except Memory are required. They may be called
+// Options connect Links to the node that they belong to. All functions except Opened and Memory are required. They may be called
 // from any goroutine.
 type Options struct {
 	// Self returns how the node introduces itself. Kinds must be set. If Versions is empty, only Version is spoken.
@@ -37,6 +37,8 @@ type Options struct {
 	// Heard is called when a node has introduced itself on an inbound link, before the first Receive from this link.
 	// The node may not be a peer.
 	Heard func(h Hello, remote net.Addr)
+	// Opened is called before the first frame of an inbound link. From then on, what the node posts is not dropped for lack of a link.
+	Opened func(from store.NodeID, session uint64)
 	// Receive gets each frame from a peer whose type is FirstType or higher. Frames of one peer arrive one at a time,
 	// in the order in which they were sent. payload is valid only until Receive returns. session identifies the
 	// connection: it is the LinkState.Session at the peer.

@@ -42,6 +42,7 @@ type outbox struct {
 	lanes        [lanes]lane
 	wait         LogWait // of the newest frame in laneLogged
 	batching     batching
+	window       window
 	bytes        int64 // in all lanes and with the writer
 	conn         connState
 	writing      bool  // the writer has unsent frames
@@ -51,7 +52,7 @@ type outbox struct {
 }
 
 func newOutbox(maxBytes int64, now func() int64) *outbox {
-	o := &outbox{maxBytes: maxBytes, now: now}
+	o := &outbox{maxBytes: maxBytes, now: now, window: window{nextReceipt: noReceipts}}
 	o.writer.L, o.committer.L, o.failed.L, o.drained.L = &o.mu, &o.mu, &o.mu, &o.mu
 	return o
 }
@@ -98,6 +99,9 @@ func (o *outbox) enqueue(frames []byte, w LogWait) (to int) {
 	}
 	o.bytes += int64(len(frames))
 	o.lanes[to].add(frames, o.now)
+	if o.window.posted += int64(len(frames)); o.window.posted >= o.window.nextReceipt {
+		o.askForReceipt()
+	}
 	return to
 }
 

@@ -7,8 +7,11 @@ import (
 // copies has what a shard knows about a job on other nodes: which nodes hold it, and at which node it is queued or
 // leased. A job that only this node ever held has none.
 type copies struct {
-	holders   uint64 // nodes that may hold the job, by number; jobTable.wide has those from 64 on
-	pending   uint64 // of these, those that do not count as copies; see jobTable.pending
+	// Two bits for each node, by number; jobTable.wide has the nodes from 64 on. A node with either bit may hold the job.
+	// With only the second one, a copy was sent to it; see jobTable.sent.
+	holders uint64
+	pending uint64 // the nodes that do not count as copies; see jobTable.pending
+
 	actAt     int64  // when the protocol has something to do for the job, milliseconds; 0: never
 	until     int64  // until when the location is valid, if it is that of another node; of an acknowledged job: since when it is
 	node      uint16 // the node that has the job, if the location is known
@@ -106,7 +109,7 @@ const flagsUnsettled = flagSpreading | flagExternal | flagMoved | flagDraining |
 const copiesSize = 48
 
 // wide has the holders and pending nodes with the numbers from 64 on.
-type wide struct{ holders, pending []uint16 }
+type wide struct{ holders, pending, sent []uint16 }
 
 // copies returns what is known about the other holders of a job, nil if it never had any.
 func (s *slots) copies(h uint32) *copies {
@@ -161,7 +164,7 @@ func (s *jobTable) holders(h uint32) Set {
 	if c == nil {
 		return nodeset.FromParts(1<<Self, nil)
 	}
-	return nodeset.FromParts(c.holders, s.wideOf(h, c).holders)
+	return nodeset.FromParts(c.holders|c.pending, s.wideOf(h, c).holders)
 }
 
 // isExternal reports whether this node only looks for holders of a new job, and keeps no copy itself.
@@ -201,10 +204,7 @@ func (s *jobTable) setHolders(h uint32, to Set) bool {
 	if c.flags&flagSpreading != 0 || s.slots.get(h).state == Acked {
 		pending = pending.Or(to.Minus(was))
 	}
-	var high wide
-	c.holders, high.holders = to.Parts()
-	c.pending, high.pending = pending.Parts()
-	s.setWide(h, c, high.holders, high.pending)
+	s.setNodes(h, c, to, pending)
 	if s.slots.get(h).state == Dead {
 		s.countDead(h, true)
 	}
@@ -223,9 +223,43 @@ func (s *jobTable) addHolders(h uint32, more Set, fx *Effects) bool {
 // setPending sets which of the holders of a job are pending.
 func (s *jobTable) setPending(h uint32, to Set) {
 	if c := s.slots.copies(h); c != nil {
-		low, high := to.Parts()
-		c.pending = low
-		s.setWide(h, c, s.wideOf(h, c).holders, high)
+		s.setNodes(h, c, nodeset.FromParts(c.holders|c.pending, s.wideOf(h, c).holders), to)
+	}
+}
+
+// setNodes sets the holders of a job, and those of them that are pending. A node that stays pending keeps its place in sent.
+func (s *jobTable) setNodes(h uint32, c *copies, holders, pending Set) {
+	lowHolders, highHolders := holders.Parts()
+	lowPending, highPending := pending.Parts()
+	sent := c.pending &^ c.holders & lowPending
+	c.holders, c.pending = lowHolders&^sent, lowPending
+	if len(highHolders) > 0 || c.flags&flagWide != 0 {
+		_, highSent := nodeset.FromParts(0, s.wideOf(h, c).sent).And(pending).Parts()
+		s.setWide(h, c, wide{highHolders, highPending, highSent})
+	}
+}
+
+// sent returns the pending holders of a job whose answer to a copy is still to come; see protocol_sending.go.
+func (s *jobTable) sent(h uint32) Set {
+	c := s.slots.copies(h)
+	if c == nil {
+		return Set{}
+	}
+	return nodeset.FromParts(c.pending&^c.holders, s.wideOf(h, c).sent)
+}
+
+// setSent sets what sent returns. It ignores nodes that are not pending.
+func (s *jobTable) setSent(h uint32, to Set) {
+	c := s.slots.copies(h)
+	if c == nil {
+		return
+	}
+	low, _ := to.Parts()
+	c.holders = (c.holders | c.pending) &^ (low & c.pending)
+	if c.flags&flagWide != 0 {
+		w := s.wide[h]
+		_, w.sent = to.And(s.pending(h)).Parts()
+		s.wide[h] = w
 	}
 }
 
@@ -240,8 +274,8 @@ func (s *jobTable) wideOf(h uint32, c *copies) wide {
 	return s.wide[h]
 }
 
-func (s *jobTable) setWide(h uint32, c *copies, holders, pending []uint16) {
-	if len(holders) == 0 {
+func (s *jobTable) setWide(h uint32, c *copies, w wide) {
+	if len(w.holders) == 0 {
 		if c.flags&flagWide != 0 {
 			delete(s.wide, h)
 			c.flags &^= flagWide
@@ -251,7 +285,7 @@ func (s *jobTable) setWide(h uint32, c *copies, holders, pending []uint16) {
 	if s.wide == nil {
 		s.wide = map[uint32]wide{}
 	}
-	s.wide[h] = wide{holders, pending}
+	s.wide[h] = w
 	c.flags |= flagWide
 }
 

@@ -23,8 +23,11 @@ func TestCopyOfAtMostOnce(t *testing.T) {
 		m.cutLinks[[2]int{1, 0}], m.cutLinks[[2]int{2, 0}] = true, true
 		for range 10 { // by then both were asked, and their answers were lost
 			n.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &n.fx) })
+			m.updateViews()
+			n.stopsHearing(id)
 			m.pass(2500)
 		}
+		m.updateViews()
 		require.Equal(t, []string{"queued", "active", "active"}, m.states(id))
 		return m, id
 	}
@@ -252,6 +255,7 @@ func TestAckDuringHandOver(t *testing.T) {
 		m.partition([]int{0}, []int{2}) // so that node 1 takes the job over
 		x.s.view.Leaving, x.s.view.Ending = true, ending
 		m.updateViews()
+		x.s.view.Linked = SetOf(x.numberOf(1))
 		for first := true; x.s.Jobs() > 0; first = false {
 			x.apply(func(s *Shard) {
 				if ending {

@@ -120,6 +120,7 @@ func TestHoldersThatNeverGotTheirCopy(t *testing.T) {
 		}
 		id, _ := m.nodes[0].add(m.spec("q", "body", 2, 2, 10))
 		for m.nodes[last].s.Jobs() == 0 {
+			m.nodes[0].stopsHearing(id)
 			m.pass(10)
 		}
 		m.fail(0)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -16,6 +17,7 @@ import (
 // a part of the protocol:
 //
 //	mesh_copies_test.go    ADDJOB: copies on other nodes
+//	mesh_sending_test.go   each copy is sent once
 //	mesh_leases_test.go    no other node queues a job while a consumer has it
 //	mesh_location_test.go  holders ask each other which node has a job
 //	mesh_conflicts_test.go a job that is in two places leaves one of them
@@ -202,6 +204,7 @@ func (m *mesh) connect(nodes ...int) {
 		}
 		n.apply(func(s *Shard) {
 			s.Relink(m.now, changed)
+			s.ResendCopies(m.now, 0, 1<<20, changed)
 			for s.CatchUp(m.now, &n.fx) {
 			}
 			s.ServeNodes(m.now, 1000, &n.fx)
@@ -241,7 +244,17 @@ func (m *mesh) partition(a, b []int) {
 	}
 }
 
-func (m *mesh) heal() { clear(m.cutLinks) }
+// heal replaces the links that were cut.
+func (m *mesh) heal() {
+	cut := slices.SortedFunc(maps.Keys(m.cutLinks), func(a, b [2]int) int { return slices.Compare(a[:], b[:]) })
+	clear(m.cutLinks)
+	for _, ends := range cut {
+		for i, end := range ends {
+			n := m.nodes[end]
+			n.s.ResendCopies(m.now, 0, 1<<20, SetOf(n.numberOf(ends[1-i])))
+		}
+	}
+}
 
 // applyEffects sends the messages of a change, and notes which producers have got their answer.
 func (n *meshNode) applyEffects() {

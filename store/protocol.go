@@ -18,6 +18,7 @@ import (
 //	protocol_claims.go    ADDJOB with a key: has another node a job with it?
 //	protocol_recent_ends.go      whether one round of answers about a key is enough
 //	protocol_copies.go    ADDJOB: get the job onto enough nodes
+//	protocol_sending.go   each copy is sent once, as fast as the link allows
 //	protocol_holding.go   another node asks this one to hold a copy
 //	protocol_questions.go a holder asks the others before it queues its copy
 //	protocol_location.go  which node has the job

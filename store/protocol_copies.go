@@ -30,13 +30,12 @@ type Added struct {
 	Err   error
 }
 
-// How long a node waits for copies before it asks again, in milliseconds. The time doubles up to a maximum.
-// While the producer waits, one more node is asked each time.
+// How long a node waits for copies before it looks for other nodes, in milliseconds. The time doubles up to a maximum.
 const (
 	copiesFirst   = 50
 	copiesAddMax  = 1000 // while the producer waits
 	copiesMax     = 4000 // afterwards
-	copiesPatient = 5    // so often, three seconds in all, the same nodes are asked again before others are
+	copiesPatient = 5    // after so many waits, three seconds in all, a silent node is replaced also if no producer waits
 )
 
 // startCopies asks other nodes to hold a new job. It reports whether the producer may get its answer at once.
@@ -98,7 +97,7 @@ func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
 	return out
 }
 
-// sendCopy asks nodes to hold a job.
+// sendCopy asks nodes to hold a job, unless a copy is on its way to them.
 func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	m, j := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)}), s.slots.get(h)
 	delayEnd := j.qtime
@@ -113,8 +112,12 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 		m.Job.TTLLeft += 60_000
 	}
 	m.ForLeader = (j.isElement() || s.queues[j.queue].gate != nil) && to.Len() == 1 && s.follows(to.At(0))
+	if !m.ForLeader { // the leader may refuse an ordinary copy
+		to = to.Minus(s.sent(h))
+	}
 	s.send(to, m, fx)
 	s.reused.Release()
+	s.setSent(h, s.sent(h).Or(to))
 	s.sendExpiryAfter(now, h, to, fx)
 }
 
@@ -277,7 +280,7 @@ func (s *protocol) canHandOut(h uint32) bool {
 	if s.slots.get(h).state != WaitRepl || !s.isExternal(h) {
 		return false
 	}
-	s.setPending(h, s.pending(h).Or(s.holders(h).Minus(s.view.Linked)))
+	s.setPending(h, s.pending(h).Or(s.withoutLink(s.holders(h))))
 	return s.synced(h)
 }
 
@@ -285,7 +288,11 @@ func (s *protocol) canHandOut(h uint32) bool {
 func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 	s.notifyAdder(h, nil, fx)
 	j, confirmed := s.slots.get(h), s.confirmed(h)
-	to := s.anyOf(confirmed)
+	able := confirmed.And(s.view.Linked)
+	if able.Empty() {
+		able = confirmed
+	}
+	to := s.anyOf(able)
 	s.send(SetOf(to), s.enqueueMessage(h, max(0, j.qtime-now)), fx)
 	if !s.holders(h).In(confirmed) && j.retry == 0 {
 		s.sendAfterLog(s.holders(h).Minus(SetOf(to)), &wire.DelJob{ID: j.id, Deleted: true}, fx)
@@ -299,7 +306,7 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 	s.drop(now, h, fx)
 }
 
-// retryCopies asks the nodes again that did not confirm a copy, and others instead of those that cannot take one.
+// retryCopies sends the copies that are still to be sent, and asks other nodes instead of those that are silent or take none.
 func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	if s.canHandOut(h) { // it needs no more copies
@@ -317,43 +324,72 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	if j.state != WaitRepl && s.view.Reachable.Or(confirmed).Len() < int(c.sync) { // a new push would not wait either
 		s.notifyAdder(h, ErrRefused, fx)
 	}
-	again := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
-	fresh, awaited := s.pickMore(now, h, again), s.awaited(h)
-	if s.addHolders(h, fresh, fx) {
-		s.send(confirmed, &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
+	asked := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
+	if planted.Is(planted.Resend) {
+		s.setSent(h, Set{})
 	}
-	to := again.And(s.view.Linked).Or(fresh)
-	s.sendCopy(now, h, to, fx)
+	unsent := asked.Minus(s.sent(h)).And(s.view.Linked)
+	wanted, awaited := unsent.Or(s.pickMore(now, h, asked)), s.awaited(h)
+	to := s.withRoom(wanted, fx)
+	if s.addHolders(h, to, fx) {
+		s.send(s.others(h).And(confirmed.Or(s.sent(h))).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
+	}
+	if !to.Empty() {
+		s.sendCopy(now, h, to, fx)
+	}
 	longest := int64(copiesMax)
 	if awaited {
 		longest = copiesAddMax
 	}
+	busy := !wanted.And(s.view.Linked).In(to)
+	idle := !busy && s.sent(h).And(s.view.Reachable).Empty() && s.refusers.Empty() && !awaited
 	s.reschedule(h, func() {
 		c.tries = min(c.tries+1, 10)
-		c.actAt = now + min(longest, int64(copiesFirst)<<c.tries) + s.jitter()/10
-		if to.Empty() && s.refusers.Empty() && !awaited && c.tries > copiesPatient {
+		pause := min(longest, int64(copiesFirst)<<c.tries)
+		switch {
+		case busy: // jobs that wait for room come at different times, so that the link always has work
+			c.actAt = now + copiesFirst + int64(s.random()%uint64(pause))
+		case idle && c.tries > copiesPatient:
 			c.actAt, s.copiesMissing = 0, true // Resume goes on
+		default:
+			c.actAt = now + pause + s.jitter()/10
 		}
 	})
 }
 
 // pickMore returns further nodes to ask for a copy of a job. The nodes in asked have not answered yet.
 func (s *protocol) pickMore(now int64, h uint32, asked Set) Set {
-	c, holders, have := s.slots.copies(h), s.holders(h), s.confirmed(h)
-	goal, confirmed := int(s.slots.get(h).repl), have.Len()
-	more := max(0, goal-confirmed-asked.Len())
+	j, c, holders, confirmed := s.slots.get(h), s.slots.copies(h), s.holders(h), s.confirmed(h)
+	goal, awaited := int(j.repl), s.awaited(h)
+	if awaited {
+		goal = int(c.sync)
+	}
+	lacking := func(have Set) int {
+		return max(goal-have.Len(), s.view.Zones.missing(have, goal, s.answering().Minus(holders)))
+	}
+	coming := confirmed.Or(asked.And(s.answering()))
+	if n := max(goal-confirmed.Len()-asked.Len(), s.view.Zones.missing(coming, goal, s.answering().Minus(holders))); n > 0 {
+		return s.pickCopies(now, n, coming, holders)
+	}
+
+	// Enough nodes were asked. One whose link answers is replaced only while a producer waits, and only once.
+	expected := confirmed.Or(s.sent(h).And(s.answering()))
+	have, n, waited := expected, 0, int64(copiesFirst)<<c.tries
 	switch {
-	case s.awaited(h):
-		goal, more = int(c.sync), 1
+	case awaited:
+		most := int(j.repl) + max(1, goal-1)
+		have, n = confirmed, min(lacking(confirmed), most-expected.Len())
 	case c.tries >= copiesPatient:
-		more = max(more, 1)
-	default:
-		have = have.Or(asked.And(s.answering()))
+		n = lacking(expected)
 	}
-	if confirmed >= goal { // only another zone helps
-		more = 0
+	if n <= 0 {
+		return Set{}
 	}
-	return s.pickCopies(now, max(more, s.view.Zones.missing(have, goal, s.answering().Minus(holders))), have, holders)
+	able := s.standIns(h, waited)
+	if have.Len() >= goal { // only another zone helps
+		able = s.view.Zones.apart(able, have)
+	}
+	return s.pickCopies(now, 1, have, s.view.Reachable.Minus(able))
 }
 
 // copyRefused is called when another node does not take a copy of a new job. If its producer waits, another node is

@@ -44,7 +44,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 			to = SetOf(s.anyOf(to))
 		}
 	}
-	if to.Empty() {
+	if s.withRoom(to, fx).Empty() {
 		return
 	}
 	s.reschedule(h, func() {
@@ -54,6 +54,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	s.addHolders(h, to, fx)
 	s.setPending(h, s.pending(h).Or(to)) // a late GOTJOB of another holder must not end the wait for this copy
 	c.noteGiven(to.At(0))
+	to = to.Minus(s.sent(h))
 	// Another holder that leaves at the same time needs to know the new one.
 	s.send(s.others(h).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	s.sendCopy(now, h, to, fx)
@@ -191,9 +192,12 @@ func (s *protocol) handOverToAny(now int64, h uint32, fx *Effects) bool {
 		return true
 	}
 	if holders := to.And(s.others(h)); !holders.Empty() {
-		s.handOver(now, h, s.anyOf(holders), fx)
+		to = holders
 	} else {
-		s.handOver(now, h, s.chooseByID(&s.slots.get(h).id, to), fx)
+		to = SetOf(s.chooseByID(&s.slots.get(h).id, to))
+	}
+	if to = s.withRoom(to, fx); !to.Empty() {
+		s.handOver(now, h, s.anyOf(to), fx)
 	}
 	return true
 }

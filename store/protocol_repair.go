@@ -370,6 +370,9 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
 		s.endRest(now, h)
 	}
+	if !m.Asked {
+		s.markUnsent(&m.ID, from)
+	}
 	crossesHandover := c != nil && m.Holders.Empty() && c.handedOverTo(from) // the sender had no copy, but is getting one
 	s.hasNone(now, h, from, m.Asked || crossesHandover, fx)
 	if !s.slots.has(h) {

@@ -141,7 +141,10 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 		if s.index.Find(&m.ID) == 0 {
 			s.onCheckCopy(now, from, &m.ID, fx)
 		}
+	case *wire.GotJob:
+		s.markUnsent(&m.ID, from)
 	case *wire.Dropped:
+		s.markUnsent(&m.ID, from)
 		s.CheckCopies(now, SetOf(from), Set{})
 	case *wire.Watch:
 		s.onWatch(now, from, &m.ID, fx)

@@ -45,6 +45,7 @@ type Limits struct {
 	Seed       uint64    // of random choices
 
 	Backlogged func(node uint16) bool // so much waits for the link to a node that no job should follow now; nil: never
+	Links      Links                  // nil: no link is ever busy
 }
 
 // Effects is what the caller of a change must do. Before it releases the shard, it appends the journal to the log and

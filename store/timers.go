@@ -48,6 +48,8 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 			s.retryCopies(now, h, fx)
 		case c.flags&flagMoved != 0:
 			s.drop(now, h, fx)
+		case c.flags&flagDraining != 0 && s.worthWaiting(h):
+			s.reschedule(h, func() { c.actAt = now + drainWait })
 		default:
 			s.settleHolders(now, h, c, fx)
 		}

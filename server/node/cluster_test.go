@@ -153,6 +153,7 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 
 // The other methods of Links.
 func (m *testNode) SetPeers([]store.NodeID)           {}
+func (m *testNode) Room(store.NodeID) int             { return 1 << 20 }
 func (m *testNode) HasCapacity(to store.NodeID) bool  { return !m.peer(to).congested }
 func (m *testNode) Stats() (a, b, c, d int64)         { return }
 func (m *testNode) CloseWhenRead(ctx context.Context) {}

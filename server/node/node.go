@@ -105,7 +105,8 @@ func New(o Options) (*Node, error) {
 	n.noEviction.Store(o.NoEviction)
 	for i := range n.shards {
 		n.shards[i].store = store.NewShard(n.clock.Now(), store.Limits{
-			Queues: &n.queues, OrphanAcks: &n.orphanAcks, Nodes: n.peers.index, Seed: n.rand(), Backlogged: n.backlogged,
+			Queues: &n.queues, OrphanAcks: &n.orphanAcks, Nodes: n.peers.index, Seed: n.rand(),
+			Backlogged: n.backlogged, Links: linkLoad{n},
 		})
 		n.shards[i].number = i
 		n.shards[i].nextTimer.Store(never)

@@ -53,6 +53,7 @@ type Links interface {
 	PostBatched(to store.NodeID, frames []byte, wait replication.LogWait) bool
 	State(id store.NodeID) replication.LinkState
 	HasCapacity(to store.NodeID) bool
+	Room(to store.NodeID) int
 	Stats() (framesSent, framesReceived, bytesSent, bytesReceived int64)
 	CloseWhenRead(ctx context.Context)
 	Close()
@@ -118,6 +119,9 @@ type member struct {
 	lost        bool   // it failed so long ago that its copies are replaced
 	away        bool   // it could not be reached, or one of the two links is new
 
+	inSession  uint64   // of the latest link that the peer has used
+	copiedOver sessions // when resendCopies last ran
+
 	link replication.LinkState // when the view was made
 	lead peerLead
 }
@@ -163,6 +167,7 @@ func (n *Node) initPeers(bus *Bus) {
 				bus.Heard(hex.EncodeToString(h.ID[:]), h.Host, int(h.Port), int(h.BusPort))
 			}
 		},
+		Opened:   n.noteOpen,
 		Changed:  n.updateView,
 		MaxFrame: maxFrame,
 	})

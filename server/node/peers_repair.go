@@ -49,7 +49,7 @@ func (n *Node) repairCopies() {
 				}
 			})
 		}
-		if at < 0 {
+		if at < 0 || lowest > 0 && n.linksAreFull() {
 			return
 		}
 		err := n.apply(&n.shards[at], forJobs(repairBatch), &LogPos{}, func(s *store.Shard, now int64, fx *store.Effects) {

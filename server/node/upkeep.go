@@ -55,6 +55,7 @@ func (n *Node) upkeep() {
 	n.keepAudiences()
 	if n.peers.resumeNeeded.Swap(false) {
 		n.relink()
+		n.resendCopies()
 		n.resumeCopies()
 	}
 	n.catchUpPeers()

@@ -83,6 +83,7 @@ const (
 	FastRate             // a queue delivers at twice its rate
 	GreedyGroup          // a group keeps its turn as long as it has jobs
 	Overtaking           // a job that backs off does not block its ordered group
+	Resend               // a copy is sent again whenever its answer is late
 	numBugs
 )
 
@@ -98,7 +99,7 @@ var names = [numBugs]string{
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",
 	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move", "no strays",
-	"unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking",
+	"unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking", "resend",
 }
 
 // String returns the fault in a few words.

@@ -1,0 +1,132 @@
+package store
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// busyLinks are the Links of a node whose links are all alike.
+type busyLinks struct {
+	room int
+	lag  int64
+}
+
+func (l *busyLinks) Room(uint16) int          { return l.room }
+func (l *busyLinks) Lag(uint16) (int64, bool) { return l.lag, true }
+
+// slowLinks makes all messages of a node take so many milliseconds. Its pings show that.
+func (n *meshNode) slowLinks(ms int64) *busyLinks {
+	n.mesh.extraDelay = map[[2]int]int64{}
+	for to := range n.mesh.nodes {
+		n.mesh.extraDelay[[2]int{n.num, to}] = ms
+	}
+	links := &busyLinks{room: maxOutbox, lag: ms}
+	n.s.limits.Links = links
+	return links
+}
+
+// stopsHearing says that the nodes which have not answered a copy of a job do not answer pings either.
+func (n *meshNode) stopsHearing(id ID) {
+	n.s.view.Linked = n.s.view.Linked.Minus(n.s.sent(n.s.index.Find(&id)))
+}
+
+// On a slow network a job costs as many copies as on a fast one, whether or not its producer waits.
+func TestSlowLinksCarryEachCopyOnce(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 7, 70} {
+		for sync := 1; sync <= 3; sync++ {
+			m := newMesh(t, nodes)
+			m.nodes[0].slowLinks(4000)
+			for range 5 {
+				m.nodes[0].add(m.spec("q", "b", 3, sync, 300))
+			}
+			m.pass(20_000)
+			require.Equal(t, 5*2, m.sent[wire.KindReplJob], "%d nodes, SYNC %d", nodes, sync)
+			require.Equal(t, 5*3, m.jobCount())
+		}
+	}
+}
+
+// If pings do not show the delay yet, each copy that a producer waits for gets one stand-in at most.
+func TestStandInsAreLimited(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 9)
+	m.nodes[0].slowLinks(4000).lag = 0
+	m.nodes[0].add(m.spec("q", "b", 3, 2, 300))
+	m.pass(20_000)
+	require.Equal(t, 3, m.sent[wire.KindReplJob])
+}
+
+func TestLargeCopiesGetMoreTime(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 5)
+	m.nodes[0].slowLinks(300).lag = 0
+	m.nodes[0].add(m.spec("q", strings.Repeat("b", 1<<20), 3, 3, 300))
+	m.pass(5000)
+	require.Equal(t, 2, m.sent[wire.KindReplJob])
+}
+
+// A copy is sent again if the link that carries it is replaced, or the one that carries the answer. Other nodes get none.
+func TestCopyIsResentOverANewLink(t *testing.T) {
+	t.Parallel()
+	for _, cut := range [][2]int{{0, 1}, {1, 0}} {
+		m := newMesh(t, 3)
+		m.cutLinks[cut], m.extraDelay = true, map[[2]int]int64{{0, 2}: 6000}
+		id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 300))
+		m.pass(5000)
+		require.Equal(t, 2, m.sent[wire.KindReplJob])
+		m.heal()
+		m.pass(1010)
+		require.Equal(t, 3, m.sent[wire.KindReplJob])
+		require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
+	}
+}
+
+func TestCopyIsResentIfItsAnswerFoundNoSpace(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 300))
+	m.nodes[0].full = true
+	m.pass(10)
+	m.nodes[0].full = false
+	m.pass(100)
+	require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
+}
+
+func TestLaterCopiesWaitForRoom(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	links := m.nodes[0].slowLinks(0)
+	m.fail(2)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 2, 300))
+	m.pass(10_000)
+	links.room = 0
+	m.connect(2)
+	m.pass(30_000)
+	require.Equal(t, []string{"queued", "active", ""}, m.states(id))
+	links.room = 1
+	m.pass(5000)
+	require.Equal(t, []string{"queued", "active", "active"}, m.states(id))
+	require.Equal(t, 2, m.sent[wire.KindReplJob])
+}
+
+func TestLeavingOverSlowLinksSendsEachJobOnce(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 5)
+	n := m.nodes[0]
+	id, _ := n.add(m.spec("q", "b", 1, 1, 300))
+	n.slowLinks(7000)
+	n.s.view.Leaving = true
+	m.updateViews()
+	for range 200 {
+		n.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &n.fx) })
+		m.pass(100)
+	}
+	require.Equal(t, 1, m.sent[wire.KindReplJob])
+	require.Equal(t, 1, m.countInState(id, "queued"))
+	require.Zero(t, n.s.Jobs())
+}

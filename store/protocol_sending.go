@@ -1,0 +1,99 @@
+package store
+
+// A link loses nothing while it lasts, and the receiver answers each copy. So a copy that was sent (jobTable.sent) is not sent
+// again, however long the answer takes: on a slow link, that would only make it slower. It counts as unsent again if
+//
+//   - the link in either direction is replaced (ResendCopies),
+//   - the receiver refuses it, or
+//   - this node has no space to log the answer.
+//
+// Only the first copies of a new job leave at once. All others wait for room in the link.
+
+// Links says how busy the links to other nodes are. Its methods are called during changes.
+type Links interface {
+	// Room returns how many bytes of copies may follow now. If it is above 0, one copy of any size may.
+	Room(node uint16) int
+	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
+	Lag(node uint16) (ms int64, up bool)
+}
+
+// idleLinks stands in if Limits has no Links.
+type idleLinks struct{ table *jobTable }
+
+func (idleLinks) Room(uint16) int                 { return maxOutbox }
+func (l idleLinks) Lag(node uint16) (int64, bool) { return 0, l.table.view.Linked.Has(node) }
+
+func (s *jobTable) links() Links {
+	if s.limits.Links == nil {
+		return idleLinks{s}
+	}
+	return s.limits.Links
+}
+
+// withRoom returns those of some nodes whose link has room for a copy, after the messages of this change.
+func (s *protocol) withRoom(nodes Set, fx *Effects) Set {
+	for n := range nodes.Each {
+		if s.links().Room(n) <= len(fx.Outbox.Buf) {
+			nodes = nodes.Without(n)
+		}
+	}
+	return nodes
+}
+
+// withoutLink returns those of some nodes to which there is no link, not even a slow one.
+func (s *protocol) withoutLink(nodes Set) (down Set) {
+	for n := range nodes.Minus(s.view.Linked).Each {
+		up := s.view.Reachable.Has(n)
+		if up {
+			_, up = s.links().Lag(n)
+		}
+		if !up {
+			down = down.With(n)
+		}
+	}
+	return down
+}
+
+// slowestCopy is the speed below which a link is not taken for working, in bytes per millisecond.
+const slowestCopy = 1000
+
+// standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
+// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
+func (s *protocol) standIns(h uint32, waited int64) (prompt Set) {
+	waited -= int64(s.slots.get(h).bodyLen) * int64(s.sent(h).Len()) / slowestCopy
+	for n := range s.view.Linked.Minus(s.holders(h)).Each {
+		if lag, _ := s.links().Lag(n); 2*lag < waited {
+			prompt = prompt.With(n)
+		}
+	}
+	return prompt
+}
+
+// worthWaiting reports whether a copy of a job is on its way, and no other node would take one sooner.
+func (s *protocol) worthWaiting(h uint32) bool {
+	sent, others := s.sent(h), s.view.Linked.Minus(s.refusers)
+	return !sent.Empty() && (others.Empty() || !sent.And(s.view.Linked.Or(s.view.Congested)).Empty())
+}
+
+// markUnsent notes that no answer to a copy will come from a node.
+func (s *protocol) markUnsent(id *ID, node uint16) {
+	if h := s.index.Find(id); h != 0 {
+		s.setSent(h, s.sent(h).Without(node))
+	}
+}
+
+// ResendCopies is called when links to or from some nodes were replaced. Copies that they have not confirmed are sent again: at
+// once if a producer waits. It visits up to n jobs from position pos on (0 at first), and returns the position to continue from, -1 at
+// the end.
+func (s *Shard) ResendCopies(now, pos int64, n int, replaced Set) int64 {
+	return s.walk(pos, n, func(h uint32) {
+		sent := s.sent(h)
+		if sent.And(replaced).Empty() {
+			return
+		}
+		s.setSent(h, sent.Minus(replaced))
+		if c := s.slots.copies(h); c.flags&flagSpreading != 0 && (s.awaited(h) || c.actAt == 0) {
+			s.reschedule(h, func() { c.actAt = now })
+		}
+	})
+}
