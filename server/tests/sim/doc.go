@@ -51,6 +51,8 @@
 //	proc.go       a process with its clock, its disk and its node
 //	network.go    partitions, gossip, and the links of a node
 //	link.go       one link: connecting, and messages that are late or lost
+//	bandwidth.go  links on which messages queue up
+//	traffic.go    the checks that bound the bytes sent and the memory
 //	faults.go     causes faults and ends them
 //	crashes.go    kills, stops and freezes processes
 //	end.go        the checks after the last fault

@@ -29,7 +29,7 @@ const (
 	slowLink
 
 	// Faults of messages about a job.
-	misdelivery  // one was lost, repeated or out of order
+	misdelivery  // one was repeated or out of order
 	lateMessages // TCP had to repeat two, so a question and its answer may take more than the 250 ms that a node waits
 
 	// States of a node that are not faults. They excuse only what needs the node to be there, or to take jobs.

@@ -86,6 +86,8 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		n.freeze(p, step.For)
 	case opPartition, opOneWayCut, opResetLink, opSlowLink:
 		n.damageNetwork(step)
+	case opLowBandwidth:
+		n.limitBandwidth(step, p)
 	case opSlowDisk:
 		p.slowDiskLag = 1 + int64(step.Arg%(2*second))
 		n.endAfter(step.For, func() { p.slowDiskLag = 0 })
@@ -123,6 +125,7 @@ func (n *faultInjector) heal() {
 	n.healed++
 	n.onAnswer = nil
 	clear(s.net.extraLatency)
+	clear(s.net.bandwidth)
 	for _, a := range s.procs {
 		for _, b := range s.procs {
 			if _, ok := s.net.cuts[[2]int{a.num, b.num}]; ok {

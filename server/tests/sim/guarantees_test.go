@@ -22,7 +22,7 @@ type proof struct {
 var proofs = map[string][]proof{
 	"At least once":   {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoPatrol}},
 	"At most once":    {{"twice", planted.UnloggedOnce}},
-	"Replication":     {{"copies", planted.OneCopyLess}},
+	"Replication":     {{"copies", planted.OneCopyLess}, {"sent once", planted.Resend}},
 	"Durability":      {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
 	"Repair":          {{"repair", planted.LostForGood}},
 	"Restarts":        {{"hidden", planted.NoSearch}, {"scale down", planted.NoLastCopy}},

@@ -301,19 +301,7 @@ func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
 	}
 }
 
-// noteLoss is called when a message is lost although its link stays up. Nodes ask each other about their copies only once for
-// each link, because TCP loses nothing without ending it.
-func (c *clients) noteLoss(frame []byte) {
-	m, _ := decodeFrame(frame)
-	switch m.Message.(type) {
-	case *wire.CheckCopy, *wire.DoubtCopies, *wire.Dropped:
-		if j := c.find(m.ID); j != nil {
-			j.checkLostAt = c.s.now
-		}
-	}
-}
-
-// noteMisdelivery is called when a message is lost, repeated or out of order.
+// noteMisdelivery is called when a message is repeated or out of order.
 func (c *clients) noteMisdelivery(l *link, frame []byte) {
 	j := c.jobIn(frame)
 	if j == nil {

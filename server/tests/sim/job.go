@@ -50,8 +50,6 @@ type job struct {
 	lateArrival  int64    // when the last late message about it arrives
 	lost         int      // nodes that lost their copy since it last had SYNC copies
 	lostAt       int64    // when a node last did; 0: never
-	checkLostAt  int64    // when the network last lost a question about its copies, or an answer; 0: never
-	unrepaired   bool     // it lacks a copy for that reason
 	flushed      bool     // a FLUSHALL deleted a copy, which is not replaced
 	handedOverBy *proc    // the last node that handed its copy over before it left
 	droppedAt    int64    // when a node last said that it has no copy

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
@@ -37,6 +39,7 @@ func (l *link) dial(after int64) {
 			s.net.sessions++
 			l.session = s.net.sessions
 			l.toBoot = l.to.boot
+			l.noteRelink()
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
 			hello := l.links.options.Self()
@@ -72,6 +75,7 @@ func (l *link) drop() {
 	s := l.from.s
 	l.pong, l.up = l.lastAnswer(), false
 	l.unsynced, l.logWaiter, l.wire, l.inFlight, l.stalled, l.stalledUntil = nil, nil, nil, 0, false, 0
+	l.busyUntil = 0
 	s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), 2)
 	if l.from.alive && l.from.links == l.links && !l.removed { // not the link of a process that lost power before
 		l.from.in(0, func() { l.links.options.Changed() })
@@ -105,22 +109,15 @@ func (l *link) latency() int64 {
 func (l *link) send(data []byte) {
 	s := l.from.s
 	w := &s.profile
-	at := max(s.now+l.latency(), l.lastArrival)
+	at := max(s.now+l.transmit(len(data))+l.latency(), l.lastArrival)
 	l.lastArrival = at
 	if w.loss > 0 && at-s.now >= 150 {
 		s.clients.noteLate(l, data, at)
 	}
 	if w.misdelivered > 0 && s.rng.IntN(1000) < w.misdelivered && mayMisdeliver(data) {
 		s.clients.noteMisdelivery(l, data)
-		switch s.rng.IntN(3) {
-		case 0: // it arrives twice
-			l.misdeliver(data)
-		case 1: // it arrives out of order
-			l.misdeliver(data)
-			l.inFlight -= int64(len(data))
-			return
-		case 2: // it never arrives
-			s.clients.noteLoss(data)
+		l.misdeliver(data)
+		if twice := s.rng.IntN(2) == 0; !twice {
 			l.inFlight -= int64(len(data))
 			return
 		}
@@ -129,7 +126,7 @@ func (l *link) send(data []byte) {
 	s.events.add(at, l.arrive)
 }
 
-// mayMisdeliver reports whether a frame may be lost, repeated or out of order. TCP does not do that, but the protocol
+// mayMisdeliver reports whether a frame may be repeated or out of order. TCP does not do that, but the protocol
 // tolerates it. At-most-once jobs are an exception: only the order of messages ensures that one node has them. Nor does
 // it tolerate it for what nodes tell each other once about their queues.
 func mayMisdeliver(data []byte) bool {
@@ -165,12 +162,14 @@ func (anyNodes) ID(uint16) store.NodeID                { return store.NodeID{} }
 
 const longestMisdelivery = 2 * second
 
-// misdeliver makes a frame arrive at a random time, out of order.
+// misdeliver makes a frame arrive at a random time, out of order. Like any other, it is lost only with its connection.
 func (l *link) misdeliver(data []byte) {
 	s, session := l.from.s, l.session
 	s.in(1+s.rng.Int64N(longestMisdelivery), func() {
-		if l.up && l.session == session && s.net.unreachableSince(l.from, l.to) > s.now {
-			l.deliver(data)
+		if l.up && l.session == session {
+			l.wire = slices.Insert(l.wire, 0, frame{data, s.now})
+			l.inFlight += int64(len(data))
+			l.arrive()
 		}
 	})
 }
@@ -226,6 +225,12 @@ func (l *link) deliver(data []byte) {
 		typ, payload := byte(frameKind(data)), data[replication.FrameOverhead:]
 		s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(typ))
 		s.hash.bytes(payload)
+		if l.opened != session {
+			l.opened = session
+			l.noteRelink()
+			l.to.links.options.Opened(l.from.id, session)
+		}
+		l.noteAnswer(data)
 		s.clients.writeMessage(l, data, true)
 		s.clients.notePromise(l.from, data)
 		s.clients.watchCopy(l.to, data, func() { l.to.links.options.Receive(l.from.id, session, typ, payload) })

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node"
@@ -23,6 +24,7 @@ type network struct {
 	s            *sim
 	cuts         map[[2]int]int64     // from which node to which nothing arrives, and since when
 	extraLatency map[[2]int]int64     // from which node to which messages are slow, milliseconds
+	bandwidth    map[int]int64        // of each link from a node, bytes per second; 0: no limit
 	forgotten    map[int]bool         // nodes that are removed from the cluster
 	ended        map[int]int          // of each node, the last process whose end its kernel has seen
 	faults       map[[2]int]*faultLog // of each pair of nodes, the lower number first
@@ -30,13 +32,16 @@ type network struct {
 	lastPeers    []string             // what gossip last told each node
 	sessions     uint64               // connections so far
 
+	traffic traffic
+
 	messages, bytes           int64 // sent so far, about jobs
 	statsMessages, statsBytes int64 // sent so far, about the statistics of queues
 }
 
 func (n *network) init(s *sim) {
 	n.s, n.cuts, n.extraLatency, n.forgotten = s, map[[2]int]int64{}, map[[2]int]int64{}, map[int]bool{}
-	n.faults, n.ended = map[[2]int]*faultLog{}, map[int]int{}
+	n.traffic = newTraffic()
+	n.faults, n.ended, n.bandwidth = map[[2]int]*faultLog{}, map[int]int{}, map[int]int64{}
 }
 
 // unreachableSince returns since when a node gets no reply from another one. It is never if it gets replies.
@@ -213,6 +218,8 @@ type link struct {
 	logWaiter    replication.LogWait // waits for the last of them
 	wire         []frame             // messages on their way, in the order of sending
 	lastArrival  int64               // when the last message arrives
+	busyUntil    int64               // when the last message has left, microseconds
+	opened       uint64              // the latest connection over which a frame has arrived
 	stalledUntil int64               // nothing arrives before, because TCP waits before it repeats
 	stalled      bool                // a cut has stopped a message
 }
@@ -282,13 +289,15 @@ func (ls *links) State(id store.NodeID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
 	if l.up {
 		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), uint64(l.to.boot)
-		st.Kinds = uint8(wire.LastKind)
+		st.Kinds, st.RTT = uint8(wire.LastKind), time.Duration(l.queueTime())*time.Millisecond
 		if l.to.alive {
 			st.MemoryUsed, st.MemoryMax = l.to.node.Used(), l.to.maxMemory
 		}
 	}
 	if ls.p.clock()-st.Pong > pingInterval {
 		st.PingSent = st.Pong + pingInterval
+	} else if queued := l.queueTime(); queued > pingInterval {
+		st.PingSent = ls.p.clock() - queued
 	}
 	return st
 }
@@ -312,6 +321,7 @@ func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) 
 		return false
 	}
 	s := ls.p.s
+	l.checkTraffic(frames)
 	if s.clients.notePost(ls.p, l.to, frames); !l.up {
 		return false
 	}

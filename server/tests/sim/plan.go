@@ -51,6 +51,7 @@ const (
 	opForget
 	opJoin
 	opWipeZone
+	opLowBandwidth
 
 	// Consumers run these commands too. They are not steps of a plan.
 	opNack
@@ -66,7 +67,7 @@ var opNames = [numOps]string{
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
-	"leave", "forget", "join", "wiped zone", "NACK", "WORKING", "FASTACK",
+	"leave", "forget", "join", "wiped zone", "low bandwidth", "NACK", "WORKING", "FASTACK",
 }
 
 // faultWeights has the relative frequency of each fault.
@@ -94,7 +95,7 @@ func (s Step) String() string {
 type profile struct {
 	latency      int64 // longest delivery time of a message, milliseconds
 	loss         int   // of 1000 messages, how many TCP must send again
-	misdelivered int   // of 1000 messages, how many are lost, repeated or out of order, although TCP prevents that
+	misdelivered int   // of 1000 messages, how many are repeated or out of order, although TCP prevents that
 	outbox       int64 // bytes that may be on their way to a peer
 	diskLag      int64 // longest time of a write or sync, milliseconds
 	segment      int64 // size of a log segment, bytes

@@ -64,12 +64,10 @@ func (s *sim) waitForCopies() {
 			continue
 		}
 		for _, j := range expected {
-			unnoticed := lacks(j) && j.checkLostAt > j.lostAt
-			j.unrepaired = j.unrepaired || unnoticed
-			if s.violates("repair", j, tooFew(j), why(j), checkLost.when(unnoticed)) {
+			if s.violates("repair", j, tooFew(j), why(j)) {
 				s.fail("repair", j, "%v has too few copies, %d ms after its nodes could make them: %s", j, repairTime, s.describeCopies(j))
 			}
-			if s.profile.zones > 0 && s.violates("zones", j, s.lacksZone(j, j.repl), why(j), checkLost.when(unnoticed)) {
+			if s.profile.zones > 0 && s.violates("zones", j, s.lacksZone(j, j.repl), why(j)) {
 				s.fail("zones", j, "%v is in too few zones, %d ms after its nodes could spread it: %s", j, repairTime, s.describeCopies(j))
 			}
 		}
@@ -77,10 +75,7 @@ func (s *sim) waitForCopies() {
 	}
 }
 
-const (
-	flushedCopy excuse = "copy deleted by FLUSHALL" // no node tells the others of that
-	checkLost   excuse = "check of a copy misdelivered"
-)
+const flushedCopy excuse = "copy deleted by FLUSHALL" // no node tells the others of that
 
 // alive returns how many nodes run.
 func (s *sim) alive() (n int) {
@@ -101,7 +96,7 @@ func (c *clients) checkNotLast(p *proc) {
 		}
 		once := false
 		p.get(j, func(v *store.Job) { once = v.Repl < 2 || v.Retry == 0 })
-		if once || j.flushed || j.unrepaired || j.deleted {
+		if once || j.flushed || j.deleted {
 			j.deleted = true
 			c.writeHistory(j, "node %d is lost with the only copy", p.num)
 		}

@@ -119,6 +119,7 @@ func newSim(o Options) *sim {
 	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == ""}
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
 	s.plan = makePlan(rand.New(rand.NewPCG(o.Seed, 3)), &s.profile, o.Nodes, o.Time.Milliseconds())
+	s.plan = planBandwidth(rand.New(rand.NewPCG(o.Seed, 10)), &s.profile, s.plan, o.Nodes, o.Time.Milliseconds())
 	s.net.init(s)
 	s.clients.init(s)
 	s.faults.init(s)
@@ -171,6 +172,7 @@ func (s *sim) run() {
 	s.watchAcked()
 	s.watchWaits()
 	s.watchRepairs()
+	s.watchMemory()
 	s.watchJobWaiters()
 	s.in(settleTime, s.publish)
 	s.in(settleTime, s.clients.declareSchedule)

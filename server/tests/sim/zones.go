@@ -110,7 +110,7 @@ func (s *sim) loseZone() {
 	s.waitForCopies()
 	zone := s.procs[mix(s.o.Seed, 91)%uint64(len(s.procs))].zone
 	s.checkZoneLoss(zone, func(j *job) bool { return j.repl > 1 }, func(j *job) excuse {
-		return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost(), checkLost.when(j.unrepaired))
+		return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost())
 	})
 	lost := s.nodesIn(zone)
 	for _, p := range lost {

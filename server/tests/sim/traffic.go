@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// This file bounds what faults may cost: the bytes that nodes send, and the memory that they use.
+
+// transfer is the body of a job on its way from one node to another.
+type transfer struct {
+	from, to int
+	id       store.ID
+}
+
+// traffic has what the checks need to know about earlier messages.
+type traffic struct {
+	sentAt   map[transfer]int64 // until the receiver says that it has no copy
+	relinked map[[2]int]int64   // when a link between two nodes was last replaced, the lower number first
+	copied   map[store.ID]bool
+}
+
+// relinkNews is how long a node takes to notice a new link. It may repeat the copies that it has sent meanwhile.
+const relinkNews = 250
+
+func newTraffic() traffic {
+	return traffic{map[transfer]int64{}, map[[2]int]int64{}, map[store.ID]bool{}}
+}
+
+func (l *link) pair() [2]int { return [2]int{min(l.from.num, l.to.num), max(l.from.num, l.to.num)} }
+
+// noteRelink is called when a connection begins, and when its first frame arrives.
+func (l *link) noteRelink() { l.from.s.net.traffic.relinked[l.pair()] = l.from.s.now }
+
+// noteAnswer is called when a frame arrives.
+func (l *link) noteAnswer(data []byte) {
+	if kind := frameKind(data); kind == wire.KindDropped || kind == wire.KindGotJob || kind == wire.KindBundle {
+		for _, m := range messagesIn(data) {
+			if m.Kind == wire.KindDropped || m.Kind == wire.KindGotJob {
+				delete(l.from.s.net.traffic.sentAt, transfer{l.to.num, l.from.num, m.ID})
+			}
+		}
+	}
+}
+
+// checkTraffic is called when a frame is posted.
+func (l *link) checkTraffic(data []byte) {
+	if frameKind(data) != wire.KindReplJob {
+		return
+	}
+	m, err := decodeFrame(data)
+	if err != nil {
+		return // the receiver complains
+	}
+	l.checkReceiverLives(m.ID)
+	if c := m.Message.(*wire.ReplJob); l.up && !c.ForLeader { // the leader asks for these
+		l.checkSentOnce(m.ID)
+	}
+}
+
+// checkSentOnce checks that a body crosses a link once for each copy.
+func (l *link) checkSentOnce(id store.ID) {
+	s, t := l.from.s, transfer{l.from.num, l.to.num, id}
+	before, again := s.net.traffic.sentAt[t]
+	s.net.traffic.sentAt[t] = s.now
+	sameLinks := again && s.net.traffic.relinked[l.pair()]+relinkNews < before
+	noticedLate := l.from.faults.since(frozen, before).when(again)
+	if j := s.clients.find(id); s.violates("sent once", j, sameLinks, noticedLate) {
+		s.failAfterEvent("sent once", j, "node %d sends %v to node %d again after %d ms, over the same link", l.from.num, id, l.to.num, s.now-before)
+	}
+}
+
+// checkReceiverLives checks that no new job gets a holder that has long been dead. The others keep each acknowledgement until all
+// holders have it, so their memory would grow with the traffic as long as that node is away.
+func (l *link) checkReceiverLives(id store.ID) {
+	s := l.from.s
+	if s.net.traffic.copied[id] {
+		return
+	}
+	s.net.traffic.copied[id] = true
+	longDead := !l.to.alive && s.now-max(l.to.since, l.from.since) > 2*nodeTimeout
+	if s.violates("dead holder", nil, longDead) {
+		s.failAfterEvent("dead holder", s.clients.find(id), "node %d copies %v to node %d, which ended %d ms ago", l.from.num, id, l.to.num, s.now-l.to.since)
+	}
+}
+
+// What a node may use besides the bodies of its jobs, in bytes.
+const (
+	memoryPerJob  = 512
+	memoryPerNode = 32 << 10 // queues, and acknowledgements of unknown jobs
+)
+
+// watchMemory checks every few seconds, also during faults, that the memory of each node is in proportion to its jobs.
+func (s *sim) watchMemory() {
+	for _, p := range s.procs {
+		if !p.alive || p.frozen {
+			continue
+		}
+		parts := p.node.MemoryParts()
+		most := memoryPerNode + parts.Settings + parts.Schedules + parts.Keys
+		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+			most += memoryPerJob + int64(len(v.Body))*5/4
+			return true
+		})
+		if used := p.node.Used(); s.violates("memory bound", nil, used > most) {
+			s.fail("memory bound", nil, "node %d uses %d bytes, but its %d jobs justify %d: %+v", p.num, used, p.node.Jobs(), most, parts)
+		}
+	}
+	s.in(5*second, s.watchMemory)
+}
