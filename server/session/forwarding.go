@@ -273,7 +273,7 @@ func (s *Session) passOn(b []byte) {
 
 // mergeExec runs the commands of a transaction that belong here, and puts their replies among those of the leader.
 func (s *Session) mergeExec(r *request, replies []byte) {
-	s.InExec, s.replyStart = true, len(s.Reply.B)
+	s.InExec, s.replyStart, s.execStart = true, len(s.Reply.B), len(s.Reply.B)
 	defer func() { s.InExec = false }()
 	s.Reply.Array(r.tx.n)
 	limit := len(s.Reply.B) + len(replies) + s.ReplyLimit()
