@@ -63,7 +63,7 @@ func (s *Set) Reload(check func(*Config) error, hasLog func(*Config) bool) (r Re
 
 // keeps reports whether a reload leaves a directive as it is, although want has another value. Programs such as
 // logrotate cause reloads that nobody watches. So a reload never deletes an append-only file. And it makes syncing weaker,
-// or brings back a secret, only if somebody has edited that directive.
+// lowers the limit at which jobs are evicted, or brings back a secret, only if somebody has edited that directive.
 func (s *Set) keeps(name string, running, want *Config, hasLog func(*Config) bool) bool {
 	switch name {
 	case "appendonly": // switching it off deletes the files, and switching it on replaces them
@@ -73,6 +73,9 @@ func (s *Set) keeps(name string, running, want *Config, hasLog func(*Config) boo
 	case "appendfsync":
 		weaker := running.AppendFsync == "always" || want.AppendFsync == "no"
 		return running.AppendOnly && weaker && want.AppendFsync == s.read.AppendFsync
+	case "maxmemory":
+		lower := want.MaxMemory > 0 && (running.MaxMemory == 0 || want.MaxMemory < running.MaxMemory)
+		return lower && want.MaxMemory == s.read.MaxMemory
 	case "cluster-secret", "cluster-secret-also":
 		edited := want.ClusterSecret != s.read.ClusterSecret || want.ClusterSecretAlso != s.read.ClusterSecretAlso
 		onlyRetires := want.ClusterSecret == running.ClusterSecret && want.ClusterSecretAlso == ""

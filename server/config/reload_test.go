@@ -122,3 +122,20 @@ func TestReloadKeeps(t *testing.T) {
 		})
 	}
 }
+
+// A lower maxmemory evicts kept jobs, so only an edit of the file lowers it.
+func TestReloadKeepsARaisedMaxMemory(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, t.TempDir(), "disqo.conf", "maxmemory 100mb\n")
+	s, err := Load([]string{file})
+	require.NoError(t, err)
+	require.NoError(t, s.Update("maxmemory", "1gb"))
+	r, err := s.Reload(acceptAll, noLog)
+	require.NoError(t, err)
+	require.Equal(t, []string{"maxmemory"}, r.Kept)
+
+	require.NoError(t, os.WriteFile(file, []byte("maxmemory 200mb\n"), 0o600))
+	_, err = s.Reload(acceptAll, noLog)
+	require.NoError(t, err)
+	require.EqualValues(t, 200<<20, s.Get().MaxMemory)
+}
