@@ -319,7 +319,7 @@ func (s *Session) streamLost() {
 	}
 	s.closeStream(false)
 	for range failed {
-		s.failRequest(errUnanswered)
+		s.failRequest(Refusal(q.line[0].cmd.Name, errUnanswered))
 	}
 }
 
