@@ -117,7 +117,7 @@ func (l *load) produce(c *upgradeClient, queue string) {
 	}
 	due := time.Now()
 	if n%4 == 0 && queue != onceQueue { // restart waits only for at-most-once jobs that are queued
-		delay := 1 + n%5
+		delay := 1 + n%3
 		options = append(options, "DELAY", delay)
 		due = due.Add(time.Duration(delay) * time.Second)
 	}
