@@ -83,11 +83,11 @@ func typeOf(s *session.Session, args [][]byte) {
 	}
 }
 
-// DBSIZE. It counts the lists that the user may access.
+// DBSIZE. For a tenant, it counts only its own lists.
 func dbSize(s *session.Session, _ [][]byte) {
 	n, u := int64(0), s.User()
 	eachList(s, func(full string) bool {
-		if _, own := s.InDatabase(full); own && u.Queue(full) {
+		if _, own := s.InDatabase(full); own && u.Counts(full) {
 			n++
 		}
 		return true
