@@ -51,6 +51,8 @@ type Spec struct {
 	Unique     []byte      // its key; empty: none. See keys.go
 	For        uint32      // seconds for which the key stays taken at least
 
+	DefaultRepl bool // the producer has not named Repl, so it grows with the default
+
 	Unheld Load // for quotas: the jobs of the queue that only other nodes hold
 
 	External bool  // this node keeps no copy: it only looks for nodes that do
@@ -66,6 +68,7 @@ type Job struct {
 	Body         []byte
 	State        State
 	Repl         uint16
+	DefaultRepl  bool // see Spec
 	Nacks        uint16
 	Redeliveries uint16      // deliveries after the first, as far as known
 	Delay        uint32      // seconds

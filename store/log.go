@@ -65,6 +65,9 @@ const (
 	keptMoved     = 1 << 5 // flagMoved
 	keptSpreading = 1 << 6 // flagSpreading
 	keptDone      = 1 << 7 // the job is acknowledged, without flagDeleted. Version 0.2 did not record how a job ended
+
+	// In the put of a job that is not acknowledged, that bit says Spec.DefaultRepl. Version 0.3 ignores it there.
+	keptDefaultRepl = keptDone
 )
 
 // recordFlags returns the flags for the record of a job.
@@ -175,6 +178,9 @@ func (s *jobTable) logJob(h uint32, fx *Effects) {
 	flags := s.recordFlags(h)
 	if !s.inLog(s.slots.recordedIn(h)) && s.slots.get(h).state != Acked { // see toAcked
 		flags |= keptFirst
+	}
+	if s.slots.hasDefaultRepl(h) && s.slots.get(h).state != Acked {
+		flags |= keptDefaultRepl
 	}
 	s.noteRecord(h)
 	jn := &fx.Journal

@@ -30,6 +30,7 @@ import (
 //	protocol_takeover.go  a node is gone: other holders queue its jobs
 //	protocol_patrol.go    jobs that wait at another node are asked about slowly
 //	protocol_repair.go    a node is lost: new copies replace its own
+//	protocol_growth.go    the cluster grows: jobs get the default number of copies
 //	protocol_zones.go     the copies of a job are in different zones
 //	protocol_updates.go   a job died, came back or has another priority
 //	protocol_acks.go      ACKJOB: all holders forget the job

@@ -145,7 +145,7 @@ func (s *jobTable) onWire(now int64, h uint32) wire.Job {
 func (j *Job) onWire(now int64) wire.Job {
 	return wire.Job{
 		Queue: j.Queue, Body: j.Body, Created: j.Created, Pushed: j.pushed(), TTLLeft: max(1, j.Expires-now), Delay: j.Delay,
-		Retry: j.Retry, Repl: j.Repl,
+		Retry: j.Retry, Repl: j.Repl, DefaultRepl: j.DefaultRepl,
 	}
 }
 

@@ -120,6 +120,9 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	if j.retry > 0 && job.Delay > 0 && job.DelayLeft == 0 { // it must not look delayed; see delayEnd
 		j.qtime = min(now+int64(j.retry)*1000-maxJitter, maxTime-1)
 	}
+	if s.slots.setDefaultRepl(h, job.DefaultRepl); s.followDefault(h) { // the sender did not know yet that the cluster has grown
+		s.repair.checkSoon()
+	}
 	s.newest = max(s.newest, j.added())
 	s.keepBody(j, job.Delay, job.Body)
 	s.setHolders(h, holders)

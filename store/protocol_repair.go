@@ -110,6 +110,7 @@ func (s *protocol) nextRound(now int64) {
 // checkJob checks the copies of a job. It returns how many bytes are sent to make new ones.
 func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	r, j, c := &s.repair, s.slots.get(h), s.slots.copies(h)
+	s.followDefault(h)
 	switch {
 	case j.retry == 0 || j.state == Acked || s.handedOver(h):
 		return 0

@@ -158,7 +158,7 @@ func (r *record) decode(rec []byte, index NodeIndex) (err error) {
 			}
 		}
 		if r.queue, err = r.job.decode(body); err == nil {
-			r.id = r.job.ID
+			r.id, r.job.DefaultRepl = r.job.ID, r.flags&keptDefaultRepl != 0 && r.job.State != Acked
 		}
 		return err
 	case recState, recStateSet, recStateAttributes:

@@ -46,6 +46,8 @@ type Limits struct {
 
 	Backlogged func(node uint16) bool // so much waits for the link to a node that no job should follow now; nil: never
 	Links      Links                  // nil: no link is ever busy
+
+	DefaultCopies func() int // of a job whose producer names no number; nil: it never grows
 }
 
 // Effects is what the caller of a change must do. Before it releases the shard, it appends the journal to the log and

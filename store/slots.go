@@ -51,16 +51,17 @@ type slots struct {
 
 // slab has its slots in a separate allocation. These 81,920 bytes are a size that the runtime does not round up.
 type slab struct {
-	slot       *[slabSlots]slot
-	recordedIn *[slabSlots]uint32     // see the method; nil until a job of the slab is logged
-	copies     *[slabSlots]copies     // nil until a job of the slab has some
-	attributes *[slabSlots]attributes // nil until a job of the slab has some
-	standings  *[slabSlots]standing   // nil until a job of the slab has one
-	free       uint32                 // the first free slot plus one; slot.next links them
-	oldest     uint32                 // no job needs a log segment before this one, so Rewrite may skip the slab
-	bump       uint32
-	used       uint32
-	at         int // index in partial, -1 if full
+	slot        *[slabSlots]slot
+	recordedIn  *[slabSlots]uint32            // see the method; nil until a job of the slab is logged
+	copies      *[slabSlots]copies            // nil until a job of the slab has some
+	attributes  *[slabSlots]attributes        // nil until a job of the slab has some
+	standings   *[slabSlots]standing          // nil until a job of the slab has one
+	defaultRepl [(slabSlots + 63) / 64]uint64 // a bit for each job; see protocol_growth.go
+	free        uint32                        // the first free slot plus one; slot.next links them
+	oldest      uint32                        // no job needs a log segment before this one, so Rewrite may skip the slab
+	bump        uint32
+	used        uint32
+	at          int // index in partial, -1 if full
 }
 
 var emptySlabs memory.Pool[[slabSlots]slot]
@@ -68,6 +69,19 @@ var emptySlabs memory.Pool[[slabSlots]slot]
 func (s *slots) get(h uint32) *slot {
 	h--
 	return &s.slabs[h/slabSlots].slot[h%slabSlots]
+}
+
+// hasDefaultRepl reports whether the number of copies of a job follows the default.
+func (s *slots) hasDefaultRepl(h uint32) bool {
+	h--
+	return s.slabs[h/slabSlots].defaultRepl[h%slabSlots/64]>>(h%slabSlots%64)&1 != 0
+}
+
+// setDefaultRepl is for a new job.
+func (s *slots) setDefaultRepl(h uint32, on bool) {
+	if h--; on {
+		s.slabs[h/slabSlots].defaultRepl[h%slabSlots/64] |= 1 << (h % slabSlots % 64)
+	}
 }
 
 // recordedIn returns the log segment with the newest record that has all of a job, or a later segment. It is 0 if there
@@ -124,6 +138,7 @@ func (s *slots) alloc() (uint32, *slot) {
 		s.detach(sl)
 	}
 	sl.slot[i-1] = slot{}
+	sl.defaultRepl[(i-1)/64] &^= 1 << ((i - 1) % 64)
 	if sl.recordedIn != nil {
 		sl.recordedIn[i-1] = 0
 	}

@@ -261,6 +261,7 @@ func (s *jobTable) jobView(h uint32) *Job {
 	mem := s.arena.Get(j.body, j.chunk())
 	v := &s.shown // a literal would be built and then copied, which takes twice as long
 	v.ID, v.Queue, v.Body, v.State, v.Repl = j.id, s.queues[j.queue].name, mem, j.state, j.repl
+	v.DefaultRepl = s.slots.hasDefaultRepl(h)
 	v.Nacks, v.Redeliveries, v.Retry, v.DeliverySeq = j.nacks, j.redeliveries, j.retry, j.flags>>seqShift
 	v.Created, v.Expires, v.NextQueue, v.Holders = j.ctime, j.etime, j.qtime, s.holders(h)
 	v.Delay, v.Token, v.Attributes, v.Key, v.End, v.Confirmed = 0, 0, nil, "", nil, Set{}

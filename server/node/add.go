@@ -83,7 +83,7 @@ func (n *Node) newID(hash uint16, ttl uint32, atMostOnce bool) store.ID {
 func (n *Node) fillCopies(spec *store.Spec) {
 	switch {
 	case spec.Repl == 0:
-		spec.Repl = uint16(n.DefaultCopies())
+		spec.Repl, spec.DefaultRepl = uint16(n.DefaultCopies()), true
 		if spec.Sync == 0 {
 			spec.Sync = n.reachableSync()
 		}

@@ -106,7 +106,7 @@ func New(o Options) (*Node, error) {
 	for i := range n.shards {
 		n.shards[i].store = store.NewShard(n.clock.Now(), store.Limits{
 			Queues: &n.queues, OrphanAcks: &n.orphanAcks, Nodes: n.peers.index, Seed: n.rand(),
-			Backlogged: n.backlogged, Links: linkLoad{n},
+			Backlogged: n.backlogged, Links: linkLoad{n}, DefaultCopies: n.DefaultCopies,
 		})
 		n.shards[i].number = i
 		n.shards[i].nextTimer.Store(never)
@@ -164,7 +164,9 @@ func (n *Node) SetMaxQueues(most int64) { n.queues.max.Store(most) }
 // SetDefaults sets the copies of a job whose producer does not name a number. repl nodes hold the job, or all nodes if
 // there are fewer. The producer gets its answer when sync of them hold it.
 func (n *Node) SetDefaults(repl, sync int) {
-	n.defaultRepl.Store(int64(repl))
+	if was := n.defaultRepl.Swap(int64(repl)); was != 0 && was < int64(repl) {
+		n.peers.checkNeeded.Store(true)
+	}
 	n.defaultSync.Store(int64(sync))
 }
 
