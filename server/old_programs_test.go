@@ -74,6 +74,7 @@ func TestMonitorWithoutQueuesGetsTotals(t *testing.T) {
 	} {
 		require.Equal(t, f[2], c.Info(f[0], f[1]), f[1])
 	}
+	require.Equal(t, ":1\r\n", c.Do("DBSIZE"))
 	require.Equal(t, []any{"disqo:dead:billing", int64(1)}, decode(t, c.Do("PUBSUB", "NUMSUB", "disqo:dead:billing")))
 	require.NotContains(t, c.Do("INFO", "everything")+c.Do("PUBSUB", "CHANNELS"), "billing")
 }
