@@ -214,6 +214,7 @@ return [
         Check::same([], $warnings(['driver' => 'disqo'], ['default' => ['database' => '0']]));
         $ofRedis = ['connection' => 'default', 'migration_batch_size' => 5];
         Check::same(['setting connection', 'setting migration_batch_size'], $warnings($ofRedis));
+        Check::same(['setting block_for'], $warnings(['block_for' => 0]));
         Check::same(['prefix'], $warnings([], ['options' => ['prefix' => 'staging-']]));
         Check::same(['prefix'], $warnings([], ['default' => ['database' => '2']]));
         Check::same([], $warnings(['prefix' => ''], ['options' => ['prefix' => 'staging-']]));

@@ -52,6 +52,7 @@ class AdapterTest < DisqoTest
     job = @broker.show(BlockJob.set(wait: 9000, priority: 1).perform_later.provider_job_id)
     assert_equal [Disqo::Priority.of(1), true], [job["priority"], job["ttl"] > 9000]
     assert_equal Disqo::Priority.of(5), @broker.show(BlockJob.perform_later.provider_job_id)["priority"]
+    assert_equal 1, @log.string.scan("runs after jobs without one").size
     use(@client, unique: "key")
     assert_includes @log.string, "with unique:"
   end

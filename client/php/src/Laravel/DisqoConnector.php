@@ -38,6 +38,9 @@ final class DisqoConnector implements ConnectorInterface
             $log->warning("the setting $name of the queue connection has no effect: $advice", []);
         }
         $this->warnOfSharedQueues($config, $log);
+        if (is_numeric($config['block_for']) && (float) $config['block_for'] === 0.0 && PHP_SAPI === 'cli') {
+            $log->warning('the setting block_for 0 waits for jobs, unlike in version 0.2: set seconds, or null', []);
+        }
         $nodes = is_array($config['nodes']) ? $config['nodes'] : explode(',', $config['nodes']);
         $client = new Client(
             nodes: array_map('trim', array_values($nodes)),

@@ -120,7 +120,17 @@ module ActiveJob
       def options(job, delay, settings)
         ttl = [delay + (@options[:ttl] || settings["ttl"] || TTL_MAX), TTL_MAX].min
         { retry: settings["retry"]&.nonzero? || RETRY, maxtries: maxtries(settings), **@options,
-          delay: delay, ttl: ttl, priority: Disqo::Priority.of(job.priority || @options[:priority]) }
+          delay: delay, ttl: ttl, priority: priority(job) }
+      end
+
+      # Version 0.2 passed priorities on unchanged, so those below the broker's default made a job urgent.
+      def priority(job)
+        mapped = Disqo::Priority.of(job.priority || @options[:priority])
+        if !@warned_of_priority && (mapped - Disqo::Priority::ZERO).between?(1, Disqo::Priority::ZERO - 1)
+          @warned_of_priority = true
+          @client.logger.warn("disqo: unlike in version 0.2, a priority of 1 to 1023 runs after jobs without one")
+        end
+        mapped
       end
 
       # Where each retry is a try of the same job, MAXTRIES would cut the attempts of retry_on short.
