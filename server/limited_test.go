@@ -140,7 +140,7 @@ var attempts = map[string][]string{
 	"pexpiretime": {"PEXPIRETIME billing"}, "flushdb": {"FLUSHDB"}, "flushall": {"FLUSHALL"}, "watch": {"WATCH mail billing"},
 	"unwatch": {"UNWATCH -> +OK"},
 
-	"publish":   {"PUBLISH disqo:job:$id done -> -FAILED only the broker", "PUBLISH disqo:dead:mail x -> -FAILED only the broker"},
+	"publish":   {"PUBLISH disqo:job:$id done -> -ERR only the broker", "PUBLISH disqo:dead:mail x -> -ERR only the broker"},
 	"subscribe": {"SUBSCRIBE disqo:job:$id", "SUBSCRIBE news disqo:dead:billing"}, "psubscribe": {"PSUBSCRIBE disqo:* -> *3"},
 	"unsubscribe": {"UNSUBSCRIBE -> *3"}, "punsubscribe": {"PUNSUBSCRIBE -> *3"},
 	"pubsub": {"PUBSUB CHANNELS disqo:* -> *0", "PUBSUB NUMSUB disqo:dead:billing -> *2\r\n$18\r\ndisqo:dead:billing\r\n:0", "PUBSUB NUMPAT -> :"},

@@ -156,7 +156,7 @@ func TestChannelsOfTheBroker(t *testing.T) {
 	waiter.Send("WAITJOB " + id + " 0\r\n")
 	eventually(t, "it waits", func() bool { return strings.Contains(c.Do("PUBSUB", "CHANNELS"), id) })
 	for _, channel := range []string{"disqo:job:" + id, "disqo:job:", "disqo:dead:q"} {
-		require.Contains(t, c.Do("PUBLISH", channel, "done"), "-FAILED only the broker publishes")
+		require.Contains(t, c.Do("PUBLISH", channel, "done"), "-ERR only the broker publishes")
 	}
 	require.Equal(t, ":0\r\n", c.Do("PUBLISH", "disqo:celery.pidbox", "x"))
 	require.Equal(t, ":1\r\n", c.Do("BURY", id))

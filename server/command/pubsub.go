@@ -16,7 +16,7 @@ func publish(s *session.Session, args [][]byte) {
 	channel, message := args[1], args[2]
 	switch size := len(channel) + len(message); {
 	case broker.OwnsChannel(channel):
-		s.Refuse(errOwnChannel)
+		s.Fail(errOwnChannel)
 	case len(message) > node.PublishMax:
 		s.Refuse(&resp.TooLargeError{Size: int64(len(message)), Limit: node.PublishMax, Message: true})
 	case size > node.PublishTotalMax:
