@@ -119,7 +119,7 @@ func TestLateCopyOfAnElementHasItsAge(t *testing.T) {
 	}
 	m.pass(3100)
 	b.apply(func(s *Shard) {
-		_, deleted := s.Purge(m.now, []byte("q"), Purgeable, (pushed+1)*1e6, 0, 100, &b.fx)
+		_, deleted := s.purgeJobs(m.now, &Purging{Queue: "q", Classes: Purgeable, CreatedUntil: (pushed + 1) * 1e6}, 100, &b.fx)
 		require.Equal(t, 2, deleted)
 	})
 }

@@ -63,7 +63,7 @@ func TestAckOfAnUnknownJobWaitsForTheAddition(t *testing.T) {
 	m.run(5000)
 	require.Equal(t, []string{"", "queued"}, m.states(old))
 	require.Equal(t, []string{"body"}, n.fetch("new", 1))
-	n.apply(func(s *Shard) { s.Purge(m.now, []byte("new"), Purgeable, s.Newest(m.now, true), 0, 100, &n.fx) })
+	n.apply(func(*Shard) { n.purge("new", Purgeable) })
 	m.run(100)
 	require.Equal(t, []string{"", ""}, m.states(old), "the new job has ended")
 }

@@ -184,7 +184,7 @@ func TestPurgeDeletesStrandedJobs(t *testing.T) {
 	m.pass(10)
 	m.kill(0)
 	n := m.nodes[1]
-	n.apply(func(s *Shard) { s.Purge(m.now, []byte("q"), ClassDelayed.Of(), s.Newest(m.now, true), 0, 99, &n.fx) })
+	n.apply(func(*Shard) { n.purge("q", ClassDelayed.Of()) })
 	require.Equal(t, []string{"down", "acked"}, m.states(id))
 }
 

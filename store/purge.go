@@ -34,13 +34,28 @@ type Purging struct {
 	pos         int64 // of the next job; -1: the keys are next
 	finishedPos int
 	lastKey     ID
+
+	// These are for a purge with STATE; see purge_states.go.
+	undated   handles
+	dueAt     int64 // when a second pass goes on, in milliseconds
+	hindsight hindsight
+	spared    bool // jobs that a second pass may be able to judge
+	fresh     bool // the command came over the link that there was when it was given
+	caughtUp  bool // this node had told the others of its jobs when the second pass last looked
+}
+
+// BeginPurge returns the purge of a client of this node. PurgeStep does it.
+func (s *Shard) BeginPurge(now int64, name []byte, which Classes) *Purging {
+	p := &Purging{Queue: string(name), Classes: which, CreatedUntil: s.Newest(now, true), ToldAt: now}
+	s.noteUndated(now, p)
+	return p
 }
 
 // PurgeStep goes on with a purge for up to n jobs or keys, and reports whether it is done.
 func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *Effects) (done bool) {
 	if p.pos >= 0 {
 		var deleted int
-		p.pos, deleted = s.Purge(now, []byte(p.Queue), p.Classes&Purgeable, p.CreatedUntil, p.pos, n, fx)
+		p.pos, deleted = s.purgeJobs(now, p, n, fx)
 		if p.Deleted += deleted; p.pos >= 0 {
 			return false
 		}
@@ -66,20 +81,19 @@ func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *Effects) (done bool)
 	return false
 }
 
-// Purge deletes jobs of a queue, as if they were acknowledged, so that all holders forget them. It deletes those of the
-// given classes that were created up to the time until, in nanoseconds. It visits up to n jobs from position pos on (0
-// at first), and returns the position to continue from, -1 at the end, and the number of deleted jobs.
-func (s *Shard) Purge(now int64, name []byte, which Classes, until, pos int64, n int, fx *Effects) (next int64, deleted int) {
+// purgeJobs deletes jobs of a queue, as if they were acknowledged, so that all holders forget them. It visits up to n jobs, and
+// returns the position to continue from, -1 at the end, and the number of deleted jobs.
+func (s *Shard) purgeJobs(now int64, p *Purging, n int, fx *Effects) (next int64, deleted int) {
+	name, pos := []byte(p.Queue), p.pos
 	q := s.lookup(name)
 	if q == nil {
 		return -1, 0
 	}
 	matches := func(h uint32) bool {
-		j, c, classes := s.slots.get(h), s.slots.copies(h), s.class(h).Of()
-		if j.state == Active && c != nil && c.flags&flagInherited != 0 {
-			classes |= inheritedClass(j, c).Of()
+		if j := s.slots.get(h); j.state == Acked || j.added() > p.CreatedUntil {
+			return false
 		}
-		return which&classes != 0 && j.added() <= until
+		return !p.byState() || s.hadState(now, h, p)
 	}
 	for ; deleted < n && len(fx.Outbox.Buf) < maxOutbox; deleted++ {
 		h := oldestInOrder(q, matches)
@@ -96,13 +110,7 @@ func (s *Shard) Purge(now int64, name []byte, which Classes, until, pos int64, n
 	}
 	// The others are in no order of the queue, or behind a newer job that was pushed in front of them. Look at all jobs of
 	// the shard, but only if there are some.
-	left := q.inherited.Queued + q.inherited.Delayed
-	for k, n := range q.countsOf().Jobs {
-		if which>>k&1 != 0 {
-			left += n
-		}
-	}
-	if left == 0 {
+	if !q.mayHave(p.Classes & Purgeable) {
 		return -1, deleted
 	}
 	num := q.num
@@ -113,6 +121,17 @@ func (s *Shard) Purge(now int64, name []byte, which Classes, until, pos int64, n
 		}
 	})
 	return next, deleted
+}
+
+// mayHave reports whether a queue may have jobs of some classes.
+func (q *queue) mayHave(which Classes) bool {
+	left := q.inherited.Queued + q.inherited.Delayed
+	for k, n := range q.countsOf().Jobs {
+		if which>>k&1 != 0 {
+			left += n
+		}
+	}
+	return left > 0
 }
 
 // oldestInOrder returns the oldest dead job, or else the oldest queued one, if it matches; 0 if none does.

@@ -8,13 +8,14 @@ import (
 )
 
 func (r *testShard) purge(queue string, which Classes) (deleted int) {
-	for pos := int64(0); pos >= 0; {
-		k := 0
-		pos, k = r.s.Purge(r.now, []byte(queue), which, r.s.Newest(r.now, true), pos, 7, &r.fx)
-		deleted += k
+	return r.finishPurge(r.s.BeginPurge(r.now, []byte(queue), which))
+}
+
+func (r *testShard) finishPurge(p *Purging) (deleted int) {
+	for !r.s.PurgeStep(r.now, p, 7, &r.fx) {
 	}
 	r.check()
-	return deleted
+	return p.Deleted
 }
 
 func TestPurge(t *testing.T) {
@@ -45,9 +46,7 @@ func TestPurge(t *testing.T) {
 	fill()
 	r.now += 10
 	late := r.add(r.spec("q", "late"))
-	pos, deleted := r.s.Purge(r.now, []byte("q"), Purgeable, (r.now-10)*1e6+999_999, 0, 1000, &r.fx)
-	require.Negative(t, pos)
-	require.Equal(t, 30, deleted)
+	require.Equal(t, 30, r.finishPurge(&Purging{Queue: "q", Classes: Purgeable, CreatedUntil: (r.now-10)*1e6 + 999_999}))
 	require.Equal(t, Queued, r.get(late).State)
 	st, _ := r.s.Stat(r.now, []byte("q"), false)
 	require.EqualValues(t, 90, st.Counts.Events[EventPurged])
@@ -69,8 +68,7 @@ func TestPurgeSparesNewJobsInFront(t *testing.T) {
 	r.now += 10
 	urgent := push("urgent", Left)
 	require.Less(t, r.get(urgent).Created, purged*1e6+999_999)
-	_, deleted := r.s.Purge(r.now, []byte("q"), Purgeable, purged*1e6+999_999, 0, 1000, &r.fx)
-	require.Equal(t, 3, deleted)
+	require.Equal(t, 3, r.finishPurge(&Purging{Queue: "q", Classes: Purgeable, CreatedUntil: purged*1e6 + 999_999}))
 	require.Equal(t, Queued, r.get(urgent).State)
 }
 

@@ -286,12 +286,15 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 	}
 	sum.Jobs++
 	var enqueue, dead bool
+	logged := *j
 	s.reschedule(h, func() { enqueue, dead = s.settleState(now, h, j, alone, trust, fx, sum) })
 	switch {
 	case dead:
 		s.markDead(now, h)
 	case enqueue:
-		s.putInQueue(now, h, j)
+		if s.putInQueue(now, h, j); logged.state == Queued && alone { // it has waited all the time; see inStateSince
+			s.reschedule(h, func() { j.qtime = min(j.qtime, logged.qtime) })
+		}
 		sum.Queued++
 	}
 }

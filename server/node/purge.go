@@ -8,7 +8,8 @@ import (
 // purgeBatch is how many jobs or keys a purge looks at before it releases the shard's lock for a moment.
 const purgeBatch = 256
 
-// Purge deletes the jobs of a queue that belong to the given classes, and returns how many. Other nodes that hold them
+// Purge deletes the jobs of a queue that belong to the given classes now, and returns how many. Unless those are all classes,
+// it spares the copies of jobs that other nodes have. Other nodes that hold them
 // delete them, too. With bcast, all peers also purge their own jobs of the queue. They keep a job if it was created
 // after this moment by their clock or by the clock of this node.
 //
@@ -18,18 +19,20 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 	if classes == store.Purgeable {
 		classes |= store.PurgeKeys
 	}
-	sh, p := n.byQueue(name), &store.Purging{Queue: string(name), Classes: classes}
+	sh := n.byQueue(name)
+	var p *store.Purging
 	var refused error
 	err = n.apply(sh, reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		p.CreatedUntil, p.ToldAt = s.Newest(now, true), now
-		if !bcast {
+		if p = s.BeginPurge(now, name, classes); !bcast {
 			return
 		}
 		if refused = s.MaySet(name); refused == nil {
 			s.PurgeElsewhere(name, classes, now, fx)
 		}
 	})
-	err = firstError(err, refused)
+	if err = firstError(err, refused); err != nil {
+		return 0, err
+	}
 	for done := false; err == nil && !done; {
 		err = n.apply(sh, forJobs(purgeBatch), logged,
 			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })
@@ -69,7 +72,7 @@ func (n *Node) runPeerPurges() (more bool) {
 		more = false
 		for i := range n.shards {
 			nameLen, waits := 0, false
-			if n.shards[i].read(func(s *store.Shard) { nameLen, waits = s.NextPurge() }); !waits {
+			if n.shards[i].read(func(s *store.Shard) { nameLen, waits = s.NextPurge(n.clock.Now()) }); !waits {
 				continue
 			}
 			need := forJobs(purgeBatch + 1)

@@ -28,6 +28,10 @@ func (s *sim) clockSkew() int64 { return 2*s.profile.clockJump + 2*s.profile.dri
 // purge runs QPURGE for a queue, on one node or on all.
 func (c *clients) purge(p *proc, step *Step) {
 	s, queue, bcast := c.s, c.queueName(step.Arg), chance(50, step.Arg, 62)
+	if chance(70, step.Arg, 63) {
+		c.purgeState(p, queue, purgedStates[mix(step.Arg, 64)%uint64(len(purgedStates))], bcast)
+		return
+	}
 	var doomed []purgedCopy
 	for _, j := range c.openJobs {
 		if j.queue != queue && !slices.Contains(j.formerly, queue) || !bcast && !p.holds(j) {

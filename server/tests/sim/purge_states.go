@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+)
+
+// QPURGE STATE excuses the loss of a job only if the job may have had that state when the command was given.
+
+// purgedState is a STATE of QPURGE: its classes in the store, and the states that a Sighting has for it.
+type purgedState struct {
+	classes store.Classes
+	states  []store.State
+}
+
+var purgedStates = []purgedState{
+	{store.ClassQueued.Of(), []store.State{store.Queued}},
+	{store.ClassActive.Of() | store.ClassDelayed.Of(), []store.State{store.Active, store.Delayed}},
+	{store.ClassDelayed.Of(), []store.State{store.Delayed}},
+	{store.ClassDead.Of(), []store.State{store.Dead}},
+}
+
+// purgeState runs QPURGE STATE for a queue, on one node or on all.
+func (c *clients) purgeState(p *proc, queue string, which purgedState, bcast bool) {
+	s := c.s
+	until := s.now + newsTime + s.clockSkew() // other nodes may take this time for that of the command
+	var doomed, spared []*job
+	for _, j := range c.openJobs {
+		if j.queue != queue && !slices.Contains(j.formerly, queue) || !bcast && !p.holds(j) {
+			continue
+		}
+		c.writeHistory(j, "node %d runs QPURGE STATE %v, bcast %t", p.num, which.states[0], bcast)
+		seen, known := p.sight(j)
+		switch {
+		case known && seen.Own && seen.State == which.states[0] && seen.State != store.Delayed && len(j.formerly) == 0:
+			j.deleted, doomed = true, append(doomed, j)
+		case s.mayHaveState(j, which, until):
+			j.deleted = true
+		default:
+			spared = append(spared, j)
+		}
+	}
+	if bcast {
+		c.purgedUntil[queue] = s.now + s.clockSkew()
+	}
+	before := s.liveCopies(spared)
+	_, err := p.node.Purge([]byte(queue), which.classes, bcast, &node.LogPos{})
+	for _, j := range doomed {
+		if err == nil && s.violates("purged", j, p.hasLive(j.id)) {
+			s.fail("purged", j, "node %d still has %v after its QPURGE STATE %v", p.num, j, which.states[0])
+		}
+	}
+	for i, copies := range s.liveCopies(spared) {
+		if j := spared[i]; s.violates("spared", j, len(copies) < len(before[i])) {
+			s.fail("spared", j, "QPURGE STATE %v at node %d deletes %v, which has another state", which.states[0], p.num, j)
+		}
+	}
+	if bcast {
+		s.in(until-s.now, func() { s.excuseChanged(spared, before, which) })
+	}
+}
+
+// excuseChanged is called when a purge has reached all nodes that are not late. They may have found jobs in a state that began just after
+// the command.
+func (s *sim) excuseChanged(spared []*job, before [][]*proc, which purgedState) {
+	for i, j := range spared {
+		ended := slices.ContainsFunc(before[i], func(p *proc) bool { return p.alive && !p.hasLive(j.id) })
+		j.deleted = j.deleted || ended || s.mayHaveState(j, which, s.now)
+	}
+}
+
+// liveCopies returns the running nodes that hold each of some jobs.
+func (s *sim) liveCopies(jobs []*job) [][]*proc {
+	copies := make([][]*proc, len(jobs))
+	for i, j := range jobs {
+		copies[i] = slices.DeleteFunc(slices.Clone(s.procs), func(p *proc) bool { return !p.alive || !p.hasLive(j.id) })
+	}
+	return copies
+}
+
+// mayHaveState reports whether a holder sees a job in a state now. For a holder that is down, it goes by what clients have done, and by
+// whether a DELAY ends before a time.
+func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
+	if len(j.formerly) > 0 || !j.answered {
+		return true
+	}
+	mayBeDead := j.buries > 0 || j.maxTries > 0
+	waitsForDelay := until+second < j.notBefore && j.buries == 0 && j.faults.since(requeuing, j.added) == "" && len(s.clients.deliveredAt[j.id]) == 0
+	return slices.ContainsFunc(j.holders, func(h holder) bool {
+		switch {
+		case h.p.alive:
+			seen, known := h.p.sight(j)
+			return known && slices.Contains(which.states, seen.State)
+		case waitsForDelay:
+			return slices.Contains(which.states, store.Delayed)
+		}
+		return mayBeDead || which.states[0] != store.Dead
+	})
+}
+
+// sight returns what a running node says about a job.
+func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
+	known = p.node.Sight(&j.id, func(_ *store.Job, s store.Sighting) { seen = s })
+	return seen, known
+}
