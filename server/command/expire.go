@@ -115,7 +115,7 @@ func ttl(form timeForm) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
 		s.Atomically(args[1:], false, func() {
 			switch at := s.Node.ExpiresAt(args[1]); {
-			case s.Node.QueueLen(args[1]) == 0:
+			case s.ListLen(args[1]) == 0:
 				s.Reply.Int(-2)
 			case at == 0:
 				s.Reply.Int(-1)

@@ -23,7 +23,7 @@ func exists(s *session.Session, args [][]byte) {
 	s.Atomically(args[1:], false, func() {
 		n := int64(0)
 		for _, name := range args[1:] {
-			if s.Node.QueueLen(name) > 0 {
+			if s.ListLen(name) > 0 {
 				n++
 			}
 		}
@@ -76,7 +76,7 @@ func flush(all bool) func(*session.Session, [][]byte) {
 
 // TYPE list
 func typeOf(s *session.Session, args [][]byte) {
-	if s.Node.QueueLen(args[1]) > 0 {
+	if s.ListLen(args[1]) > 0 {
 		s.Reply.Status("list")
 	} else {
 		s.Reply.Status("none")

@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
@@ -34,7 +35,7 @@ func push(side node.Side, existing bool) func(*session.Session, [][]byte) {
 }
 
 // LLEN list
-func lLen(s *session.Session, args [][]byte) { s.Reply.Int(int64(s.Node.QueueLen(args[1]))) }
+func lLen(s *session.Session, args [][]byte) { s.Reply.Int(int64(s.ListLen(args[1]))) }
 
 // LRANGE list start stop. It measures the reply first, so a refusal copies nothing.
 func lRange(s *session.Session, args [][]byte) {
@@ -43,15 +44,19 @@ func lRange(s *session.Session, args [][]byte) {
 		return
 	}
 	s.Atomically(args[1:2], false, func() {
-		from, n := within(first, last, s.Node.QueueLen(args[1]))
+		found := s.Surveyed(readOfLRange, args)
+		from, n := node.Within(first, last, s.Node.QueueLen(args[1]))
+		if found != nil {
+			n = len(found.Bodies)
+		}
 		limit, size := s.ReplyLimit(), n*emptyElement
 		if size <= limit {
-			s.Node.List(args[1], node.Left, from, n, func(j *node.Job) bool {
-				size += len(j.Body) + digits(len(j.Body)) - 1
+			eachElement(s, found, args[1], from, n, func(body []byte) bool {
+				size += len(body) + digits(len(body)) - 1
 				return size <= limit
 			})
 		}
-		if size > limit {
+		if size > limit || found != nil && found.TooLarge {
 			s.RefuseList(errReplyTooLarge(s, "ask for fewer elements"))
 			return
 		}
@@ -60,11 +65,34 @@ func lRange(s *session.Session, args [][]byte) {
 			return
 		}
 		s.Reply.Array(n)
-		s.Node.List(args[1], node.Left, from, n, func(j *node.Job) bool {
-			s.Reply.Bulk(j.Body)
+		eachElement(s, found, args[1], from, n, func(body []byte) bool {
+			s.Reply.Bulk(body)
 			return true
 		})
 	})
+}
+
+// eachElement calls yield with the elements that a survey has found, or else with n elements of a list, until yield returns false.
+func eachElement(s *session.Session, found *node.ReadResult, list []byte, from, n int, yield func(body []byte) bool) {
+	if found != nil {
+		slices.Values(found.Bodies)(yield)
+		return
+	}
+	s.Node.List(list, node.Left, from, n, func(j *node.Job) bool { return yield(j.Body) })
+}
+
+func readOfLRange(args [][]byte) []node.Read { return readOfRange(args[1], args[2], args[3]) }
+
+func readOfLIndex(args [][]byte) []node.Read { return readOfRange(args[1], args[2], args[2]) }
+
+// readOfRange reads the elements between two positions. If one is invalid, only the length matters.
+func readOfRange(list, start, stop []byte) []node.Read {
+	first, validFirst := session.StrictInt(start)
+	last, validLast := session.StrictInt(stop)
+	if !validFirst || !validLast {
+		return []node.Read{{Queue: string(list)}}
+	}
+	return []node.Read{{Queue: string(list), Kind: node.ReadRange, First: first, Last: last}}
 }
 
 // emptyElement is the size of an element without bytes in a reply.
@@ -90,30 +118,22 @@ func parseRange(s *session.Session, args [][]byte) (first, last int64, ok bool) 
 	return first, last, ok
 }
 
-// within converts two positions, which may count from the end, into the first position and a number of elements.
-func within(first, last int64, length int) (from, n int) {
-	l := int64(length)
-	if first < 0 {
-		first = max(0, first+l)
-	}
-	if last < 0 {
-		last += l
-	}
-	last = min(last, l-1)
-	if first > last {
-		return 0, 0
-	}
-	return int(first), int(last - first + 1)
-}
-
 // LINDEX list position
 func lIndex(s *session.Session, args [][]byte) {
 	at, ok := session.StrictInt(args[2])
 	if !ok {
-		if s.Node.QueueLen(args[1]) > 0 { // Redis checks the position last
+		if s.ListLen(args[1]) > 0 { // Redis checks the position last
 			s.Fail(session.ErrNotInteger)
 		} else {
 			s.Reply.Null()
+		}
+		return
+	}
+	if found := s.Surveyed(readOfLIndex, args); found != nil {
+		if len(found.Bodies) == 0 {
+			s.Reply.Null()
+		} else {
+			s.Reply.Bulk(found.Bodies[0])
 		}
 		return
 	}
@@ -134,13 +154,12 @@ func lIndex(s *session.Session, args [][]byte) {
 	}
 }
 
-// LPOS list element [RANK n] [COUNT n] [MAXLEN n]
-func lPos(s *session.Session, args [][]byte) {
-	rank, count, longest := int64(1), int64(-1), int64(0)
+// parseLPos returns the options of LPOS. count is -1 without COUNT.
+func parseLPos(args [][]byte) (rank, count, longest int64, err error) {
+	rank, count = 1, -1
 	for i := 3; i < len(args); i += 2 {
 		if i+1 == len(args) {
-			s.Fail(session.ErrSyntax)
-			return
+			return 0, 0, 0, session.ErrSyntax
 		}
 		n, ok := session.StrictInt(args[i+1])
 		var fault session.Fault
@@ -166,13 +185,40 @@ func lPos(s *session.Session, args [][]byte) {
 			fault = session.ErrNotInteger
 		}
 		if fault != "" {
-			s.Fail(fault)
-			return
+			return 0, 0, 0, fault
 		}
+	}
+	if longest == 0 || longest > math.MaxInt32 {
+		longest = math.MaxInt32
+	}
+	return rank, count, longest, nil
+}
+
+func readOfLPos(args [][]byte) []node.Read {
+	rank, count, longest, err := parseLPos(args)
+	if err != nil {
+		return nil
+	}
+	count = wantedPositions(count, math.MaxInt32)
+	return []node.Read{{Queue: string(args[1]), Kind: node.ReadPositions, Body: string(args[2]), Rank: rank, Count: count, MaxLen: longest}}
+}
+
+// LPOS list element [RANK n] [COUNT n] [MAXLEN n]
+func lPos(s *session.Session, args [][]byte) {
+	rank, count, longest, err := parseLPos(args)
+	if err != nil {
+		s.Fail(err)
+		return
 	}
 	var found []int
 	most := int64(s.ReplyLimit() / positionBytes)
-	s.Atomically(args[1:2], false, func() { found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest) })
+	s.Atomically(args[1:2], false, func() {
+		if surveyed := s.Surveyed(readOfLPos, args); surveyed != nil {
+			found = surveyed.Positions
+		} else {
+			found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest)
+		}
+	})
 	switch {
 	case int64(len(found)) > most:
 		s.RefuseList(errReplyTooLarge(s, "use a smaller COUNT"))
@@ -203,14 +249,11 @@ func wantedPositions(count, limit int64) int64 {
 }
 
 // positions returns up to count places where a list has an element. It skips as many matches as rank says, from the end
-// if rank is negative, and visits up to longest elements, or all if that is 0.
+// if rank is negative, and visits up to longest elements.
 func positions(n *node.Node, list, element []byte, rank, count, longest int64) (found []int) {
 	side, skip, length := node.Left, rank-1, 0
 	if rank < 0 {
 		side, skip, length = node.Right, -rank-1, n.QueueLen(list)
-	}
-	if longest == 0 || longest > math.MaxInt32 {
-		longest = math.MaxInt32
 	}
 	n.Find(list, element, side, int(longest), func(at int) bool {
 		if skip > 0 {
@@ -264,7 +307,7 @@ func lTrim(s *session.Session, args [][]byte) {
 	}
 	s.Atomically(args[1:2], true, func() {
 		length := s.Node.QueueLen(args[1])
-		from, n := within(first, last, length)
+		from, n := node.Within(first, last, length)
 		s.Node.Touch(args[1]) // as in Redis, even if nothing is removed
 		if err := s.Node.Trim(args[1], from, length-from-n); err != nil {
 			s.RefuseList(err)

@@ -14,8 +14,11 @@ func qLen(s *session.Session, args [][]byte) {
 		s.Reply.Int(q.Queued)
 		return
 	}
-	s.Reply.Int(int64(s.Node.QueueLen(args[1])))
+	s.Reply.Int(int64(s.ListLen(args[1])))
 }
+
+// readOfQLen lets QLEN agree with LLEN in a transaction that has list commands.
+func readOfQLen(args [][]byte) []node.Read { return session.Lengths(args[:2]) }
 
 // QPEEK queue count [CLUSTER]. A negative count shows the last jobs to be delivered instead of the next ones. The reply ends
 // early if it becomes large.

@@ -45,6 +45,9 @@
 //	leader_rounds.go    the leader asks its followers
 //	leader_gather.go    it gathers the elements of all lists
 //	leader_answers.go   a follower answers
+//	survey.go           read a queue that is spread over the nodes
+//	survey_reads.go     merge their jobs
+//	survey_polls.go     ask them, and answer
 //	health.go           what the owner needs to find out and to act if the node cannot work
 //	publish.go          pass published messages on to the other nodes
 //	publish_counts.go   how many subscribers they have

@@ -18,6 +18,7 @@
 //	watch.go          WATCH
 //	routes.go         which commands run at the leader
 //	requests.go       commands that wait for the leader
+//	surveys.go        reads of queues that are no lists
 //	forwarding.go     send them to the leader, and pass its replies on
 //	guest.go          run them at the leader
 //	stream_format.go  the messages between the two

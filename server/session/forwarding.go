@@ -89,9 +89,10 @@ func (s *Session) openStream(idle bool) bool {
 // appendExec appends the commands of a transaction that run at the leader, and notes which they are.
 func (s *Session) appendExec(b []byte, r *request) []byte {
 	places, count, all := make([]place, 0, r.tx.n), uint64(0), true
+	ordered := s.changesLists(r.tx)
 	for cmd, args := range s.commandsOf(r.tx) {
 		selects := cmd.Name == "select"
-		there := selects || s.routeInExec(r.route, cmd, args) && s.mayStillRun(cmd, args)
+		there := selects || s.routeInExec(r.route, ordered, cmd, args) && s.mayStillRun(cmd, args)
 		places, count, all = append(places, place{selects || !there, there}), count+numberOf(there), all && there && !selects
 	}
 	b = appendNumbers(appendWatches(b, r.tx.watched), count)
@@ -351,7 +352,7 @@ func (s *Session) closeStream(gone bool) {
 
 // countForwarding counts the memory of requests, watched lists and the stream.
 func (s *Session) countForwarding() {
-	bytes := s.queuedBytes() + s.requests.bytes + cap(s.link.partial)
+	bytes := s.queuedBytes() + s.requests.bytes + s.surveyBytes() + cap(s.link.partial)
 	if s.link.stream != nil {
 		bytes += s.link.stream.Memory()
 	} else if s.guest != nil {

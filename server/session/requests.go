@@ -28,6 +28,8 @@ type request struct {
 
 	// While it waits here, or runs.
 	round    *node.Round
+	survey   *node.Survey
+	ahead    bool // its survey began before its turn, and that of the next request may
 	census   []string
 	counted  bool  // census is complete
 	giveUpAt int64 // on the round
@@ -50,6 +52,8 @@ type requests struct {
 	until int64 // when the first one gives up, if it is not forwarded; 0: never
 	spare []*request
 	args  [][]byte // reused by wordsOf
+
+	survey *node.Survey // of the request that runs; may be nil
 }
 
 const (
@@ -82,7 +86,8 @@ func (s *Session) requestsBlock() bool {
 	}
 	last := q.line[len(q.line)-1]
 	changesSession := last.cmd.isWatch || last.places != nil
-	return s.parked != nil || q.sent < len(q.line) || changesSession || s.link.blocked || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
+	waitsHere := q.sent < len(q.line) && !last.ahead
+	return s.parked != nil || waitsHere || changesSession || s.link.blocked || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
 }
 
 // dispatch runs a command in a cluster with a leader, or makes a request of it. full are args with the full names of queues.
@@ -101,18 +106,19 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 		s.runHere(cmd, args, full)
 	case waits || !s.runIfGathered(r, cmd, args, full):
 		s.pushRequest(r, cmd, args)
+		s.surveyAhead()
 	}
 	return true
 }
 
 // runIfGathered runs a command if this node serves the lists and has all that the command needs.
 func (s *Session) runIfGathered(r route, cmd *Command, args, full [][]byte) bool {
-	if !s.Node.Enter() {
+	if r == asksNodes || !s.Node.Enter() {
 		return false
 	}
 	defer s.Broker.Node.Leave()
 	if r == needsLeader {
-		if w := s.needsOf(cmd, full, s.tx); w.census || len(w.queues) > 0 {
+		if w := s.needsOf(r, cmd, full, s.tx); w.census || len(w.queues)+len(w.reads) > 0 {
 			return false
 		}
 	}
@@ -224,8 +230,14 @@ func (s *Session) advance() {
 			if !s.decideRoute(r) {
 				return
 			}
+		case r.route == asksNodes && q.sent == 0 && s.Node.SurveysAsFollower():
+			if !s.runWhenSurveyed(r) {
+				return
+			}
+		case r.route == asksNodes:
+			s.leaveToLeader(r)
 		case s.forward(r):
-			q.sent, q.until, r.round = q.sent+1, 0, nil
+			q.sent, q.until, r.round, r.survey, r.ahead = q.sent+1, 0, nil, nil, false
 		case q.sent > 0, s.WaitsForCopies() && r.cmd.Flags&catalog.Overtakes == 0, !s.tryRequest(r):
 			return
 		}
@@ -238,7 +250,7 @@ func (s *Session) tryRequest(r *request) bool {
 		defer s.Broker.Node.Leave()
 		return s.runWhenGathered(r)
 	}
-	if r.round = nil; s.guest != nil {
+	if r.round, r.survey = nil, nil; s.guest != nil {
 		return false
 	}
 	now, sick := s.Node.Now(), s.Sickness()
@@ -264,9 +276,12 @@ func (s *Session) leaderWait() int64 { return int64(s.Config.Get().ClusterNodeTi
 
 // runWhenGathered is tryRequest at the leader.
 func (s *Session) runWhenGathered(r *request) bool {
-	if r.route == prefersLeader || s.gather(r) {
+	if r.route == prefersLeader {
 		s.runRequest(r)
 		return true
+	}
+	if r.survey != nil || s.gather(r) {
+		return s.runWhenSurveyed(r)
 	}
 	now := s.Node.Now()
 	if r.giveUpAt = cmp.Or(r.giveUpAt, now+s.leaderWait()); now < r.giveUpAt {
@@ -294,8 +309,7 @@ func (s *Session) gather(r *request) bool {
 		default:
 			r.census, r.counted = round.Named(), true
 		}
-		args := s.wordsOf(r)
-		w := s.needsOf(r.cmd, fullNamesIn(s.database, r.cmd, args, s.Config.Get()), r.tx)
+		w := s.needsOfRequest(r)
 		if w.census && !r.counted {
 			r.round = s.Node.Census(s.wake)
 			continue
@@ -325,9 +339,11 @@ func (s *Session) wordsOf(r *request) [][]byte {
 // runRequest runs the first request here. The client may have begun a later transaction meanwhile.
 func (s *Session) runRequest(r *request) {
 	tx, mode, history, quiet := s.tx, s.replyMode, s.history, s.quiet
-	defer func() { s.tx, s.replyMode, s.history, s.quiet, s.census = tx, mode, history, quiet, nil }()
+	defer func() {
+		s.tx, s.replyMode, s.history, s.quiet, s.census, s.requests.survey = tx, mode, history, quiet, nil, nil
+	}()
 	s.tx, s.replyMode, s.history, s.quiet, s.census = r.tx, repliesOn, r.history, quiet || r.noted, r.census
-	if r.silent {
+	if s.requests.survey = r.survey; r.silent {
 		s.replyMode = repliesOff
 	}
 	from, args := s.beginReply(), slices.Clone(s.wordsOf(r))

@@ -16,6 +16,7 @@ type route uint8
 
 const (
 	local         route = iota // at the client's node
+	asksNodes                  // at the client's node, which is a follower: it reads queues that seem to be no lists; see surveys.go
 	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list, or of a queue with limits
 	needsLeader
 	awaitsRules // not decided: the node has just started, and may not have the settings of queues yet
@@ -24,6 +25,8 @@ const (
 // routeOf returns where a command runs. args have the full names of queues.
 func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 	switch {
+	case cmd.Lists != NoLists && s.readsOtherQueues(cmd, args):
+		return asksNodes
 	case cmd.Lists != NoLists:
 		return needsLeader
 	case cmd.isExec:
@@ -38,6 +41,16 @@ func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 		return prefersLeader
 	}
 	return local
+}
+
+// readsOtherQueues reports whether a follower can try to answer a list command without the leader. WATCH needs one place for all
+// versions. Behind forwarded commands, the leader answers sooner.
+func (s *Session) readsOtherQueues(cmd *Command, args [][]byte) bool {
+	if cmd.Reads == nil || cmd.isWatch || s.guest != nil || s.requests.sent > 0 || s.Node.Leads() {
+		return false
+	}
+	queues, _ := cmd.queuesIn(args, s.Config.Get())
+	return !slices.ContainsFunc(queues, s.Node.IsList) && s.Node.SurveysAsFollower()
 }
 
 // mayNeedRules reports whether a command that seems local must wait for the settings of queues.
@@ -105,17 +118,37 @@ func (s *Session) routeOfExec(t *transaction) (r route) {
 		return needsLeader
 	}
 	for cmd, args := range s.commandsOf(t) {
-		if r = max(r, s.routeOf(cmd, args)); r == needsLeader {
+		own := s.routeOf(cmd, args)
+		if min(r, own) == asksNodes && max(r, own) == prefersLeader {
+			own = needsLeader // only then the leader makes a survey
+		}
+		if r = max(r, own); r == needsLeader {
 			break
 		}
 	}
 	return r
 }
 
-// routeInExec reports whether a command of a transaction with the route r runs at the leader. A program that uses a queue
-// and a list in one transaction relies on their order, so the leader serves both.
-func (s *Session) routeInExec(r route, cmd *Command, args [][]byte) bool {
-	return r == needsLeader && cmd.usesQueues() || s.routeOf(cmd, args) != local
+// changesLists reports whether a transaction has a list write, or is conditional. A program that uses a queue in such a transaction
+// relies on the order of all its commands, so the leader runs them.
+func (s *Session) changesLists(t *transaction) bool {
+	if len(t.watched)+len(s.watched) > 0 {
+		return true
+	}
+	for _, args := range t.commands() {
+		if cmd := s.find(args[0]); cmd.Lists != NoLists && cmd.Flags&catalog.Write != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// routeInExec reports whether a command of a transaction with the route r runs at the leader. ordered is the result of changesLists.
+// Without it, a command that depends on this node's jobs stays here, because the leader does not gather them.
+func (s *Session) routeInExec(r route, ordered bool, cmd *Command, args [][]byte) bool {
+	sameAnywhere := cmd.Reads != nil || cmd.isAddJob || cmd.AsksNodes && hasCluster(args)
+	withLists := cmd.usesQueues() && (ordered || sameAnywhere)
+	return r == needsLeader && withLists || s.routeOf(cmd, args) != local
 }
 
 // usesQueues reports whether a command names queues whose jobs it reads or changes.
@@ -137,26 +170,41 @@ func (s *Session) commandsOf(t *transaction) iter.Seq2[*Command, [][]byte] {
 	}
 }
 
-// needs is what the leader must have gathered before it runs a command.
+// needs is what a node must have from the others before it runs a command. Only writes gather.
 type needs struct {
-	queues  [][]byte
-	census  bool // the names of all queues with jobs
-	flushes bool // and these queues
+	queues  [][]byte    // that the leader must gather
+	reads   []node.Read // that a survey must answer
+	census  bool        // the names of all queues with jobs
+	flushes bool        // and these queues
 }
 
-// add adds what a command needs. queues that the leader has already are left out.
-func (w *needs) add(s *Session, cmd *Command, args [][]byte) {
+// add adds what a command needs at the leader, apart from what that has already. ordered is as in routeInExec.
+func (w *needs) add(s *Session, ordered bool, cmd *Command, args [][]byte) {
 	switch {
 	case cmd.Lists == ScansLists:
 		w.census = w.census || string(args[1]) == "0"
 	case cmd.Lists == ReadsAllLists || cmd.Lists == DeletesAllLists:
 		w.census, w.flushes = true, w.flushes || cmd.Lists == DeletesAllLists
-	case cmd.usesQueues():
+	case cmd.Reads != nil:
+		queues, _ := cmd.queuesIn(args, s.Config.Get())
+		surveyed := false
+		for _, name := range queues {
+			surveyed = w.addRead(s.Node, name) || surveyed
+		}
+		if surveyed {
+			w.reads = append(w.reads, cmd.Reads(args)...)
+		}
+	case cmd.Lists != NoLists, ordered && cmd.changesQueuedJobs():
 		queues, _ := cmd.queuesIn(args, s.Config.Get())
 		for _, name := range queues {
 			w.addQueue(s.Node, name)
 		}
 	}
+}
+
+// changesQueuedJobs reports whether a command for jobs changes those that its queues have already.
+func (c *Command) changesQueuedJobs() bool {
+	return c.usesQueues() && c.Flags&catalog.Write != 0 && !c.isAddJob
 }
 
 func (w *needs) addQueue(n *node.Node, name []byte) {
@@ -165,22 +213,42 @@ func (w *needs) addQueue(n *node.Node, name []byte) {
 	}
 }
 
-// needsOf returns what is missing for a command with the route needsLeader. t is the transaction of EXEC.
-func (s *Session) needsOf(cmd *Command, args [][]byte, t *transaction) (w needs) {
-	if !cmd.isExec {
-		w.add(s, cmd, args)
-		return w
+// addRead is addQueue if a queue is a list. Otherwise it reports that a survey must read it.
+func (w *needs) addRead(n *node.Node, name []byte) (surveyed bool) {
+	list, gather := n.ReadsAsList(name)
+	if gather {
+		w.addQueue(n, name)
 	}
-	return s.needsOfExec(t)
+	return !list
 }
 
-func (s *Session) needsOfExec(t *transaction) (w needs) {
+// needsOf returns what is missing for a command with the route asksNodes or needsLeader. t is the transaction of EXEC.
+func (s *Session) needsOf(r route, cmd *Command, args [][]byte, t *transaction) (w needs) {
+	switch {
+	case cmd.isExec:
+		return s.needsOfExec(r, t)
+	case r == asksNodes:
+		w.reads = cmd.Reads(args)
+	default:
+		w.add(s, false, cmd, args)
+	}
+	return w
+}
+
+func (s *Session) needsOfExec(r route, t *transaction) (w needs) {
+	ordered := s.changesLists(t)
 	for cmd, args := range s.commandsOf(t) {
-		w.add(s, cmd, args)
+		if r != asksNodes {
+			w.add(s, ordered, cmd, args)
+		} else if cmd.Reads != nil {
+			w.reads = append(w.reads, cmd.Reads(args)...)
+		}
 	}
 	for _, watched := range [...][]watch{t.watched, s.watched} {
 		for i := range watched {
-			w.addQueue(s.Node, watched[i].list)
+			if w.addRead(s.Node, watched[i].list) || watched[i].version.NeedsSurvey() {
+				w.reads = append(w.reads, node.Read{Queue: string(watched[i].list)})
+			}
 		}
 	}
 	return w
@@ -189,14 +257,14 @@ func (s *Session) needsOfExec(t *transaction) (w needs) {
 // lookAhead is how many of the next commands of a pipeline are looked at, so that one round gathers their lists too.
 const lookAhead = 512
 
-// addUpcoming adds the lists of the commands that the client has sent already.
+// addUpcoming adds the lists of the writes that the client has sent already.
 func (w *needs) addUpcoming(s *Session) {
 	if s.Upcoming == nil {
 		return
 	}
 	cfg, u, left := s.Config.Get(), s.User(), lookAhead
 	s.Upcoming(func(args [][]byte) bool {
-		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != NoLists && cmd.validArgCount(args) {
+		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != NoLists && cmd.Reads == nil && cmd.validArgCount(args) {
 			queues, _ := cmd.queuesIn(args, cfg)
 			for _, name := range queues {
 				name = s.FullName(name)

@@ -17,7 +17,7 @@ type watch struct {
 func Watch(s *Session, args [][]byte) {
 	watched := make([]watch, len(args)-1)
 	for i, list := range args[1:] {
-		watched[i] = watch{slices.Clone(list), s.Node.Version(list)}
+		watched[i] = watch{slices.Clone(list), s.requests.survey.Version(s.Node, list)}
 	}
 	if s.guest != nil {
 		s.Reply.Bulk(appendWatches(nil, watched)) // the client's node keeps them
@@ -57,5 +57,5 @@ func (s *Session) unwatch() { s.watched, s.watchedNames, s.watchedBytes = nil, n
 
 // hasChanged reports whether a list has changed since WATCH.
 func (s *Session) hasChanged(watched []watch) bool {
-	return slices.ContainsFunc(watched, func(w watch) bool { return s.Node.ChangedSince(w.list, w.version) })
+	return slices.ContainsFunc(watched, func(w watch) bool { return s.requests.survey.ChangedSince(s.Node, w.list, w.version) })
 }

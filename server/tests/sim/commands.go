@@ -120,6 +120,7 @@ func (c *clients) read(p *proc, step *Step) {
 		s.fail("read", nil, "QSTAT shows %d of the %d jobs in queue %s of node %d", st.Len, n, name, p.num)
 	}
 	s.hash.add(uint64(n), uint64(jobs))
+	c.monitor(p, string(name))
 }
 
 // isFull reports whether an error says that the log is full.

@@ -31,6 +31,7 @@ func (s *sim) probeLists() {
 	l := &listProbe{listModel: newListModel(s.o.Seed), s: s, check: "one list", conns: map[*proc]*conn{}}
 	loss := s.profile.loss
 	s.profile.loss = 0 // the probes have limits for times
+	l.readBacklog()
 	l.workAndClear(20)
 	l.expireAfter(func() {})
 	l.expireAfter(l.restartLeader)
@@ -188,6 +189,7 @@ func (l *listProbe) takeMixed() {
 	p, command := l.drawNode(), "RPOP "+mixedList
 	l.expect(exchange{"LLEN " + mixedList, strconv.Itoa(len(l.mixed))})
 	if p.hasJoined() && l.rng.IntN(2) == 0 { // NOHANG does not wait for a leader
+		l.expect(exchange{"LREM " + mixedList + " 1 none", "0"}) // only after a write all nodes know the queue as a list
 		command = "GETJOB NOHANG FROM " + mixedList
 	}
 	reply := l.ask(p, command)
