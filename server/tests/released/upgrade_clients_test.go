@@ -5,7 +5,6 @@ package released
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -91,17 +90,11 @@ func paced(step work) work {
 	}
 }
 
-// jobLoad uses what every release has. It adds no at-most-once job while onceGate is locked.
-func jobLoad(onceGate *sync.RWMutex) *load {
+// jobLoad uses what every release has.
+func jobLoad() *load {
 	l := &load{name: "jobs", queues: []string{"plain"}, check: bench.NewChecker()}
 	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {
-		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) {
-			if queue == onceQueue {
-				onceGate.RLock()
-				defer onceGate.RUnlock()
-			}
-			l.produce(c, queue)
-		}))
+		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) { l.produce(c, queue) }))
 		l.consumers = append(l.consumers, func(ctx context.Context, c *upgradeClient) { l.consume(ctx, c, "FROM", queue) })
 	}
 	return l
@@ -116,7 +109,7 @@ func (l *load) produce(c *upgradeClient, queue string) {
 		options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
 	}
 	due := time.Now()
-	if n%4 == 0 && queue != onceQueue { // restart waits only for at-most-once jobs that are queued
+	if n%4 == 0 && queue != onceQueue {
 		delay := 1 + n%3
 		options = append(options, "DELAY", delay)
 		due = due.Add(time.Duration(delay) * time.Second)

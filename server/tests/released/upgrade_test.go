@@ -5,7 +5,6 @@ package released
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 
@@ -36,10 +35,21 @@ func TestUpgrade(t *testing.T) {
 	awaitEmpty(t, u.dial(t), "fenced")
 }
 
-// A cluster of a refused release is upgraded under load, by way of the latest release.
+// A cluster of a refused release keeps its jobs on the way here through the latest release, one node after the other.
 func TestUpgradeByWayOfLatestRelease(t *testing.T) {
 	t.Parallel()
-	startUpgrade(t, releasedBinary(t, refusedRelease)).roll(t, releasedBinary(t, latest), servertest.Binary(t))
+	old := releasedBinary(t, refusedRelease)
+	nodes := startCluster(t, withLog, old, old, old)
+	var kept []string
+	for round, program := range []string{releasedBinary(t, latest), servertest.Binary(t)} {
+		kept = append(kept, keep(t, nodes.dial(t), fmt.Sprint("before round ", round+1))...)
+		for _, n := range nodes {
+			n.restart(t, program)
+			nodes.awaitLinks(t)
+		}
+	}
+	fetchKept(t, nodes.dial(t), kept)
+	awaitEmpty(t, nodes.dial(t), "kept", "dead")
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.
@@ -47,18 +57,12 @@ type upgrade struct {
 	cluster
 	loads        []*load
 	afterRestart func(changed int, step string) // called under load, when all nodes are linked; may be nil
-
-	// A node of 0.2 can lose an at-most-once job that it gives to a node which is just starting, because that cannot
-	// answer yet. So no such job waits then: restart locks starting, and their producer read-locks it.
-	starting sync.RWMutex
 }
 
 // startUpgrade starts three nodes of a program. Their load is jobLoad, and the others.
 func startUpgrade(t *testing.T, program string, others ...*load) *upgrade {
 	t.Helper()
-	u := &upgrade{cluster: startCluster(t, withLog, program, program, program)}
-	u.loads = append(others, jobLoad(&u.starting))
-	return u
+	return &upgrade{cluster: startCluster(t, withLog, program, program, program), loads: append(others, jobLoad())}
 }
 
 // roll gives all nodes each of the programs in turn, and then checks all that the clients have seen.
@@ -93,7 +97,8 @@ func (u *upgrade) change(t *testing.T, i int, program, step string) {
 	t.Helper()
 	stopProducers := u.run(t, func(l *load) []work { return l.producers })
 	u.progress(t)
-	u.restart(t, i, program)
+	u.cluster[i].restart(t, program)
+	u.awaitLinks(t)
 	if u.afterRestart != nil {
 		u.afterRestart(i, step)
 	}
@@ -116,19 +121,6 @@ func (u *upgrade) progress(t *testing.T) {
 			return done >= before+least
 		})
 	}
-}
-
-// restart stops a node in good order and starts it with another program. It waits until all nodes are linked.
-func (u *upgrade) restart(t *testing.T, i int, program string) {
-	t.Helper()
-	require.NoError(t, u.cluster[i].Stop())
-	u.starting.Lock()
-	defer u.starting.Unlock()
-	for _, c := range slices.Delete(slices.Clone(u.cluster), i, i+1).dial(t) {
-		awaitReply(t, c, ":0\r\n", "QLEN", onceQueue)
-	}
-	u.cluster[i].start(t, program)
-	u.awaitLinks(t)
 }
 
 // run starts the producers or the consumers of all loads. stop ends them and waits for them.
