@@ -156,6 +156,7 @@ func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*
 	id := m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, &Spec{ID: id, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
+	s.slots.setDefaultRepl(h, job.DefaultRepl)
 	if j.etime = job.Expires; livesForever(job.Created, job.Expires) {
 		j.etime = foreverFrom(j.ctime / 1e6)
 	}

@@ -76,6 +76,7 @@ func (s *jobTable) replayPut(r *record) error {
 	}
 	h, slot := s.slots.alloc()
 	*slot = j.slot()
+	s.slots.setDefaultRepl(h, j.DefaultRepl)
 	slot.queue, slot.flags = q.num, slot.flags|r.flags&keptFlags
 	s.keepBody(slot, j.Delay, j.Body)
 	s.lastCtime = max(s.lastCtime, slot.added())
