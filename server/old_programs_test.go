@@ -1,24 +1,15 @@
 package server_test
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // These tests have what programs for version 0.2 do.
-
-// startLogged starts a broker whose log the test can read.
-func startLogged(t *testing.T, directives ...string) (*servertest.Server, *servertest.Log) {
-	t.Helper()
-	log := &servertest.Log{}
-	return servertest.StartWith(t, func(o *server.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) }, directives...), log
-}
 
 // dialWithRules makes a user, and logs in as that.
 func dialWithRules(t *testing.T, srv *servertest.Server, name, rules string) *servertest.Client {
@@ -87,7 +78,7 @@ func TestUsersWhoLackQueuesAreNamed(t *testing.T) {
 		name, rules, _ := strings.Cut(user, " ")
 		directives = append(directives, strings.Fields("--user "+name+" on >pw "+rules)...)
 	}
-	srv, log := startLogged(t, directives...)
+	srv, log := servertest.StartLogged(t, directives...)
 	require.Contains(t, log.String(), `users=tracer refused=MONITOR`)
 	require.Contains(t, log.String(), `users=watcher refused="PSUBSCRIBE to disqo: channels"`)
 	require.Contains(t, log.String(), `users="ann bob" refused="" only-own=INFO`)
@@ -101,7 +92,7 @@ func TestUsersWhoLackQueuesAreNamed(t *testing.T) {
 
 func TestNoEvictOfAWorkerIsAnsweredAndLogged(t *testing.T) {
 	t.Parallel()
-	srv, log := startLogged(t)
+	srv, log := servertest.StartLogged(t)
 	c := dialWithRules(t, srv, "worker", "~* +@consume")
 	require.Equal(t, ok+ok, c.Do("CLIENT", "NO-EVICT", "ON")+c.Do("CLIENT", "NO-EVICT", "ON"))
 	require.NotContains(t, c.Do("CLIENT", "INFO"), " flags=e ")
@@ -110,7 +101,7 @@ func TestNoEvictOfAWorkerIsAnsweredAndLogged(t *testing.T) {
 
 func TestSchedulesOfOldProgramsAreLogged(t *testing.T) {
 	t.Parallel()
-	srv, log := startLogged(t)
+	srv, log := servertest.StartLogged(t)
 	c := srv.Dial(t)
 	for name, when := range map[string]string{"first-monday": "0 9 1-7 * MON", "stray-comma": "0 9 * * 1,"} {
 		require.Equal(t, ok, c.Do("SCHEDULE", name, when, "q", "x", "0"))
@@ -133,7 +124,7 @@ func TestPopsTakeLongNames(t *testing.T) {
 
 func TestRenamedCommandKeepsTheNameOfANewerOne(t *testing.T) {
 	t.Parallel()
-	srv, log := startLogged(t, "--rename-command", "qpurge", "flushdb")
+	srv, log := servertest.StartLogged(t, "--rename-command", "qpurge", "flushdb")
 	c := srv.Dial(t)
 	c.Job("a", "x")
 	c.Job("b", "x")

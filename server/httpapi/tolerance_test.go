@@ -1,20 +1,17 @@
 package httpapi_test
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 func startLogged(t *testing.T) (*site, *servertest.Log) {
 	t.Helper()
-	log := &servertest.Log{}
-	srv := servertest.StartWith(t, func(o *server.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) }, "--http-port", "0")
+	srv, log := servertest.StartLogged(t, "--http-port", "0")
 	return &site{t, srv.Dial(t), ""}, log
 }
 
