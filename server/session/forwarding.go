@@ -89,10 +89,12 @@ func (s *Session) openStream(idle bool) bool {
 // appendExec appends the commands of a transaction that run at the leader, and notes which they are.
 func (s *Session) appendExec(b []byte, r *request) []byte {
 	places, count, all := make([]place, 0, r.tx.n), uint64(0), true
-	ordered := s.changesLists(r.tx)
+	ordered, replaces := s.changesLists(r.tx), s.replacesJobs(r.tx)
 	for cmd, args := range s.commandsOf(r.tx) {
 		selects := cmd.Name == "select"
-		there := selects || s.routeInExec(r.route, ordered, cmd, args) && s.mayStillRun(cmd, args)
+		withRemovals := replaces && cmd.isAddJob // the commands that stay here run after those of the leader
+		belongsThere := withRemovals || s.routeInExec(r.route, ordered, cmd, args)
+		there := selects || belongsThere && s.mayStillRun(cmd, args)
 		places, count, all = append(places, place{selects || !there, there}), count+numberOf(there), all && there && !selects
 	}
 	b = appendNumbers(appendWatches(b, r.tx.watched), count)

@@ -46,3 +46,15 @@ func TestSelectInExecOnAFullNode(t *testing.T) {
 	requireReplies(t, c, "2 OK 2 OK OK", "RPUSH a x x", "SELECT 1", "RPUSH b y y", "SELECT 0", "CONFIG SET maxmemory 1")
 	requireReplies(t, c, "OK QUEUED QUEUED QUEUED [x OK y]", "MULTI", "LPOP a", "SELECT 1", "LPOP b", "EXEC")
 }
+
+// A job of the leader is replaced by one of a plain queue. Both changes must be made at one node, or the removal would come first.
+func TestForwardedExecAddsWhereItRemoves(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	leader, followers := s.roles()
+	requireReplies(t, leader, "OK", "QSET limited ACTIVE 5")
+	leader.Job("limited", "x")
+	replies := do(t, followers[0], "MULTI", "QPURGE limited", "ADDJOB plain x 0", "EXEC")[3].([]any)
+	require.EqualValues(t, 1, replies[0])
+	require.Equal(t, "D-"+s.ids[s.leader()][:8], fmt.Sprint(replies[1])[:10])
+}
