@@ -345,7 +345,7 @@ func (n *meshNode) receive(l networkMessage) {
 		switch m := e.Message.(type) {
 		case *wire.Purge: // package node does that, in small steps
 			s.PurgeLater(n.mesh.now, num, m, n.emptyAt)
-			for s.purges.Len() > 0 {
+			for _, due := s.NextPurge(n.mesh.now); due; _, due = s.NextPurge(n.mesh.now) {
 				s.ContinuePurges(n.mesh.now, 7, &n.fx)
 			}
 		case *wire.Moved: // package node finds both shards

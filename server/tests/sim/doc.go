@@ -45,6 +45,8 @@
 //	leaders.go    the checks that the nodes agree on a leader
 //	dead.go       jobs that fail: NACK, BURY, KICK
 //	purges.go     QPURGE
+//	purge_states.go QPURGE STATE
+//	backlogs.go   reads of queues that are no lists
 //	outcomes.go   WAITJOB
 //	schedules.go  a schedule and its runs
 //	channels.go   PUBLISH

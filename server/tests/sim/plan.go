@@ -220,7 +220,7 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 		every(w.moves, opMove, 1)
 	}
 	if r.IntN(4) == 0 {
-		every(1, opPurge, 1)
+		every(3, opPurge, 1)
 	}
 	restarts := r.IntN(3) == 0
 	if restarts {
