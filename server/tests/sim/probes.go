@@ -24,6 +24,9 @@ func (s *sim) runProbes() {
 	if chance(20, s.o.Seed, 91) {
 		s.probeSchedules(p)
 	}
+	if len(s.procs) > 1 && p.logged && chance(50, s.o.Seed, 98) {
+		s.probeLatePurge(p)
+	}
 	if len(s.procs) > 1 && chance(30, s.o.Seed, 95) {
 		s.probeScaleDown(p)
 		s.probeKeptKeys(p)

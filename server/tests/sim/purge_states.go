@@ -9,6 +9,8 @@ import (
 
 // QPURGE STATE excuses the loss of a job only if the job may have had that state when the command was given.
 
+const latePurgeQueue = "late"
+
 // purgedState is a STATE of QPURGE: its classes in the store, and the states that a Sighting has for it.
 type purgedState struct {
 	classes store.Classes
@@ -104,4 +106,29 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
 	known = p.node.Sight(&j.id, func(_ *store.Job, s store.Sighting) { seen = s })
 	return seen, known
+}
+
+// probeLatePurge purges the queued jobs while a node is down. When it returns, the DELAY of another of its jobs has ended.
+func (s *sim) probeLatePurge(away *proc) {
+	by, margin := s.procs[(away.num+1)%len(s.procs)], s.clockSkew()+2*second
+	add := func(delay int64) (id store.ID) {
+		spec := probeSpec("late purge")
+		spec.Queue, spec.Delay, spec.TTL = []byte(latePurgeQueue), uint32(delay/second), 600
+		away.on(away.boot, func() { id, _, _ = away.node.Add(spec, false, &node.LogPos{}) })
+		return id
+	}
+	queued, delayed := add(0), add(2*margin+second)
+	s.advance(s.now + margin)
+	s.faults.kill(away, 2*margin)
+	by.on(by.boot, func() { _, _ = by.node.Purge([]byte(latePurgeQueue), store.ClassQueued.Of(), true, &node.LogPos{}) })
+	s.advance(s.now + 2*margin)
+	s.waitForLinks()
+	s.advance(s.now + catchUpTime + purgeTime)
+	if s.violates("spared", nil, !away.hasLive(delayed)) {
+		s.fail("spared", nil, "node %d was down during QPURGE STATE queued, and has deleted a job that was delayed then", away.num)
+	}
+	if s.violates("purged", nil, away.hasLive(queued)) {
+		s.fail("purged", nil, "node %d was down during QPURGE STATE queued, and still has a job that was queued then", away.num)
+	}
+	away.on(away.boot, func() { _, _ = away.node.Purge([]byte(latePurgeQueue), store.Purgeable, false, &node.LogPos{}) })
 }
