@@ -28,6 +28,7 @@
 //	jobid, nodeset                     the id of a job, and sets of nodes
 //	wire                               the messages between nodes
 //	settings                           the replicated table of pauses, purges, schedules and rules
+//	replacement                        the removals of a command that wait for its additions
 //	arena, index, line, named, memory  data structures
 //	planted                            faults that tests can switch on
 package store

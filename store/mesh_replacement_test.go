@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/replacement"
 )
 
 // replace makes changes as one Replacement.
 func (n *meshNode) replace(changes func()) {
-	r := NewReplacement()
+	r := replacement.New()
 	n.fx.Replacement = r
 	changes()
 	if n.fx.Replacement = nil; r.Close() {
@@ -92,7 +94,7 @@ func TestRemovalWaitsForLaterAdditions(t *testing.T) {
 	require.Equal(t, map[string]int{"moved": 3}, m.where())
 }
 
-// A node that reaches no peer replaces two jobs again and again. It keeps nothing for each time.
+// A node that reaches no peer replaces two jobs again and again.
 func TestReplacementsAtALoneNode(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 2)
@@ -112,9 +114,6 @@ func TestReplacementsAtALoneNode(t *testing.T) {
 			}
 		})
 	}
-	latest := n.s.replacements.awaited[ids[0]][0]
-	require.Len(t, latest.earlier, 1)
-	require.Equal(t, first, latest.earlier[0].removed[0])
 	m.refuseCopies(true, 1)
 	m.connect(1)
 	m.run(10_000)

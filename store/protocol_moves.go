@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/replacement"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -97,7 +98,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 	passAwaited(&from.protocol, &to.protocol, &old.id, &m.Moved)
 	to.awaitCopies(&m.Moved, fx.Replacement, fx)
 	if !job.Holders.In(to.holders(newH)) {
-		r := NewReplacement()
+		r := replacement.New()
 		from.withhold(&old.id, r, fx)
 		if to.awaitCopies(&m.Moved, r, fx); r.Close() {
 			fx.Safe = append(fx.Safe, r)
@@ -251,7 +252,7 @@ func (s *protocol) mayHaveLeft(now int64, id *ID, since int64) bool {
 
 // sendMissed sends a whole copy to a node that knows neither id of a move. That node may still have an earlier id, which would
 // seem finished if this one were forgotten. So the old id stays, and MOVED is repeated, until the node has the new one. A node
-// of version 0.2 cannot say so, and a node that stops cannot wait.
+// that stops cannot wait.
 func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	node, needed := m.To.At(0), to.lives(&m.New) && !m.New.AtMostOnce()
 	if newH := to.index.Find(&m.New); needed && to.holders(newH).Has(node) {

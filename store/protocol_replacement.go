@@ -2,9 +2,9 @@ package store
 
 import (
 	"slices"
-	"sync/atomic"
 
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/replacement"
 )
 
 // A command or an EXEC may add jobs in place of others that it removes. Other holders get these changes one by one, and may
@@ -13,63 +13,9 @@ import (
 // Invariant: no other node hears of a removal until each job that replaces it has its copies, or has ended. If this node is
 // lost before that, the others still have the removed jobs.
 
-// Replacement groups the additions and removals of one command or EXEC, which may be in several shards. Its owner sets it as
-// Effects.Replacement for each of its changes, and then calls Close.
-type Replacement struct {
-	removed []ID         // only the owner appends, until Close
-	unsafe  atomic.Int64 // additions that lack copies, and one more until Close
-	closed  atomic.Bool
-
-	// earlier has the Replacements that wait for this one, because it has removed a job of theirs that no other node holds.
-	earlier []*Replacement
-}
-
-// NewReplacement returns an empty Replacement.
-func NewReplacement() *Replacement {
-	r := &Replacement{}
-	r.unsafe.Store(1)
-	return r
-}
-
-// Close says that the last change is made, and reports whether all additions are safe already. If they are not, the
-// Replacement appears in Effects.Safe later. In both cases, call Settle then.
-func (r *Replacement) Close() (safe bool) {
-	r.skipRelays()
-	r.closed.Store(true)
-	return r.unsafe.Add(-1) == 0
-}
-
-// skipRelays takes over from earlier Replacements that only pass the wait on. Otherwise a node that reaches no peer would keep
-// one for each time that it replaces a job.
-func (r *Replacement) skipRelays() {
-	todo, waits := r.earlier, map[*Replacement]int64{}
-	for r.earlier = nil; len(todo) > 0; todo = todo[1:] {
-		e := todo[0]
-		if waits[e]++; waits[e] == 1 {
-			r.earlier = append(r.earlier, e)
-		} else {
-			e.unsafe.Add(-1) // it needs to wait only once
-		}
-		if len(e.removed) == 0 && e.unsafe.Load() == 1 {
-			todo, e.earlier = append(todo, e.earlier...), nil
-			waits[e] = -1
-		}
-	}
-	r.earlier = slices.DeleteFunc(r.earlier, func(e *Replacement) bool { return waits[e] < 0 })
-}
-
-// Settle is called once, when a Replacement is safe. It returns the removals that are withheld no longer, for Shard.Release.
-func (r *Replacement) Settle() (removed []ID) {
-	for safe := []*Replacement{r}; len(safe) > 0; safe = safe[1:] {
-		removed = append(removed, safe[0].removed...)
-		for _, e := range safe[0].earlier {
-			if e.unsafe.Add(-1) == 0 {
-				safe = append(safe, e)
-			}
-		}
-	}
-	return removed
-}
+// Replacement groups the additions and removals of one command or EXEC. Its owner sets it as Effects.Replacement for each of its
+// changes, and then calls Close.
+type Replacement = replacement.Replacement
 
 // replacements has the jobs of a shard that belong to a Replacement that is not safe yet.
 type replacements struct {
@@ -82,7 +28,7 @@ func (s *protocol) awaitCopies(id *ID, r *Replacement, fx *Effects) {
 	if r == nil {
 		return
 	}
-	r.unsafe.Add(1)
+	r.Await()
 	s.addAwaited(id, r)
 	s.reviewAddition(id, fx)
 }
@@ -132,7 +78,7 @@ func (s *protocol) noteCopied(id *ID, fx *Effects) {
 
 func (s *protocol) noteSafe(id *ID, fx *Effects) {
 	for _, r := range s.replacements.awaited[*id] {
-		if r.unsafe.Add(-1) == 0 {
+		if r.NoteSafe() {
 			fx.Safe = append(fx.Safe, r)
 		}
 	}
@@ -142,14 +88,14 @@ func (s *protocol) noteSafe(id *ID, fx *Effects) {
 // mayPassWait reports whether those who wait for a job may wait for the Replacement that removes it. A Replacement waits only
 // for later ones, so none waits for itself.
 func (s *protocol) mayPassWait(id *ID) bool {
-	return !slices.ContainsFunc(s.replacements.awaited[*id], func(r *Replacement) bool { return !r.closed.Load() })
+	return !slices.ContainsFunc(s.replacements.awaited[*id], func(r *Replacement) bool { return !r.Closed() })
 }
 
 // passWait is called before a job is removed that no other node holds. Those who wait for it wait for the Replacement that
 // removes it, which may be nil.
 func (s *protocol) passWait(id *ID, r *Replacement) {
 	if r != nil && s.mayPassWait(id) {
-		r.earlier = append(r.earlier, s.replacements.awaited[*id]...)
+		r.Inherit(s.replacements.awaited[*id])
 		delete(s.replacements.awaited, *id)
 	}
 }
@@ -165,7 +111,8 @@ func (s *protocol) withhold(id *ID, r *Replacement, fx *Effects) {
 	if s.replacements.withheld == nil {
 		s.replacements.withheld = map[ID]struct{}{}
 	}
-	s.replacements.withheld[*id], r.removed = struct{}{}, append(r.removed, *id)
+	s.replacements.withheld[*id] = struct{}{}
+	r.Withhold(*id)
 }
 
 func (s *protocol) isWithheld(id *ID) bool {

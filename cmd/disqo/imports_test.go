@@ -75,7 +75,7 @@ var rules = map[string]rule{
 	// Only node changes jobs. stats and schedule import store for its types, and never get a *store.Shard.
 	"server/stats":           {ours: []string{"server/rendezvous", "replication", "store"}},
 	"server/schedule":        {ours: []string{"server/cron", "store", "store/planted", "cluster/admission"}, others: []string{btree}, tests: []string{"store/jobid"}},
-	"server/node":            {ours: []string{"server/election", "server/forward", "server/glob", "server/rules", "server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
+	"server/node":            {ours: []string{"server/election", "server/forward", "server/glob", "server/rules", "server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "store/replacement", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},
@@ -91,7 +91,7 @@ var rules = map[string]rule{
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
-	"store":             {ours: []string{"store/planted", "store/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/arena", "store/index", "store/line", "store/named"}, others: []string{btree}, never: ioPackages},
+	"store":             {ours: []string{"store/planted", "store/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/arena", "store/index", "store/line", "store/named", "store/replacement"}, others: []string{btree}, never: ioPackages},
 	"store/jobid":       {never: ioPackages},
 	"store/nodeset":     {never: ioPackages},
 	"store/wire":        {ours: []string{"store/jobid", "store/nodeset"}, never: ioPackages},
@@ -101,6 +101,7 @@ var rules = map[string]rule{
 	"store/line":        {never: ioPackages},
 	"store/named":       {others: []string{btree}, never: ioPackages},
 	"store/memory":      {others: []string{sys}},
+	"store/replacement": {ours: []string{"store/jobid"}},
 	"store/planted":     {},
 	"replication":       {ours: []string{"store", "store/wire", "cluster/admission"}},
 	"aof":               {ours: []string{"store/planted", "aof/filelock"}, others: []string{sys}, tests: []string{"aof/memfs"}},

@@ -1,6 +1,9 @@
 package node
 
-import "github.com/disqo/disqo/store"
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/replacement"
+)
 
 // Replacement groups the changes of a command or EXEC that adds jobs and removes others. Other nodes hear of the removals only
 // when the additions are safe.
@@ -12,7 +15,7 @@ func (n *Node) BeginReplacement() *Replacement {
 	if n.peers.view.Load().Known.Empty() {
 		return nil
 	}
-	return store.NewReplacement()
+	return replacement.New()
 }
 
 // With returns a Node whose changes belong to a Replacement, which may be nil.

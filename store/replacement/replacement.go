@@ -1,0 +1,82 @@
+// Package replacement counts the additions of a command that are not safe yet, and keeps the removals that wait for them. These may be
+// in several shards, so this is the one state that shards share. store/protocol_replacement.go says what it is for.
+package replacement
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// Replacement belongs to one goroutine until Close. NoteSafe and Closed may be called from any.
+type Replacement struct {
+	removed []jobid.ID   // only the owner appends, until Close
+	unsafe  atomic.Int64 // additions that lack copies, and one more until Close
+	closed  atomic.Bool
+
+	// earlier has the Replacements that wait for this one, because it has removed a job of theirs that no other node holds.
+	earlier []*Replacement
+}
+
+// New returns an empty Replacement.
+func New() *Replacement {
+	r := &Replacement{}
+	r.unsafe.Store(1)
+	return r
+}
+
+// Await notes an addition that lacks copies. It must not be called after Close.
+func (r *Replacement) Await() { r.unsafe.Add(1) }
+
+// NoteSafe is called once for each Await, and reports whether the Replacement is safe now.
+func (r *Replacement) NoteSafe() (safe bool) { return r.unsafe.Add(-1) == 0 }
+
+// Withhold notes a removal. It must not be called after Close.
+func (r *Replacement) Withhold(id jobid.ID) { r.removed = append(r.removed, id) }
+
+// Inherit takes the place of an addition that closed Replacements wait for. It must not be called after Close.
+func (r *Replacement) Inherit(earlier []*Replacement) { r.earlier = append(r.earlier, earlier...) }
+
+// Closed reports whether Close was called.
+func (r *Replacement) Closed() bool { return r.closed.Load() }
+
+// Close says that the last change is made, and reports whether all additions are safe already. If they are not, a
+// later NoteSafe says so. In both cases, call Settle then.
+func (r *Replacement) Close() (safe bool) {
+	r.skipRelays()
+	r.closed.Store(true)
+	return r.unsafe.Add(-1) == 0
+}
+
+// skipRelays takes over from earlier Replacements that only pass the wait on. Otherwise a node that reaches no peer would keep
+// one for each time that it replaces a job.
+func (r *Replacement) skipRelays() {
+	todo, waits := r.earlier, map[*Replacement]int64{}
+	for r.earlier = nil; len(todo) > 0; todo = todo[1:] {
+		e := todo[0]
+		if waits[e]++; waits[e] == 1 {
+			r.earlier = append(r.earlier, e)
+		} else {
+			e.unsafe.Add(-1) // it needs to wait only once
+		}
+		if len(e.removed) == 0 && e.unsafe.Load() == 1 {
+			todo, e.earlier = append(todo, e.earlier...), nil
+			waits[e] = -1
+		}
+	}
+	r.earlier = slices.DeleteFunc(r.earlier, func(e *Replacement) bool { return waits[e] < 0 })
+}
+
+// Settle is called once, when a Replacement is safe. It returns the removals that are withheld no longer.
+func (r *Replacement) Settle() (removed []jobid.ID) {
+	for safe := []*Replacement{r}; len(safe) > 0; safe = safe[1:] {
+		removed = append(removed, safe[0].removed...)
+		for _, e := range safe[0].earlier {
+			if e.unsafe.Add(-1) == 0 {
+				safe = append(safe, e)
+			}
+		}
+	}
+	return removed
+}
