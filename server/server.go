@@ -85,7 +85,7 @@ func New(o Options) (*Server, error) {
 	s.guests.quit = make(chan struct{})
 	b, err := broker.New(broker.Options{
 		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
-		ScheduledJob: command.ScheduledJob, OnGuest: s.acceptGuest, OnQuestion: s.acceptQuestion,
+		ScheduledJob: command.ScheduledJob, OnGuest: s.acceptGuest, OnQuestion: s.acceptQuestion, ErrorText: session.ErrorText,
 	})
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@
 //	DESIGN.md                 the states of a job, memory, the log
 //	job.go                    a job, as all others see it
 //	shard.go, commands.go     the life of a job: Add, Fetch, Ack, Nack, ...
+//	owner.go                  which node runs a command for a job
 //	delivery.go, failures.go  into the queue, out to a consumer, back again
 //	timers.go                 the end of a DELAY, a lease, a TTL
 //	rules.go, gate.go         QSET: quotas and limits; groups.go, ordered.go and expiry.go are its parts

@@ -72,7 +72,7 @@ func (s *Shard) Sweep(now, limit int64, n int, fx *Effects) {
 		if q == nil {
 			continue
 		}
-		s.sweepList(now, q)
+		s.sweepList(now, q, fx)
 		if s.endRequest(now, q, fx); q.idle(now, limit) {
 			s.dropIdle(q)
 		}

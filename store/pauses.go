@@ -132,3 +132,12 @@ func (s *protocol) endPauseWaits(now int64, q *queue) {
 	}
 	delete(s.slots.paused, q.num)
 }
+
+// sharePause makes the pause that a queue has only here one for all nodes, if the leader serves the queue now. Otherwise its jobs
+// would go to the leader, and be delivered there.
+func (s *protocol) sharePause(now int64, q *queue, fx *Effects) {
+	informed := s.view.Role == Follower || s.view.Role == Leader // of the latest pause for all nodes
+	if q.pause != 0 && informed && s.isList(q) && Pause(s.settings.QueueOf(q.name).Pause) != q.pause {
+		s.pauseAll(now, []byte(q.name), q.pause, fx)
+	}
+}

@@ -119,6 +119,19 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	s.reused.Release()
 	s.setSent(h, s.sent(h).Or(to))
 	s.sendExpiryAfter(now, h, to, fx)
+	s.sendBackOffAfter(now, h, to, fx)
+}
+
+// sendBackOffAfter is called after a copy was sent. A copy says only that its job backs off, and an announcement says how long.
+func (s *protocol) sendBackOffAfter(now int64, h uint32, to Set, fx *Effects) {
+	a, c := s.slots.attributes(h), s.slots.copies(h)
+	switch {
+	case a == nil || a.flags&attrsOfBackOff == 0:
+	case c.leased(s.slots.get(h), now):
+		s.sendLeased(now, h, to, false, fx)
+	case c.location == locationLeased && c.node != Self && c.until > now:
+		s.forwardLocation(now, h, c, to, fx)
+	}
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.

@@ -14,15 +14,17 @@ import (
 //  3. When all have answered, it queues each element that no consumer has (Claim).
 //
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
-// a partition and an upgrade. Jobs with attributes, a token or a delay take the usual ways: a takeover, and then a handover.
+// a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover.
 //
-// So do the jobs of a queue with a gate. But the leader gets a copy of each at once, and hears of all leases: its limits count them.
+// If their queue has a gate, the leader gets a copy of each at once, and hears of all leases: its limits count them.
 
 // isGathered reports whether a job changes its node by gathering.
 func (s *jobTable) isGathered(h uint32) bool {
 	j := s.slots.get(h)
-	plain := j.retry > 0 && j.flags&flagDelay == 0 && s.slots.attributes(h) == nil
-	return s.view.Role != Unled && j.isElement() && plain && s.tokens[j.id].value == 0
+	if s.view.Role == Unled || !j.isElement() || j.retry == 0 || j.flags&flagDelay != 0 {
+		return false
+	}
+	return s.view.Outdated.Empty() || s.slots.attributes(h) == nil && s.tokens[j.id].value == 0 // version 0.3 gathers no others
 }
 
 // Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
@@ -72,7 +74,9 @@ func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather
 // reportBusy tells the leader why it must not queue its copy of an element, and reports whether there is a reason.
 func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if a := s.slots.attributes(h); a != nil && (j.isElement() || a.generation > 0) && leader.In(s.holders(h)) {
+	a := s.slots.attributes(h)
+	mayKnowMore := s.tokens[j.id].value != 0 || a != nil && (j.isElement() || a.generation > 0)
+	if mayKnowMore && leader.In(s.holders(h)) {
 		s.sendUpdate(h, leader, fx)
 	}
 	switch {
@@ -140,7 +144,7 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 			s.answerAcked(now, h, SetOf(from), from, fx)
 		default:
 			if s.addHolders(h, SetOf(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
-				s.strand(now, h) // Claim passes it over, because it has attributes that the follower does not know
+				s.strand(now, h) // Claim passes it over, unlike a follower of version 0.3 expects
 			}
 		}
 	}

@@ -176,6 +176,7 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 	if q == nil {
 		return true
 	}
+	s.sharePause(now, q, fx)
 	if !s.view.Role.leads() {
 		if q.waiters.len == 0 {
 			s.cancelRequest(q, fx)
@@ -213,6 +214,7 @@ const passBytes = 16 << 10
 // passToLeader hands some jobs of a list over to the leader. PassStrays goes on with the rest. It gives none while much waits
 // for the link: if that overflows, the jobs on their way are lost or in no queue.
 func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
+	s.sharePause(now, q, fx)
 	if busy := s.limits.Backlogged; s.mayPass(now) && (busy == nil || !busy(s.view.Leader)) {
 		for n := 0; n < MostGiven && q.jobs.Len() > 0 && len(fx.Outbox.Buf) < passBytes; n++ {
 			s.handOverFirst(now, q, s.view.Leader, fx)
@@ -253,11 +255,11 @@ func (s *Shard) PassStrays(now int64, fx *Effects) (more bool) {
 func (s *Shard) HasStrays() bool { return len(s.strays) > 0 }
 
 // sweepList is the part of Sweep for lists.
-func (s *protocol) sweepList(now int64, q *queue) {
+func (s *protocol) sweepList(now int64, q *queue, fx *Effects) {
 	if m := q.list.mark; m != nil && now >= m.until {
 		q.list.mark = nil
 	}
-	if s.view.Role == Follower {
+	if s.sharePause(now, q, fx); s.view.Role == Follower {
 		s.noteStrays(q)
 	}
 }

@@ -82,7 +82,7 @@ type announcement struct {
 func (a *announcement) firstHand() bool { return a.from == a.Node }
 
 // concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
-// that a client has caused is passed on to that node.
+// that a client has caused is passed on to that node. That is needed for nodes of version 0.3, and after a holder has taken over.
 func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
 	return c.node != Self && c.node != a.from && c.node != a.Node && (c.until > now || c.flags&flagUnclaimed != 0)
 }
@@ -367,6 +367,10 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 	}
 	if paused := j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0; m.DelayLeft <= 0 && !paused {
 		s.enqueue(now, h, j, byMove, fx)
+		return
+	}
+	if a := m.Attributes; a != nil && a.BackingOff && s.slots.attributes(h) != nil && m.DelayLeft > 0 {
+		s.backOff(now, h, m.DelayLeft, a.RestsGroup, fx)
 		return
 	}
 	s.reschedule(h, func() {

@@ -6,8 +6,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A consumer may say WORKING at a node that holds no copy of its job. That node lets a holder run the command; see
-// server/node/renew.go.
+// This file is only for nodes of version 0.3. They send and take RENEW for WORKING at a node without a copy; see server/node/renew.go.
 
 // AskToRenew asks a node to run WORKING. The node must know RENEW.
 func (s *Shard) AskToRenew(to uint16, m *wire.Renew, fx *Effects) { s.send(SetOf(to), m, fx) }

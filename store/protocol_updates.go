@@ -229,6 +229,9 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 	case !dead:
 		s.forgetLocation(now, h, j, c)
 	}
+	if c != nil && wasKicked && j.state == Active && j.retry > 0 {
+		c.node = from // it knows better than this node where the job is
+	}
 	if wasKicked {
 		s.renewTTL(now, h, fx)
 	}

@@ -6,6 +6,7 @@ type View struct {
 	Linked    Set  // of these, the nodes whose link answers
 	Leavers   Set  // nodes whose link answers, but which leave and take no jobs
 	Congested Set  // nodes whose link answers, but has so much waiting that they count as neither of these two
+	Outdated  Set  // nodes of version 0.3, which run no commands for the clients of others
 	Known     Set  // all other nodes, reachable or not
 	Full      Set  // of these, nodes that are short of memory and take no copies
 	Gone      Set  // nodes whose process has ended, or that have been silent for too long: their jobs are taken over

@@ -53,8 +53,8 @@ var rules = map[string]rule{
 	// Each of these may import those below it, so that a command can be read without its connection.
 	"server":               {ours: []string{"server/forward", "server/stats", "server/conn", "server/command", "server/session", "server/broker", "server/httpapi", "server/acl", "server/certs", "server/config", "server/node", "server/resp"}, others: []string{sys}, tests: []string{testServer, "aof", "aof/memfs", "bench"}},
 	"server/conn":          {ours: []string{"server/session", "server/broker", "server/forward", "server/node", "server/resp", "cluster/socket"}, others: []string{sys}, tests: []string{"server", "server/command", "server/config"}},
-	"server/command":       {ours: []string{"server/rules", "server/schedule", "server/session", "server/broker", "server/catalog", "server/acl", "server/config", "server/glob", "server/node", "server/pubsub", "server/resp", "cluster"}, others: []string{redcon, sys}},
-	"server/session":       {ours: []string{"server/broker", "server/catalog", "server/acl", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "store/planted"}, others: []string{redcon}, tests: []string{"server", "server/command"}},
+	"server/command":       {ours: []string{"store/wire", "server/rules", "server/schedule", "server/session", "server/broker", "server/catalog", "server/acl", "server/config", "server/glob", "server/node", "server/pubsub", "server/resp", "cluster"}, others: []string{redcon, sys}},
+	"server/session":       {ours: []string{"server/broker", "server/catalog", "server/acl", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "store/planted", "store/wire"}, others: []string{redcon}, tests: []string{"server", "server/command"}},
 	"server/broker":        {ours: []string{"server/acl", "server/certs", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "cluster"}},
 	"server/catalog":       {},
 	"server/tests/browser": {tests: []string{testServer, "github.com/chromedp", goRedis}},

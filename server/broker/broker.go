@@ -40,8 +40,9 @@ type Options struct {
 
 	// OnGuest is that of node.Options.
 	OnGuest func(*forward.Stream) (wake func())
-	// OnQuestion is that of node.Options.
+	// OnQuestion and ErrorText are those of node.Options.
 	OnQuestion func(*node.Question) bool
+	ErrorText  func(error) string
 
 	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.
 	ScheduledJob func(b *Broker, add [][]byte) (*node.Spec, error)
@@ -74,6 +75,7 @@ type Broker struct {
 	leader       leaderWatch
 	onGuest      func(*forward.Stream) func()
 	onQuestion   func(*node.Question) bool
+	errorText    func(error) string
 
 	Build    Build
 	Started  time.Time
@@ -109,7 +111,7 @@ func New(o Options) (*Broker, error) {
 		Config: o.Config, Log: o.Log, level: o.Level, Build: o.Build, logFS: o.LogFS, clock: o.Clock, scheduledJob: o.ScheduledJob,
 		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
-	b.onGuest, b.onQuestion = o.OnGuest, o.OnQuestion
+	b.onGuest, b.onQuestion, b.errorText = o.OnGuest, o.OnQuestion, o.ErrorText
 	b.leader.renew()
 	b.ending, b.endBroker = context.WithCancel(context.Background())
 	b.Sentinel.b = b
@@ -135,6 +137,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 		ID: b.Identity.ID(), MaxMemory: cfg.MaxMemory, MaxQueues: int64(cfg.MaxQueues),
 		NoEviction: cfg.MaxMemoryPolicy == "noeviction", OnFail: b.logFailed, Bus: b.bus(cfg), Clock: b.clock,
 		OnEnd: b.jobEnded, Watched: b.jobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest, OnQuestion: b.onQuestion,
+		ErrorText:    b.errorText,
 		ScheduledJob: func(add [][]byte) (*node.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {
 			b.Log.Error("a schedule did not add its job", "schedule", name, "error", err)

@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // ACKJOB id[:token] [id[:token] ...]
@@ -14,19 +15,20 @@ func ackJob(s *session.Session, args [][]byte) {
 	}
 	switch {
 	case at >= len(args):
-		s.Ack(args)
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck}, IDs: args[1:]})
 	case at != 2 || len(args) != 4:
 		s.Reply.Error("ERR RESULT belongs to one job, and takes one text: ACKJOB id RESULT text")
 	case len(args[3]) > node.MaxResult:
 		s.Errorf("ERR a result of %d bytes exceeds the limit of %d, so the job was not acknowledged; store it elsewhere, and send its location",
 			len(args[3]), node.MaxResult)
 	default:
-		s.AckWithResult(args[:2], args[3])
+		result := args[3]
+		if result == nil {
+			result = []byte{}
+		}
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Text: result}, IDs: args[1:2]})
 	}
 }
-
-// FASTACK id [id ...]
-func fastAck(s *session.Session, args [][]byte) { s.FastAck(args) }
 
 // WAITJOB id ms-timeout [WITHRESULT]
 func waitJob(s *session.Session, args [][]byte) {

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // NACK id[:token] [id[:token] ...] [DELAY s] [FREE] [GROUP] [REASON text]
@@ -20,9 +21,11 @@ func nack(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	s.EachDelivery(ids, func(id *node.ID, token int64, pos *node.LogPos) (bool, error) {
-		return s.Node.Nack(id, s.Delivery(id, token), how, pos)
-	})
+	c := wire.Command{Op: wire.OpNack, Delay: -1}
+	if how != nil {
+		c.Delay, c.Free, c.Group, c.Text = how.Delay, how.Free, how.Group, how.Reason
+	}
+	s.Change(&session.Change{Command: c, IDs: ids[1:]})
 }
 
 // BURY id[:token] [id[:token] ...] [REASON text] [CLUSTER]
@@ -33,17 +36,11 @@ func bury(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	if cluster {
-		changeInCluster(s, change{part: "bury", ids: ids[1:], options: args[len(ids):], tokens: true})
-		return
-	}
-	var reason []byte
+	c := wire.Command{Op: wire.OpBury}
 	if how != nil {
-		reason = how.Reason
+		c.Text = how.Reason
 	}
-	s.EachDelivery(ids, func(id *node.ID, token int64, pos *node.LogPos) (bool, error) {
-		return s.Node.Bury(id, s.Delivery(id, token), reason, pos)
-	})
+	changeJobs(s, &session.Change{Command: c, IDs: ids[1:], Cluster: cluster}, "bury", args[len(ids):])
 }
 
 // splitNackOptions separates the job IDs of NACK or BURY from the options. how is nil if there are no options. It
@@ -112,9 +109,6 @@ func singleOption(name, option string, args [][]byte) (value []byte, given bool,
 	return args[3], true, nil
 }
 
-// KICKJOB id [id ...]
-func kickJob(s *session.Session, args [][]byte) { s.Each(args, s.Node.KickJob) }
-
 // PROMOTE id [PRIORITY n] [CLUSTER]. Without PRIORITY, the job moves to the front of its queue.
 func promote(s *session.Session, args [][]byte) {
 	args, cluster := session.CutCluster(args)
@@ -127,11 +121,8 @@ func promote(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	if cluster {
-		changeInCluster(s, change{part: "promote", ids: args[1:2], options: args[2:]})
-		return
-	}
-	s.Each(args[:2], func(id *node.ID, pos *node.LogPos) (bool, error) { return s.Node.Promote(id, uint32(priority), pos) })
+	c := wire.Command{Op: wire.OpPromote, Priority: uint32(priority)}
+	changeJobs(s, &session.Change{Command: c, IDs: args[1:2], Cluster: cluster}, "promote", args[2:])
 }
 
 const errPriority session.Fault = "ERR PRIORITY must be between 0 and 4294967295; 0 is the most urgent"

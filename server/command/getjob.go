@@ -1,7 +1,9 @@
 package command
 
 import (
+	"bytes"
 	"math"
+	"slices"
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/session"
@@ -9,8 +11,16 @@ import (
 
 // GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]
 func getJob(s *session.Session, args [][]byte) {
+	var shares []int
+	if len(args) > 3 && s.Client.OfOtherNode() && session.Is(args[2], session.SharesOption) {
+		for word := range bytes.FieldsSeq(args[3]) {
+			n, _ := session.ParseInt(word)
+			shares = append(shares, int(n))
+		}
+		args = slices.Concat(args[:2], args[4:])
+	}
 	req, err := parseGetJob(args, s.Config.Get())
-	if err != nil {
+	if req.Shares = shares; err != nil {
 		s.Fail(err)
 		return
 	}

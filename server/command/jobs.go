@@ -3,32 +3,31 @@ package command
 import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/wire"
 )
 
-// DELJOB id [id ...]
-func delJob(s *session.Session, args [][]byte) { s.Each(args, s.Node.Delete) }
-
-// ENQUEUE id [id ...]
-func enqueue(s *session.Session, args [][]byte) { s.Each(args, s.Node.Enqueue) }
-
-// DEQUEUE id [id ...]
-func dequeue(s *session.Session, args [][]byte) { s.Each(args, s.Node.Dequeue) }
-
-// WORKING id[:token]
-func working(s *session.Session, args [][]byte) {
-	id, token, ok, err := session.ParseDelivery(args[1])
-	if err == nil && !ok {
-		err = node.ErrNoJob
+// DELJOB id [id ...] [CLUSTER]
+func delJob(s *session.Session, args [][]byte) {
+	if rest, cluster := session.CutCluster(args); cluster {
+		changeInCluster(s, change{part: discardPart, ids: rest[1:]})
+	} else {
+		s.DeleteJobs(args[1:])
 	}
-	var retry uint32
-	if err == nil {
-		retry, err = s.Working(&id, token)
+}
+
+// forJobs returns a command that takes only ids: FASTACK, DEQUEUE or WORKING.
+func forJobs(op wire.Op) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		s.Change(&session.Change{Command: wire.Command{Op: op}, IDs: args[1:]})
 	}
-	if err != nil {
-		s.Fail(err)
-		return
+}
+
+// withCluster is forJobs for a command that may have the option CLUSTER: ENQUEUE or KICKJOB. part is its name.
+func withCluster(op wire.Op, part string) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		args, cluster := session.CutCluster(args)
+		changeJobs(s, &session.Change{Command: wire.Command{Op: op}, IDs: args[1:], Cluster: cluster}, part, nil)
 	}
-	s.Reply.Int(int64(retry))
 }
 
 // SHOW id [FULL] [CLUSTER]

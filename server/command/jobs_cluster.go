@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The CLUSTER forms of the commands that name jobs. See locate.go.
@@ -47,6 +48,16 @@ type change struct {
 	ids     [][]byte // as the client has written them
 	options [][]byte
 	tokens  bool // an id may have a token
+}
+
+// changeJobs runs a command that may have the option CLUSTER. part and options are needed only for nodes of version 0.3, which take
+// part in no other way.
+func changeJobs(s *session.Session, c *session.Change, part string, options [][]byte) {
+	if c.Cluster && s.Node.HasOutdatedPeers() {
+		changeInCluster(s, change{part: part, ids: c.IDs, options: options, tokens: c.Op == wire.OpBury})
+		return
+	}
+	s.Change(c)
 }
 
 // changeInCluster lets the speaker of each job change it, and replies with their number. If some node does not answer, the result is
@@ -131,18 +142,7 @@ func withProgress(err error, jobs int, verb string) error {
 	return session.Fault(fmt.Sprintf("%s; at least %d jobs were %s", session.ErrorText(err), jobs, verb))
 }
 
-// withCluster returns a command that takes only ids, and may have the option CLUSTER. part does the work at a speaker.
-func withCluster(plain func(*session.Session, [][]byte), part string) func(*session.Session, [][]byte) {
-	return func(s *session.Session, args [][]byte) {
-		if rest, cluster := session.CutCluster(args); cluster {
-			changeInCluster(s, change{part: part, ids: rest[1:]})
-		} else {
-			plain(s, args)
-		}
-	}
-}
-
 const discardPart = "discard-jobs"
 
 // discardJobs is the part "discard-jobs id [id ...]". It is DELJOB for all holders.
-func discardJobs(s *session.Session, args [][]byte) { s.Each(args, s.Node.Discard) }
+func discardJobs(s *session.Session, args [][]byte) { forJobs(wire.OpDiscard)(s, args) }

@@ -15,6 +15,8 @@
 //	types.go            names for types of other packages
 //	add.go              add a job
 //	jobs.go             change a job: acknowledge, give back, bury ...
+//	orders.go           run a client's command for the jobs that this node owns
+//	errand.go           take it to the owners of the others
 //	queues.go           change a queue: fetch jobs, pause ...
 //	lists.go            use a queue as a list of Redis
 //	list_edit.go        change the middle of a list

@@ -75,16 +75,6 @@ func (n *Node) FinishedJobs() (kept int, evicted int64) {
 	return n.sum((*store.Shard).FinishedJobs), n.finishedEvicted.Load()
 }
 
-// AckWithResult is Ack with a result, which has up to MaxResult bytes.
-func (n *Node) AckWithResult(job *Delivered, result []byte, logged *LogPos) (ok bool, err error) {
-	need := reservation{changeSize + len(result), aof.Urgent}
-	var refused error
-	err = n.apply(n.byHash(job.ID.Hash()), need, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		ok, refused = s.AckWithResult(now, &job.ID, job.Token, result, fx)
-	})
-	return ok, firstError(err, refused)
-}
-
 // Result returns the result of a finished job, or nil.
 func (n *Node) Result(id *store.ID) (result []byte) {
 	n.byHash(id.Hash()).read(func(s *store.Shard) { result = s.Result(id) })

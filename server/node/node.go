@@ -48,6 +48,7 @@ type state struct {
 	expiries   expiries
 	onExpired  func(store.Expired)
 	onBadRules func(name string, err error)
+	errorText  func(error) string
 
 	timers    timers
 	scheduler *schedule.Scheduler
@@ -78,6 +79,7 @@ type state struct {
 	stats    *stats.Cluster
 	lookups  lookups
 	asking   asks
+	errands  errands
 	polls    polls
 
 	handoverReserve handoverReserve
@@ -98,6 +100,7 @@ func New(o Options) (*Node, error) {
 	n.orphanAcks.max.Store(maxOrphanAcks)
 	n.SetDefaults(defaultRepl, defaultSync)
 	n.asking.init(n.startID, o.OnQuestion)
+	n.errands.last, n.errands.rounds, n.errorText = n.startID, map[uint64]*inbox{}, o.ErrorText
 	n.initPeers(o.Bus)
 	n.SetRepair(lostAfter, repairRate)
 	n.emptyAt.Store(n.clock.Now())

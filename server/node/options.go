@@ -49,6 +49,8 @@ type Options struct {
 	// OnQuestion is called with each request that another node has sent by Ask. It must not block. If it returns true, it must see to it
 	// that Answer is called. The default refuses all.
 	OnQuestion func(*Question) bool
+	// ErrorText returns the reply for the error of a command that the node has run for a client of another one. The default adds ERR.
+	ErrorText func(error) string
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
 	// system seeds.
 	Rand func() uint64
@@ -96,6 +98,9 @@ func (o *Options) fill() error {
 	}
 	if o.OnGuest == nil {
 		o.OnGuest = func(*forward.Stream) func() { return nil }
+	}
+	if o.ErrorText == nil {
+		o.ErrorText = func(err error) string { return "ERR " + err.Error() }
 	}
 	if o.OnQuestion == nil {
 		o.OnQuestion = func(*Question) bool { return false }

@@ -73,6 +73,9 @@ func (n *Node) viewOfLinks(now int64, old *store.View) *store.View {
 			lost = append(lost, m.number)
 		}
 		if st.Up {
+			if !knows(st, wire.KindCommand) {
+				v.Outdated = v.Outdated.With(m.number)
+			}
 			if m.startID != 0 && st.Boot != m.startID {
 				p.restarted = append(p.restarted, m.number)
 				p.resumeNeeded.Store(true)

@@ -47,6 +47,31 @@ func (n *Node) Fetch(queues [][]byte, how store.Taking, count int, logged *LogPo
 	return got, nil
 }
 
+// FetchBeside is Fetch beside another node, which takes the turns of the queues that are nil here. shares says how many jobs these have
+// there, and is used up. Their turns count towards count.
+func (n *Node) FetchBeside(queues [][]byte, shares []int, how store.Taking, count int, logged *LogPos, yield func(*store.Job) bool) (got int, err error) {
+	more, empty := true, make([]bool, len(queues))
+	for ownLeft := true; ownLeft; {
+		ownLeft = false
+		for i, name := range queues {
+			switch {
+			case count == 0 || !more || err != nil:
+				return got, err
+			case name == nil && shares[i] > 0:
+				shares[i], count = shares[i]-1, count-1
+			case name != nil && !empty[i]:
+				var fetched int
+				fetched, err = n.Fetch(queues[i:i+1], how, 1, logged, func(j *store.Job) bool {
+					more = yield(j)
+					return more
+				})
+				got, count, empty[i], ownLeft = got+fetched, count-fetched, fetched == 0, ownLeft || fetched > 0
+			}
+		}
+	}
+	return got, err
+}
+
 // Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many.
 func (n *Node) Kick(name []byte, count int, logged *LogPos) (kicked int, err error) {
 	for after := int64(0); kicked < count; {

@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A consumer whose node has died goes on at any other one, which may hold no copy of its job. Such a node asks the others to
+// This file is only for nodes of version 0.3, which take no part in errands. A node that finds no other holder of a job asks them to
 // run WORKING, one after the other, so that only one of them has the lease then.
 
 const (
@@ -48,7 +48,7 @@ func (n *Node) WorkingElsewhere(id *store.ID, token int64) (retry uint32, err er
 // mayRenew returns the peers that can be asked. The one that made the job comes first, because it is likely to hold it.
 func (n *Node) mayRenew(id *store.ID) (list []uint16) {
 	v := n.peers.view.Load()
-	v.Linked.Or(v.Leavers).Or(v.Congested).Each(func(number uint16) bool {
+	v.Linked.Or(v.Leavers).Or(v.Congested).And(v.Outdated).Each(func(number uint16) bool {
 		at := len(list)
 		if peer := n.peers.index.ID(number); bytes.HasPrefix(peer[:], id.Node()[:]) {
 			at = 0

@@ -21,13 +21,17 @@ type Command struct {
 	Run func(s *Session, args [][]byte)
 	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
 	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
-	Lists  ListUse
+	// Gets returns the options of GETJOB. It is nil for other commands.
+	Gets  func(args [][]byte, cfg *config.Config) (GetJob, error)
+	Lists ListUse
 	// Reads returns what it needs to know about queues that the leader has not gathered. It is nil unless the command only reads.
 	Reads func(args [][]byte) []node.Read
 	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
 	StaysHere bool
 	// AsksNodes says that it does so too if it has the option CLUSTER; see CutCluster.
 	AsksNodes bool
+	// AtOwner says that it runs at the owners of the jobs that it names; see Session.Change.
+	AtOwner bool
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
 	Repeatable bool
 
@@ -146,6 +150,7 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 		row := &catalog.Commands[i]
 		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
 		cmd.StaysHere, cmd.AsksNodes, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].AsksNodes, run[row.Name].Repeatable
+		cmd.AtOwner, cmd.Gets = run[row.Name].AtOwner, run[row.Name].Gets
 		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
 		cmd.Reads, cmd.isAddJob = run[row.Name].Reads, row.Name == "addjob"
 		if cmd.Run == nil {

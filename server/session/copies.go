@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -12,8 +13,9 @@ import (
 
 // pendingAdd is an ADDJOB that waits until enough nodes have a copy of its job, or a push of several jobs. Its reply
 // for success is already written, but this reply and all later ones are not sent yet. Commands after it are executed if
-// they may overtake it (catalog.Overtakes).
+// they may overtake it (catalog.Overtakes). A command that waits for the owners of its jobs stands in the same line.
 type pendingAdd struct {
+	errand   *errand // nil for an ADDJOB or a push
 	id       node.ID
 	push     bool         // its jobs are in their list already, so it cannot fail any more
 	left     atomic.Int32 // jobs without enough copies
@@ -148,6 +150,15 @@ func (s *Session) settlePendingAdds() bool {
 			was, is = a.heldFrom, a.heldFrom+moved
 		}
 		a.at, a.heldFrom = a.at+moved, is
+		if a.errand != nil {
+			over, by := s.settleErrand(a)
+			if moved += by; over {
+				s.pendingAddBytes -= a.bytes
+			} else {
+				kept = append(kept, a)
+			}
+			continue
+		}
 		text := ""
 		switch a.outcome.Load() {
 		case addDone:
@@ -182,21 +193,26 @@ func (s *Session) settlePendingAdds() bool {
 				text = s.giveUp(a)
 			}
 			if text == "" {
-				if a.until != 0 && (s.nextAddTimeout == 0 || a.until < s.nextAddTimeout) {
-					s.nextAddTimeout = a.until
-				}
+				s.timeOutBy(a.until)
 				kept = append(kept, a)
 				continue
 			}
 		}
 		s.pendingAddBytes -= a.bytes
 		if text != "" {
-			moved += s.replaceByError(a, text)
+			moved += s.replaceReply(a, func() { s.Reply.Error(text) })
 		}
 	}
 	clear(s.pendingAdds[len(kept):])
 	s.pendingAdds = kept
 	return len(s.Ready()) > readyBefore
+}
+
+// timeOutBy makes the session settle its waiting replies at a time at the latest; 0: never.
+func (s *Session) timeOutBy(at int64) {
+	if at != 0 && (s.nextAddTimeout == 0 || at < s.nextAddTimeout) {
+		s.nextAddTimeout = at
+	}
 }
 
 // giveUpRetry is the time until the next attempt if an ADDJOB could not be given up, in milliseconds.
@@ -234,7 +250,7 @@ func (s *Session) LimitCopiesWait(ms int64) {
 			a.until = until
 		}
 	}
-	s.nextAddTimeout = until
+	s.timeOutBy(until)
 }
 
 // abandon ends the connection without the replies of the late adds and all after them. The client of the first one has
@@ -261,15 +277,15 @@ func (s *Session) replaceID(a *pendingAdd, id *node.ID) {
 	copy(s.Reply.B[a.at+1:], id.String())
 }
 
-// replaceByError replaces the reply of an ADDJOB by an error. It returns how many bytes the following replies have
+// replaceReply replaces a reply that has waited by the one that write writes. It returns how many bytes the following replies have
 // moved.
-func (s *Session) replaceByError(a *pendingAdd, text string) int {
+func (s *Session) replaceReply(a *pendingAdd, write func()) int {
 	at := a.at
-	rest := string(s.Reply.B[at+a.size:])
-	s.Reply.B = s.Reply.B[:at]
-	s.Reply.Error(text)
-	moved := len(s.Reply.B) - at - a.size
-	s.Reply.B = append(s.Reply.B, rest...)
+	end := len(s.Reply.B)
+	write()
+	reply := slices.Clone(s.Reply.B[end:])
+	s.Reply.B = slices.Replace(s.Reply.B[:end], at, at+a.size, reply...)
+	moved := len(reply) - a.size
 	for i := range s.sent {
 		if d := &s.sent[i]; d.start >= s.sentBytes+uint64(at) {
 			d.start += uint64(moved)
@@ -283,7 +299,10 @@ func (s *Session) replaceByError(a *pendingAdd, text string) int {
 // TTL ends.
 func (s *Session) cancel(adds []*pendingAdd) {
 	for _, a := range adds {
-		if !a.push && !a.replaces && a.outcome.Load() == addWaits {
+		if a.errand != nil {
+			a.errand.Abandon()
+			s.forgetErrand(a.errand)
+		} else if !a.push && !a.replaces && a.outcome.Load() == addWaits {
 			_, _, _, _ = s.Node.GiveUp(&a.id, &node.LogPos{})
 		}
 	}
@@ -293,6 +312,10 @@ func (s *Session) cancel(adds []*pendingAdd) {
 // are still added.
 func (s *Session) forgetPendingAdds(from int) {
 	for k := len(s.pendingAdds); k > 0 && s.pendingAdds[k-1].at >= from; k-- {
+		if w := s.pendingAdds[k-1].errand; w != nil { // it began in a hold
+			w.Finish(&s.Logged)
+			s.forgetErrand(w)
+		}
 		s.pendingAddBytes -= s.pendingAdds[k-1].bytes
 		s.pendingAdds[k-1] = nil
 		s.pendingAdds = s.pendingAdds[:k-1]

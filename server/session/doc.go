@@ -11,7 +11,9 @@
 //	worker.go         tells the broker which queues and jobs the client has
 //	commands.go       the table of commands
 //	waiting.go        GETJOB
+//	turns.go          a GETJOB for both plain queues and those of the leader
 //	copies.go         ADDJOB
+//	owners.go         ACKJOB, NACK and the other commands that run at the owners of their jobs
 //	lists.go          LPUSH, BRPOP, LMOVE and the like
 //	transaction.go    MULTI and EXEC
 //	atomic.go         makes a list command atomic, or those of an EXEC

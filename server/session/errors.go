@@ -63,6 +63,7 @@ var nodeErrors = []struct{ err, fault error }{
 	{node.ErrNoMemory, LimitFault("OOM " + node.ErrNoMemory.Error())},
 	{node.ErrNoMemoryForGroups, LimitFault("OOM " + node.ErrNoMemoryForGroups.Error())},
 	{node.ErrNoMemoryForOrder, LimitFault("OOM " + node.ErrNoMemoryForOrder.Error())},
+	{node.ErrOwnerSilent, Fault("TRYAGAIN no node that answers knows the job, and some node does not answer; CLUSTER NODES shows which")},
 	{node.ErrTooManyAcks, Fault("TRYAGAIN " + node.ErrTooManyAcks.Error())},
 	{node.ErrNoJob, Fault("NOJOB Job not known in the context of this node.")},
 	{node.ErrTooLate, Fault("TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery.")},
@@ -81,12 +82,15 @@ func faultOf(err error) error {
 		full  *node.FullError
 		short *node.Shortage
 		rule  *node.RuleError
+		owner node.OwnersError
 	)
 	switch {
 	case errors.As(err, &fault):
 		return fault
 	case errors.As(err, &limit):
 		return limit
+	case errors.As(err, &owner):
+		return Fault(owner)
 	case errors.As(err, &full):
 		return LimitFault("MISCONF Errors writing to the AOF file: " + full.Error() +
 			". No job is added until there is space; acknowledging jobs goes on and makes some")

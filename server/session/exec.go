@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"time"
@@ -29,7 +28,7 @@ func (s *Session) Execute(args [][]byte) {
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(cmd, args)
 		s.tx.database = s.databaseAfter(s.tx.database, cmd, args)
-	case s.WaitsForCopies() && cmd.Flags&catalog.Overtakes == 0:
+	case s.WaitsForCopies() && !s.mayOvertake(cmd, args):
 		s.park(args)
 		return
 	case len(s.requests.line) == 0 && s.guest == nil && s.Node.Unled():
@@ -165,7 +164,7 @@ func (s *Session) needsMemory(cmd *Command) bool {
 	if cmd.Lists == MovesToList {
 		return s.Node.MemoryLevel() >= 2 && !s.Node.MovesWhenFull()
 	}
-	return cmd.Flags&catalog.DenyOOM != 0
+	return cmd.Flags&catalog.DenyOOM != 0 && (!cmd.AtOwner || s.Node.Size() == 1) // otherwise the memory of the owner counts
 }
 
 // Fail replies with an error.
@@ -184,111 +183,6 @@ func (s *Session) Refuse(err error) { s.Reply.Error(Refusal(s.Client.LastCommand
 // Errorf replies with an error. The text must begin with the error code.
 func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(format, a...)) }
 
-// Each calls do for each job ID of a command. It checks all IDs first. The reply is the number of jobs that do has
-// changed. If the log fails, the command ends with an error. The client can repeat it for the other jobs. do must
-// work at this node only: for a user who is limited to some queues, jobs that this node does not know are left out.
-func (s *Session) Each(args [][]byte, do func(id *node.ID, pos *node.LogPos) (bool, error)) {
-	s.each(args, false, func(id *node.ID, _ int64, pos *node.LogPos) (bool, error) { return do(id, pos) })
-}
-
-// EachDelivery is Each for commands of consumers. An ID may have the token of a delivery, see ParseDelivery.
-func (s *Session) EachDelivery(args [][]byte, do func(id *node.ID, token int64, pos *node.LogPos) (bool, error)) {
-	s.each(args, true, do)
-}
-
-func (s *Session) each(args [][]byte, tokens bool, do func(id *node.ID, token int64, pos *node.LogPos) (bool, error)) {
-	s.all(args, tokens, func(ids []node.Delivered, pos *node.LogPos) (done int, err error) {
-		for i := range ids {
-			if !s.HoldsOwnJob(&ids[i].ID) {
-				continue
-			}
-			ok, err := do(&ids[i].ID, ids[i].Token, pos)
-			if err != nil {
-				return done, err
-			}
-			if ok {
-				done++
-			}
-		}
-		return done, nil
-	})
-}
-
-// ackFunc acknowledges jobs, also those that only other nodes hold. It returns how many of them this node knew.
-type ackFunc func(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error)
-
-// Ack is EachDelivery for ACKJOB.
-func (s *Session) Ack(args [][]byte) { s.ack(args, true, (*node.Node).AckAll) }
-
-// AckWithResult is Ack for one job, with a result.
-func (s *Session) AckWithResult(args [][]byte, result []byte) {
-	if !s.User().Every() { // the job may be acknowledged after the reply
-		result = bytes.Clone(result)
-	}
-	s.ack(args, true, func(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
-		if len(jobs) > 0 {
-			var ok bool
-			if ok, err = n.AckWithResult(&jobs[0], result, pos); ok {
-				done++
-			}
-		}
-		return done, err
-	})
-}
-
-// FastAck is Each for FASTACK.
-func (s *Session) FastAck(args [][]byte) { s.ack(args, false, fastAckAll) }
-
-func fastAckAll(n *node.Node, jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
-	for i := 0; i < len(jobs) && err == nil; i++ {
-		var ok bool
-		if ok, err = n.FastAck(&jobs[i].ID, pos); ok {
-			done++
-		}
-	}
-	return done, err
-}
-
-func (s *Session) ack(args [][]byte, tokens bool, do ackFunc) {
-	s.all(args, tokens, func(jobs []node.Delivered, pos *node.LogPos) (done int, err error) {
-		if !s.User().Every() {
-			if jobs, err = s.ownJobsAnywhere(jobs, do); err != nil {
-				return 0, err
-			}
-		}
-		if done, err = do(s.Node, jobs, pos); done == len(jobs) {
-			s.acked(jobs)
-		}
-		return done, err
-	})
-}
-
-func (s *Session) all(args [][]byte, tokens bool, do func([]node.Delivered, *node.LogPos) (int, error)) {
-	s.ids = s.ids[:0]
-	for _, arg := range args[1:] {
-		id, token, ok, err := ParseDelivery(arg)
-		if err == nil && token != 0 && !tokens {
-			err = node.ErrBadID
-		}
-		if err != nil {
-			s.Fail(err)
-			return
-		}
-		if ok { // otherwise no node can have created this ID
-			s.ids = append(s.ids, node.Delivered{ID: id, Token: token})
-		}
-	}
-	done, err := do(s.ids, &s.Logged)
-	if cap(s.ids) > keepIDs {
-		s.ids = nil
-	}
-	if err != nil {
-		s.Fail(err)
-		return
-	}
-	s.Reply.Int(int64(done))
-}
-
 // keepIDs is the number of job IDs for which a session keeps memory between commands.
 const keepIDs = 64
 
@@ -302,12 +196,4 @@ func ParseDelivery(arg []byte) (id node.ID, token int64, ok bool, err error) {
 	}
 	id, ok, err = node.ParseID(arg)
 	return id, token, ok, err
-}
-
-// Delivery returns which delivery a consumer means: the one with a token, or else the latest one over this connection.
-func (s *Session) Delivery(id *node.ID, token int64) node.Delivery {
-	if token != 0 {
-		return node.Delivery{Token: token}
-	}
-	return node.LatestOf(id, s.Deliveries)
 }

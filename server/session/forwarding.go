@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store/planted"
 )
@@ -46,6 +47,12 @@ const errUnanswered = "ERR the leader has failed before it answered, so the comm
 // forward sends a request to the leader. It returns false if this node has no leader to send it to.
 func (s *Session) forward(r *request) bool {
 	l, idle := &s.link, s.requests.sent == 0
+	if !idle && s.requests.line[0].split {
+		return false
+	}
+	if r.cmd.isGetJob && !idle && s.namesPlainQueue(r) { // it may be split, and then it must be the only request
+		return false
+	}
 	if s.guest != nil || idle && r.route == prefersLeader && s.Node.LeaderIsSilent() || !s.openStream(idle) {
 		return false
 	}
@@ -63,7 +70,11 @@ func (s *Session) forward(r *request) bool {
 			r.nonce = s.Node.Nonce()
 		}
 		b := appendNumbers(append(l.stream.Begin(), msgCommand), settled, uint64(max(0, s.Node.Now()-r.began)), r.nonce, numberOf(r.retried))
-		l.stream.End(append(b, r.words...))
+		words := r.words
+		if r.cmd.isGetJob {
+			words = s.leadersPart(r)
+		}
+		l.stream.End(append(b, words...))
 	}
 	r.end = l.stream.Written()
 	s.noteForwarded(r, r.cmd, nil)
@@ -222,18 +233,20 @@ func (s *Session) receiveReplies(f *fields) bool {
 			return false
 		}
 		s.setBlocked(false)
-		s.takeReply(s.requests.line[0], b[:size])
+		if l.answered++; s.takeReply(s.requests.line[0], b[:size]) {
+			s.endRequest()
+		} else {
+			s.requests.sent = 0 // it is the only request, and is forwarded again
+		}
 		b = b[size:]
-		l.answered++
-		s.endRequest()
 	}
 	l.partial = append([]byte(nil), b...)
 	return !f.bad
 }
 
-// takeReply writes the reply to a request.
-func (s *Session) takeReply(r *request, reply []byte) {
-	from := len(s.Reply.B)
+// takeReply writes the reply to a request. It returns false if the request must begin again.
+func (s *Session) takeReply(r *request, reply []byte) (replied bool) {
+	from, replied := len(s.Reply.B), true
 	switch kind, n, rest, _ := resp.CutHead(reply); {
 	case r.cmd.isWatch && kind == '$':
 		s.link.offset += uint64(len(reply))
@@ -241,15 +254,15 @@ func (s *Session) takeReply(r *request, reply []byte) {
 	case r.places != nil && kind == '*' && n >= 0:
 		s.link.offset += uint64(len(reply) - len(rest))
 		s.mergeExec(r, rest)
-	case r.cmd.isGetJob && n < 0 && kind != '-':
-		s.link.offset += uint64(len(reply))
-		s.getJobHere(r)
+	case r.split && kind != '-':
+		replied = s.joinTurns(r, reply)
 	default:
 		s.passOn(reply)
 	}
 	if r.silent {
 		s.dropReply(from)
 	}
+	return replied
 }
 
 // passOn appends bytes of the leader's replies, with their jobs.
@@ -262,6 +275,12 @@ func (s *Session) passOn(b []byte) {
 		d := l.arriving[k]
 		d.start, d.end = d.start+shift, d.end+shift
 		s.sent, s.pops = append(s.sent, d), s.pops+int(numberOf(d.popped))
+		if !d.popped {
+			if s.leaderDeliveries == nil {
+				s.leaderDeliveries = &node.Deliveries{}
+			}
+			s.leaderDeliveries.Add(&d.id, d.turn)
+		}
 		if d.heldToken != 0 {
 			s.dropHeld()
 			s.held = append(s.held, heldJob{d.id, d.heldToken, true})
@@ -293,19 +312,6 @@ func (s *Session) mergeExec(r *request, replies []byte) {
 			s.passOn(theirs)
 		}
 	}
-}
-
-// getJobHere is called when the leader has no job for a GETJOB. Those of its queues that are no lists may have some here.
-func (s *Session) getJobHere(r *request) {
-	args := fullNamesIn(s.database, r.cmd, slices.Clone(s.wordsOf(r)), s.Config.Get())
-	queues, _ := r.cmd.queuesIn(args, s.Config.Get())
-	if !slices.ContainsFunc(queues, func(name []byte) bool { return !s.Node.IsList(name) }) {
-		s.Reply.NullArray()
-		return
-	}
-	s.InExec = true // it must not wait
-	defer func() { s.InExec = false }()
-	r.cmd.Run(s, args)
 }
 
 // streamLost is called when a stream has ended without a word. The requests that may have run are repeated if that does no
@@ -349,7 +355,7 @@ func (s *Session) closeStream(gone bool) {
 	l.stream.Close(appendNumbers(nil, l.seen, numberOf(gone)))
 	s.setBlocked(false)
 	s.takeOverHeld(gone)
-	*l, s.requests.sent = link{}, 0
+	*l, s.requests.sent, s.leaderDeliveries = link{}, 0, nil
 }
 
 // countForwarding counts the memory of requests, watched lists and the stream.

@@ -112,6 +112,8 @@ func (s *Session) runPart(p Part, args [][]byte) {
 		s.Fail(errOOM)
 		return
 	}
+	s.inPart = true
+	defer func() { s.inPart = false }()
 	p.Run(s, args)
 }
 

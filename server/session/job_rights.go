@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A user who is limited to some queues may use a job's id only if the job is known to be in one of them. admit refuses
@@ -25,60 +27,47 @@ func (s *Session) HoldsOwnJob(id *node.ID) bool {
 	return ok && u.Queue(queue)
 }
 
-// Working renews the lease of a job, at this node or else at one that holds it. See node.Working for the results.
-func (s *Session) Working(id *node.ID, token int64) (retry uint32, err error) {
-	if s.HoldsOwnJob(id) {
-		if retry, err = s.Node.Working(id, s.Delivery(id, token), &s.Logged); !errors.Is(err, node.ErrNoJob) {
-			return retry, err
-		}
+// keepOwnJobs leaves in an order the jobs that some node knows to be in the user's queues. If a node that may hold a job does
+// not answer, its acknowledgement waits for that answer, like that of any job that this node does not know.
+func (s *Session) keepOwnJobs(o *wire.Order) error {
+	isOther := func(t wire.Target) bool { return !s.HoldsOwnJob(&t.ID) }
+	if o.TakeOver || !slices.ContainsFunc(o.Jobs, isOther) {
+		o.Jobs = slices.DeleteFunc(o.Jobs, isOther)
+		return nil
 	}
-	if u := s.User(); !u.Every() {
-		switch found, err := s.Node.FindQueues([]node.ID{*id}, false); {
-		case err != nil:
-			return 0, lookupFault(err)
-		case found[0].Open || len(found[0].Queues) == 0 || !u.Queues(found[0].Queues):
-			return 0, node.ErrNoJob
-		}
-	}
-	return s.Node.WorkingElsewhere(id, token)
-}
-
-// ownJobsAnywhere returns the jobs that some node knows to be in the user's queues. If a node that may hold a job does
-// not answer, do runs for that job when it has, like an acknowledgement of a job that this node does not know.
-func (s *Session) ownJobsAnywhere(jobs []node.Delivered, do ackFunc) ([]node.Delivered, error) {
-	if !slices.ContainsFunc(jobs, func(j node.Delivered) bool { return !s.HoldsOwnJob(&j.ID) }) {
-		return jobs, nil
-	}
-	ids := make([]node.ID, len(jobs))
-	for i := range jobs {
-		ids[i] = jobs[i].ID
+	ids := make([]node.ID, len(o.Jobs))
+	for i := range o.Jobs {
+		ids[i] = o.Jobs[i].ID
 	}
 	found, err := s.checkJobs(ids, false)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	own := jobs[:0]
-	for i, j := range jobs {
-		switch {
-		case found[i].Open:
-			if err := s.deferJob(j, do); err != nil {
-				return nil, lookupFault(err)
+	own := o.Jobs[:0]
+	for i, t := range o.Jobs {
+		switch acknowledges := o.Op == wire.OpAck || o.Op == wire.OpFastAck; {
+		case found[i].Open && acknowledges:
+			if err := s.deferJob(o.Command, t); err != nil {
+				return lookupFault(err)
 			}
-		case len(found[i].Queues) > 0:
-			own = append(own, j)
+		case !found[i].Open && len(found[i].Queues) > 0:
+			own = append(own, t)
 		}
 	}
-	return own, nil
+	o.Jobs = own
+	return nil
 }
 
-// deferJob runs do for a job when it turns out to be in one of the user's queues. If it is in another one, ACL LOG says so.
-func (s *Session) deferJob(j node.Delivered, do ackFunc) error {
+// deferJob acknowledges a job when it turns out to be in one of the user's queues. If it is in another one, ACL LOG says so.
+func (s *Session) deferJob(c wire.Command, j wire.Target) error {
 	b, u := s.Broker, s.User()
+	c.Text = bytes.Clone(c.Text)
 	refusal := s.refusal(acl.ReasonQueue, u.Name, j.ID.String())
 	return s.Node.WhenFound(&j.ID, func(queues []string) (err error) {
 		switch {
 		case u.Queues(queues):
-			_, err = do(b.Node, []node.Delivered{j}, &node.LogPos{})
+			tally, _ := b.Node.Run(&wire.Order{Command: c, TakeOver: true, Jobs: []wire.Target{j}}, nil, &node.LogPos{})
+			err = tally.Err
 		case len(queues) > 0:
 			b.ACLLog.Add(refusal, time.Now(), b.Config.Get().ACLLogMaxLen)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 )
@@ -24,6 +23,7 @@ type request struct {
 
 	// While it is forwarded.
 	end    uint64  // where it ends in the stream
+	split  bool    // it is a GETJOB of which the leader gets only a part; see turns.go
 	places []place // of the commands of EXEC; nil: all run at the leader
 
 	// While it waits here, or runs.
@@ -238,7 +238,7 @@ func (s *Session) advance() {
 			s.leaveToLeader(r)
 		case s.forward(r):
 			q.sent, q.until, r.round, r.survey, r.ahead = q.sent+1, 0, nil, nil, false
-		case q.sent > 0, s.WaitsForCopies() && r.cmd.Flags&catalog.Overtakes == 0, !s.tryRequest(r):
+		case q.sent > 0, s.WaitsForCopies() && !s.mayOvertake(r.cmd, s.wordsOf(r)), !s.tryRequest(r):
 			return
 		}
 	}

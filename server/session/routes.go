@@ -32,12 +32,13 @@ func (s *Session) routeOf(cmd *Command, args [][]byte) route {
 	case cmd.isExec:
 		return s.routeOfExec(s.tx)
 	case cmd.StaysHere || !s.Node.HasLists() && !s.Node.HasFetched():
+	case cmd.AtOwner && !s.Node.LeaderIsOutdated(): // a leader of version 0.3 takes no part in errands
 	case cmd.AsksNodes && hasCluster(args):
 	case cmd.isAddJob && s.Node.Rules().For(args[1]).Ordered():
 		return needsLeader
 	case cmd.Flags&catalog.NamesQueue != 0 && s.Node.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && s.namesJobsOfLists(args),
-		cmd.isGetJob && s.getsFromList(cmd, args):
+		cmd.isGetJob && s.getsFromLeader(cmd, args):
 		return prefersLeader
 	}
 	return local
@@ -79,7 +80,8 @@ func hasCluster(args [][]byte) bool {
 	return found
 }
 
-// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node.
+// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node. Apart from SHOW, it is
+// needed only for a leader of version 0.3.
 func (s *Session) namesJobsOfLists(args [][]byte) (some bool) {
 	for _, arg := range args[1:] {
 		id, _, valid, err := ParseDelivery(arg)
@@ -93,20 +95,6 @@ func (s *Session) namesJobsOfLists(args [][]byte) (some bool) {
 		some = some || listed || valid && s.Node.HasFetched()
 	}
 	return some
-}
-
-// getsFromList reports whether GETJOB names a list before any queue that has jobs here.
-func (s *Session) getsFromList(cmd *Command, args [][]byte) bool {
-	queues, _ := cmd.queuesIn(args, s.Config.Get())
-	for _, name := range queues {
-		if s.Node.IsList(name) {
-			return true
-		}
-		if s.Node.QueueLen(name) > 0 {
-			break
-		}
-	}
-	return false
 }
 
 // routeOfExec returns where a transaction runs, which may be nil.
@@ -148,6 +136,9 @@ func (s *Session) changesLists(t *transaction) bool {
 func (s *Session) routeInExec(r route, ordered bool, cmd *Command, args [][]byte) bool {
 	sameAnywhere := cmd.Reads != nil || cmd.isAddJob || cmd.AsksNodes && hasCluster(args)
 	withLists := cmd.usesQueues() && (ordered || sameAnywhere)
+	if cmd.AtOwner && !s.Node.LeaderIsOutdated() { // the leader finds the owners as well, and keeps the order
+		return true
+	}
 	return r == needsLeader && withLists || s.routeOf(cmd, args) != local
 }
 

@@ -17,6 +17,7 @@ type GetJob struct {
 	Count   int
 	Timeout int64 // milliseconds; 0: none
 	NoHang  bool
+	Shares  []int // at the leader: the jobs that each queue has at the client's node; see turns.go
 	Extras
 }
 
@@ -36,11 +37,12 @@ func (s *Session) Get(req *GetJob) {
 		s.dropHeld()
 	}
 	s.asks(req.Queues)
-	if s.guest != nil && req.NoHang && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
-		req.Queues = slices.DeleteFunc(slices.Clone(req.Queues), func(name []byte) bool { return !s.Node.IsList(name) })
-	}
 	var refusal string
-	req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
+	if s.guest != nil && req.NoHang && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
+		refusal = s.leadersTurns(req)
+	} else {
+		req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
+	}
 	got, err := s.fetch(req)
 	switch {
 	case err != nil:
@@ -76,7 +78,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	}
 	s.Reply.Array(req.Count)
 	head, retry := len(s.Reply.B)-from, uint32(0)
-	got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, func(j *node.Job) bool {
+	write := func(j *node.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, start: s.sentBytes + uint64(len(s.Reply.B))}
 		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
@@ -86,7 +88,12 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		s.sent, retry = append(s.sent, d), j.Retry
 		s.Deliveries.Add(&d.id, d.turn)
 		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
-	})
+	}
+	if req.Shares == nil {
+		got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, write)
+	} else {
+		got, err = s.Node.FetchBeside(req.Queues, req.Shares, req.taking(), req.Count, &s.Logged, write)
+	}
 	if got == 0 {
 		s.Reply.B = s.Reply.B[:from]
 		return 0, err

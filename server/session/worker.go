@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A client becomes a worker with its first GETJOB or blocking pop. If the leader runs that command, both nodes have a
@@ -69,7 +69,7 @@ func (s *Session) got(jobs []Delivery, retry uint32) {
 }
 
 // acked notes that the client has acknowledged all of these jobs.
-func (s *Session) acked(jobs []node.Delivered) {
+func (s *Session) acked(jobs []wire.Target) {
 	if s.worker != nil {
 		for i := range jobs {
 			s.worker.Acked(&jobs[i].ID)

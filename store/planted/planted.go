@@ -55,6 +55,7 @@ const (
 	NoPriority           // jobs are delivered by age only
 	EarlyServe           // a waiting consumer gets a job in the middle of a transaction
 	RepeatedPublish      // subscribers of other nodes get each message twice
+	LocalCommand         // a command changes the copy of its node, and not the job at its owner
 	EarlyRemoval         // the other holders hear of a removal before the jobs that replace it have their copies
 	StaleExpiry          // a leader deletes an expired list also at holders that it cannot hear
 	HalfMove             // LMOVE leaves the job in its old queue at the other holders
@@ -94,7 +95,7 @@ var names = [numBugs]string{
 	"old token", "one-sided key", "shared run",
 	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
-	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "early removal", "stale expiry", "half move", "no requeue", "unsent ack",
+	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "local command", "early removal", "stale expiry", "half move", "no requeue", "unsent ack",
 	"own jobs first",
 	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
 	"no last copy", "unsent key",

@@ -10,6 +10,7 @@
 //	queues.go    messages about a queue or a schedule
 //	keys.go      messages about the key of a unique job
 //	leader.go    messages between the leader and its followers
+//	command.go   a command for the owner of a job, and its answer
 //	message.go   Append and Decode; reused.go spares them allocations
 //	packet.go    the layout of the bytes; reader.go reads its fields
 //	fields.go    sets of nodes and attributes, which log records encode in the same way

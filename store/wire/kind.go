@@ -51,7 +51,8 @@ const (
 	KindAsk         // package server/node encodes it
 	KindFinished
 	KindRules
-	KindSurvey // see Survey
+	KindSurvey  // see Survey
+	KindCommand // see Order
 	endOfKinds
 )
 
@@ -113,6 +114,7 @@ var kinds = [endOfKinds]struct {
 	KindFinished:    {"FINISHED", partCounts | partHolders | partName | partJob | partAttributes},
 	KindRules:       {"RULES", partTime | partName},
 	KindSurvey:      {"SURVEY", 0},
+	KindCommand:     {"COMMAND", 0},
 }
 
 // Known reports whether this version knows the kind.

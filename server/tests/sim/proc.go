@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
 
@@ -112,6 +113,7 @@ func (p *proc) start() {
 			}
 		},
 		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
+		ErrorText: session.ErrorText,
 		Bus: &node.Bus{
 			Name:      "sim",
 			Zone:      p.zone,

@@ -1,0 +1,235 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A command that changes jobs runs at their owners; see node.Errand. If those are other nodes, its reply waits like that of an ADDJOB
+// (copies.go). Meanwhile the session executes only further commands of this kind, for other jobs. So a pipeline waits once, and
+// each command sees those before it.
+
+// Change is a command that changes the jobs that it names.
+type Change struct {
+	wire.Command
+	IDs     [][]byte // as the client has written them
+	Cluster bool     // it has the option CLUSTER, so the reply is an error if a node that may have a job does not answer
+}
+
+// errand is a Change that waits for other nodes.
+type errand struct {
+	*node.Errand
+	ids     []node.ID
+	op      wire.Op
+	cluster bool
+}
+
+// Change runs a command at the owners of its jobs, and replies with the number of jobs that have changed, or the lease of WORKING.
+// It checks all ids first. After an error, some jobs may have changed.
+func (s *Session) Change(c *Change) {
+	s.order = wire.Order{Command: c.Command, Jobs: s.order.Jobs[:0], TakeOver: s.inPart || s.Node.Size() == 1}
+	err := s.parseTargets(c.IDs, takesTokens(c.Op))
+	if err == nil && !s.User().Every() {
+		err = s.keepOwnJobs(&s.order)
+	}
+	if err != nil {
+		s.Fail(err)
+	} else {
+		s.runOrder(&s.order, c.Cluster, 0)
+	}
+	if s.order.Text = nil; cap(s.order.Jobs) > keepIDs {
+		s.order.Jobs = nil
+	}
+}
+
+func takesTokens(op wire.Op) bool { return op == wire.OpAck || isAboutDelivery(op) }
+
+// isAboutDelivery reports whether a command without a token means the latest delivery over its connection.
+func isAboutDelivery(op wire.Op) bool {
+	return op == wire.OpNack || op == wire.OpBury || op == wire.OpWorking
+}
+
+// parseTargets adds the jobs that some words name to s.order.
+func (s *Session) parseTargets(words [][]byte, tokens bool) error {
+	for _, word := range words {
+		id, token, valid, err := ParseDelivery(word)
+		switch {
+		case err != nil:
+			return err
+		case token != 0 && !tokens:
+			return node.ErrBadID
+		case !valid: // no node can have made this id
+			continue
+		}
+		t := wire.Target{ID: id, Token: token}
+		if token == 0 && isAboutDelivery(s.order.Op) {
+			t.Seq, t.HasSeq = s.Deliveries.Latest(&id)
+		}
+		s.order.Jobs = append(s.order.Jobs, t)
+	}
+	return nil
+}
+
+// runOrder is Change after the checks. done is how many jobs the command has changed already.
+func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
+	if s.replacement != nil && (o.Op == wire.OpAck || o.Op == wire.OpFastAck || o.Op == wire.OpDiscard) && !o.TakeOver {
+		s.removeAndLook(o, done)
+		return
+	}
+	tally, e := s.Node.Run(o, s.wake, &s.Logged)
+	if e == nil {
+		if o.Op == wire.OpWorking && len(o.Jobs) == 0 {
+			tally.Err = node.ErrNoJob
+		}
+		if o.Op == wire.OpAck && tally.Sum == len(o.Jobs) {
+			s.acked(o.Jobs)
+		}
+		s.replyTally(done+tally.Sum, tally.Err)
+		return
+	}
+	if e.Sum += done; s.leaderDeliveries != nil && isAboutDelivery(o.Op) {
+		e.Delivered(s.leaderDeliveries.Latest)
+	}
+	w := &errand{Errand: e, op: o.Op, cluster: cluster, ids: make([]node.ID, len(o.Jobs))}
+	for i := range o.Jobs {
+		w.ids[i] = o.Jobs[i].ID
+	}
+	if s.mustFinish(o.Op) {
+		e.Finish(&s.Logged)
+	}
+	if !e.Step(&s.Logged) {
+		s.awaitErrand(w, len(o.Text))
+		return
+	}
+	if o.Op == wire.OpWorking && e.Unknown > 0 && s.Node.HasOutdatedPeers() { // only for nodes of version 0.3
+		retry, err := s.Node.WorkingElsewhere(&o.Jobs[0].ID, o.Jobs[0].Token)
+		s.replyTally(int(retry), err)
+		return
+	}
+	s.replyTally(e.Sum, w.fault())
+}
+
+// mustFinish reports whether the session must wait for an errand right now, because it could not keep later commands back.
+// In a hold it cannot: there the owners get the command after the list commands of the EXEC.
+func (s *Session) mustFinish(op wire.Op) bool {
+	asksOldNodes := op == wire.OpWorking && s.Node.HasOutdatedPeers()
+	return !s.holds() && (s.InExec || s.replyMode >= skipping || asksOldNodes)
+}
+
+// removeAndLook is runOrder for a removal in an EXEC that also adds jobs. The owners must not remove a job before those are safe. So
+// this node takes the removal and withholds it. The owners are only asked about the jobs that it does not know, for the reply.
+func (s *Session) removeAndLook(o *wire.Order, done int) {
+	look := &wire.Order{Command: wire.Command{Op: wire.OpLook}}
+	for _, t := range o.Jobs {
+		if known, _ := s.Node.InList(&t.ID); !known {
+			look.Jobs = append(look.Jobs, t)
+		}
+	}
+	o.TakeOver = true
+	if tally, _ := s.Node.Run(o, nil, &s.Logged); tally.Err != nil {
+		s.Fail(tally.Err)
+	} else {
+		s.runOrder(look, false, done+tally.Sum)
+	}
+}
+
+func (s *Session) replyTally(sum int, err error) {
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Int(int64(sum))
+}
+
+// fault returns the error of an errand that is over, or nil.
+func (w *errand) fault() error {
+	incomplete := w.cluster && w.Unknown > 0 && (w.Err == nil || errors.Is(w.Err, node.ErrOwnerSilent))
+	if silent := w.Silent; incomplete && len(silent()) > 0 {
+		return Fault(fmt.Sprintf("INCOMPLETE %d of %d jobs are known to be changed; no answer from %s",
+			w.Sum, len(w.ids), strings.Join(slices.Sorted(slices.Values(silent())), " ")))
+	}
+	return w.Err
+}
+
+// awaitErrand reserves the place of the reply to an errand.
+func (s *Session) awaitErrand(w *errand, textBytes int) {
+	a, at := &pendingAdd{errand: w, bytes: textBytes + errandJobBytes*len(w.ids)}, len(s.Reply.B)
+	s.Reply.Int(0)
+	s.awaitCopies(a, at, 0)
+	if s.errandJobs == nil {
+		s.errandJobs = map[node.ID]struct{}{}
+	}
+	for _, id := range w.ids {
+		s.errandJobs[id] = struct{}{}
+	}
+	s.timeOutBy(w.Due())
+}
+
+// errandJobBytes is about the memory that an errand needs for each job.
+const errandJobBytes = 200
+
+// settleErrand goes on with an errand. If it is over, it writes the reply, and returns by how many bytes the following ones have moved.
+func (s *Session) settleErrand(a *pendingAdd) (over bool, moved int) {
+	w := a.errand
+	if !w.Step(&s.Logged) {
+		s.timeOutBy(w.Due())
+		return false, 0
+	}
+	s.forgetErrand(w)
+	return true, s.replaceReply(a, func() { s.replyTally(w.Sum, w.fault()) })
+}
+
+func (s *Session) forgetErrand(w *errand) {
+	for _, id := range w.ids {
+		delete(s.errandJobs, id)
+	}
+	if len(s.errandJobs) == 0 {
+		s.errandJobs = nil
+	}
+}
+
+// mayOvertake reports whether a command may be executed while the replies to earlier ones wait.
+func (s *Session) mayOvertake(cmd *Command, args [][]byte) bool {
+	if cmd.Flags&catalog.Overtakes == 0 || s.errandJobs == nil {
+		return cmd.Flags&catalog.Overtakes != 0
+	}
+	return cmd.AtOwner && !slices.ContainsFunc(args[1:], func(word []byte) bool {
+		id, _, _, _ := ParseDelivery(word)
+		_, waits := s.errandJobs[id]
+		return waits
+	})
+}
+
+// DeleteJobs is DELJOB. It deletes the copies of this node. If the leader serves the queue of such a job, it deletes the job at its owner
+// and all holders, because it would run otherwise.
+func (s *Session) DeleteJobs(words [][]byte) {
+	s.order = wire.Order{Command: wire.Command{Op: wire.OpDiscard}}
+	if err := s.parseTargets(words, false); err != nil {
+		s.Fail(err)
+		return
+	}
+	all, deleted := s.order.Jobs, 0
+	s.order.Jobs = nil
+	for i := range all {
+		id := &all[i].ID
+		if !s.HoldsOwnJob(id) {
+			continue
+		}
+		if _, listed := s.Node.InList(id); listed {
+			s.order.Jobs = append(s.order.Jobs, all[i])
+		} else if ok, err := s.Node.Delete(id, &s.Logged); err != nil {
+			s.Fail(err)
+			return
+		} else if ok {
+			deleted++
+		}
+	}
+	s.runOrder(&s.order, false, deleted)
+	s.order.Jobs = nil
+}

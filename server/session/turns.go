@@ -1,0 +1,148 @@
+package session
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/resp"
+)
+
+// A GETJOB at a follower may name both queues of the leader and plain ones, and takes from each in turn. So it is split. The leader
+// is told how many jobs each plain queue has here, and takes only the jobs whose turn comes. Then this node takes the others, and
+// puts all in their order. If there is no job here, a GETJOB that may wait goes to the leader whole, which asks all nodes for jobs.
+
+// SharesOption is the word with which a follower tells the leader its part of a GETJOB. The next word has a number for each queue.
+const SharesOption = "SHARES"
+
+// shareOf returns how many jobs of a plain queue this node can deliver.
+func (s *Session) shareOf(name []byte) int {
+	if s.Node.IsList(name) || s.Node.PauseState(name)&node.PauseOut != 0 {
+		return 0
+	}
+	return s.Node.QueueLen(name)
+}
+
+// getsFromLeader reports whether the turn of one of the leader's queues may come in a GETJOB.
+func (s *Session) getsFromLeader(cmd *Command, args [][]byte) bool {
+	get, _ := cmd.Gets(args, s.Config.Get()) // the command itself reports an error
+	for _, name := range get.Queues {
+		if s.Node.IsList(name) {
+			return true
+		}
+		if len(get.Queues) > 1 && s.shareOf(name) > 0 {
+			if get.Count--; get.Count == 0 {
+				break
+			}
+		}
+	}
+	return false
+}
+
+// getOf returns the options of a request that is a GETJOB.
+func (s *Session) getOf(r *request) GetJob {
+	get, _ := r.cmd.Gets(fullNamesIn(s.database, r.cmd, slices.Clone(s.wordsOf(r)), s.Config.Get()), s.Config.Get())
+	return get
+}
+
+func (s *Session) namesPlainQueue(r *request) bool {
+	return slices.ContainsFunc(s.getOf(r).Queues, func(name []byte) bool { return !s.Node.IsList(name) })
+}
+
+// leadersPart returns the words of a GETJOB for the leader, and notes whether it is split.
+func (s *Session) leadersPart(r *request) []byte {
+	if r.split = false; !s.namesPlainQueue(r) {
+		return r.words
+	}
+	get := s.getOf(r)
+	shares := make([]int, len(get.Queues))
+	for i, name := range get.Queues {
+		shares[i] = s.shareOf(name)
+	}
+	if r.split = get.NoHang || slices.Max(shares) > 0; !r.split {
+		return r.words
+	}
+	args := [][]byte{[]byte("NOHANG")}
+	if !s.Node.LeaderIsOutdated() { // a leader of version 0.3 takes as many jobs as it has
+		var text []byte
+		for _, n := range shares {
+			text = append(strconv.AppendInt(text, int64(n), 10), ' ')
+		}
+		args = append(args, []byte(SharesOption), text)
+	}
+	return resp.AppendArgs(nil, r.cmd.Name, append(args, s.wordsOf(r)[1:]...))
+}
+
+// leadersTurns reduces a GETJOB that a follower has split to the leader's queues. fetch takes the jobs whose turn comes.
+// It returns the refusal of AdmitQueues.
+func (s *Session) leadersTurns(get *GetJob) (refusal string) {
+	admitted, refusal := s.AdmitQueues(s.Node, slices.DeleteFunc(slices.Clone(get.Queues), func(name []byte) bool { return !s.Node.IsList(name) }))
+	var queues [][]byte
+	var shares []int
+	for i, name := range get.Queues {
+		switch {
+		case len(admitted) > 0 && bytes.Equal(admitted[0], name):
+			queues, shares, admitted = append(queues, name), append(shares, 0), admitted[1:]
+		case i < len(get.Shares) && get.Shares[i] > 0:
+			queues, shares = append(queues, nil), append(shares, get.Shares[i])
+		}
+	}
+	get.Queues, get.Shares = queues, shares
+	return refusal
+}
+
+// joinTurns writes the reply to a GETJOB that was split. It returns false if there was no job after all, and the command must wait for one.
+func (s *Session) joinTurns(r *request, theirs []byte) (replied bool) {
+	get, from, first := s.getOf(r), len(s.Reply.B), len(s.sent)
+	_, count, jobs, _ := resp.CutHead(theirs)
+	s.link.offset += uint64(len(theirs) - len(jobs))
+	s.passOn(jobs)
+
+	own := get
+	own.Queues = slices.DeleteFunc(slices.Clone(get.Queues), s.Node.IsList)
+	var err error
+	if own.Count -= max(0, count); own.Count > 0 {
+		own.Queues, _ = s.AdmitQueues(s.Node, own.Queues)
+		_, err = s.fetch(&own)
+	}
+	switch {
+	case len(s.sent) > first:
+		s.sortTurns(get.Queues, from, first)
+	case err != nil:
+		s.Fail(err)
+	case get.NoHang:
+		s.Reply.NullArray()
+	default:
+		return false
+	}
+	return true
+}
+
+// sortTurns replaces the replies from a position on by an array of their jobs, in turn by queue. s.sent has the jobs from first on.
+func (s *Session) sortTurns(queues [][]byte, from, first int) {
+	type turn struct {
+		Delivery
+		text         []byte
+		round, queue int
+	}
+	old, turns, taken := slices.Clone(s.Reply.B[from:]), []turn(nil), map[int]int{}
+	for _, d := range s.sent[first:] {
+		text := old[int(d.start-s.sentBytes)-from : int(d.end-s.sentBytes)-from]
+		_, _, fields, _ := resp.CutHead(text)
+		_, size, name, _ := resp.CutHead(fields)
+		queue := slices.IndexFunc(queues, func(q []byte) bool { return s.ShownName(string(q)) == string(name[:size]) })
+		turns = append(turns, turn{d, text, taken[queue], queue})
+		taken[queue]++
+	}
+	slices.SortStableFunc(turns, func(a, b turn) int { return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.queue, b.queue)) })
+	s.Reply.B = s.Reply.B[:from]
+	s.Reply.Array(len(turns))
+	for i, t := range turns {
+		t.start = s.sentBytes + uint64(len(s.Reply.B))
+		s.Reply.B = append(s.Reply.B, t.text...)
+		t.end = s.sentBytes + uint64(len(s.Reply.B))
+		s.sent[first+i] = t.Delivery
+	}
+}

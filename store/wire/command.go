@@ -1,0 +1,166 @@
+package wire
+
+import (
+	"errors"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// COMMAND asks a node to change the jobs that it owns, for a client of the sender. Its first byte says whether it is a question or an
+// answer. Bytes at its end are ignored.
+const (
+	commandQuestion = 1 + iota
+	commandAnswer
+)
+
+// Op says what a Command does to each job. The numbers are part of the protocol.
+type Op uint8
+
+// The operations.
+const (
+	OpAck Op = iota
+	OpFastAck
+	OpNack
+	OpBury
+	OpWorking
+	OpKick
+	OpEnqueue
+	OpDequeue
+	OpPromote
+	OpDiscard
+	OpLook // changes nothing, and says what OpAck would return
+	numOps
+)
+
+// Command is a command of a client, without its jobs.
+type Command struct {
+	Op       Op
+	Delay    int64  // of NACK, in seconds; negative: as the back-off says
+	Free     bool   // NACK counts no failure
+	Group    bool   // NACK lets the group rest
+	Priority uint32 // of PROMOTE
+	Text     []byte // the reason of NACK and BURY, or the result of ACKJOB; nil: there is none
+}
+
+// Target is a job that a command names, and says which delivery the client means.
+type Target struct {
+	ID    jobid.ID
+	Token int64 // 0: the client has named none
+
+	// Without a token, the client means the latest delivery over its connection. Only the node that made it knows its number.
+	Seq    uint8
+	HasSeq bool
+	Lapsed bool // that node has said that the lease has run out
+}
+
+// Order is the question.
+type Order struct {
+	Round uint64 // the answer repeats it
+	Command
+	TakeOver bool // no node owns the jobs, so the receiver does from now on
+	Jobs     []Target
+}
+
+// Claimant says how much a node has to do with a job.
+type Claimant uint8
+
+// The values of Claimant.
+const (
+	Stranger Claimant = iota // it does not know the job
+	Holder                   // it has a copy, and has changed nothing
+	Owner                    // it has run the command
+)
+
+// Receipt is what a node says about one Target.
+type Receipt struct {
+	Role   Claimant
+	Value  uint32 // of an owner: 1 if the job has changed, or the lease of WORKING
+	Lapsed bool   // see Target
+
+	// Of a holder.
+	Generation uint32
+	Number     uint32 // of the latest announcement
+	Serves     bool   // it is the leader, and the job belongs there
+	Expects    bool   // it takes the job to be at a node that answers
+}
+
+// Receipts is the answer to an Order.
+type Receipts struct {
+	Round uint64
+	Jobs  []Receipt // in the order of the question; those from an error on are missing
+	Error string    // the reply for the client
+}
+
+// Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
+// id 24 | token 8 | seq 1 | flags 1.
+func (m *Order) Append(dst []byte) []byte {
+	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil))
+	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
+	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
+	for i := range m.Jobs {
+		t := &m.Jobs[i]
+		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed))
+	}
+	return dst
+}
+
+// Append appends the encoding: 2 | round 8 | error, with length 4 | jobs 4, each with role 1 | flags 1 | value 4 | generation 4 | number 4.
+func (m *Receipts) Append(dst []byte) []byte {
+	dst = appendSized(le.AppendUint64(append(dst, commandAnswer), m.Round), []byte(m.Error))
+	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
+	for _, r := range m.Jobs {
+		dst = le.AppendUint32(append(dst, byte(r.Role), flagsOf(r.Lapsed, r.Serves, r.Expects)), r.Value)
+		dst = le.AppendUint32(le.AppendUint32(dst, r.Generation), r.Number)
+	}
+	return dst
+}
+
+// DecodeCommand returns the question or the answer in a COMMAND.
+func DecodeCommand(b []byte) (question *Order, answer *Receipts, err error) {
+	r := reader{rest: b}
+	switch r.uint8() {
+	case commandQuestion:
+		question = r.order()
+	case commandAnswer:
+		answer = r.receipts()
+	default:
+		r.fail(errors.New("neither a question nor an answer"))
+	}
+	if r.err != nil {
+		return nil, nil, Corrupt("COMMAND: %s", r.err)
+	}
+	return question, answer, nil
+}
+
+// maxDelay is the longest DELAY of NACK, in seconds.
+const maxDelay = 1<<32 - 1
+
+func (r *reader) order() *Order {
+	m, hasText := &Order{Round: r.uint64()}, false
+	m.Op = Op(r.uint8())
+	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText)
+	m.Delay, m.Priority = int64(r.uint64()), r.uint32()
+	if text := r.bytes(r.uint32()); hasText {
+		m.Text = append([]byte{}, text...)
+	}
+	for n := r.uint32(); n > 0 && r.err == nil; n-- {
+		t := Target{ID: r.id(), Token: int64(r.uint64()), Seq: r.uint8()}
+		r.unpackFlags(&t.HasSeq, &t.Lapsed)
+		m.Jobs = append(m.Jobs, t)
+	}
+	if m.Op >= numOps || m.Delay > maxDelay || len(m.Text) > MaxResult {
+		r.fail(errors.New("an unknown operation, or a value beyond its limit"))
+	}
+	return m
+}
+
+func (r *reader) receipts() *Receipts {
+	m := &Receipts{Round: r.uint64(), Error: string(r.bytes(r.uint32()))}
+	for n := r.uint32(); n > 0 && r.err == nil; n-- {
+		job := Receipt{Role: Claimant(r.uint8())}
+		r.unpackFlags(&job.Lapsed, &job.Serves, &job.Expects)
+		job.Value, job.Generation, job.Number = r.uint32(), r.uint32(), r.uint32()
+		m.Jobs = append(m.Jobs, job)
+	}
+	return m
+}
