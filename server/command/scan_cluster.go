@@ -35,7 +35,7 @@ type page struct {
 	s        *session.Session
 	inquiry  *session.Inquiry
 	busyloop bool
-	began    time.Time
+	deadline node.Deadline
 	from     int // where it begins in the replies
 	elements int
 	missing  int // how many more jobs or queues COUNT asks for
@@ -52,13 +52,13 @@ func (p *page) full() bool { return p.missing <= 0 || p.tooLarge() }
 const pageTime = 120 * time.Millisecond
 
 // late reports whether the client should get what was found so far.
-func (p *page) late() bool { return !p.busyloop && time.Since(p.began) > pageTime }
+func (p *page) late() bool { return !p.busyloop && p.deadline.Passed() }
 
 // scanCluster replies to a scan. step writes the elements from a position on, and returns the next position. finish may be nil; it
 // writes the last elements.
 func scanCluster(s *session.Session, a *scanArgs, step func(p *page, from uint64) (uint64, error), finish func(p *page)) {
 	q, err := s.Inquire()
-	p := &page{s: s, inquiry: q, busyloop: a.busyloop, began: time.Now(), from: len(s.Reply.B), missing: math.MaxInt}
+	p := &page{s: s, inquiry: q, busyloop: a.busyloop, deadline: s.Node.DeadlineIn(pageTime), from: len(s.Reply.B), missing: math.MaxInt}
 	if _, enough := a.steps(); enough >= 0 {
 		p.missing = enough
 	}

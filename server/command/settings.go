@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
@@ -70,12 +69,13 @@ func checkPattern(s *session.Session, pattern string) error {
 // A silent node gets the whole table when it returns.
 func awaitPeers(s *session.Session) {
 	q, err := s.Inquire()
-	for until := time.Now().Add(node.AskWait); err == nil && time.Now().Before(until); time.Sleep(time.Millisecond) {
-		answers, _ := q.AskAll(settledPart)
-		if !slices.ContainsFunc(answers, func(a session.Answer) bool { return string(a.Reply) == ":0\r\n" }) {
-			return
-		}
+	if err != nil {
+		return
 	}
+	s.Node.DeadlineIn(node.AskWait).Poll(func() bool {
+		answers, _ := q.AskAll(settledPart)
+		return !slices.ContainsFunc(answers, func(a session.Answer) bool { return string(a.Reply) == ":0\r\n" })
+	})
 }
 
 const settledPart = "rules-settled"

@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -45,7 +46,7 @@ type asks struct {
 
 	onQuestion func(*Question) bool
 	open       quota
-	answering  chan struct{} // has an element for each Question that runs
+	answering  chan struct{} // has an element for each further Question that may run
 	posting    sync.Mutex    // held from the look at an outbox until the message is in it
 }
 
@@ -65,6 +66,9 @@ func (a *asks) init(startID uint64, onQuestion func(*Question) bool) {
 	a.last = startID // an answer to the previous process must not fit
 	a.waiting, a.onQuestion, a.answering = map[uint64]request{}, onQuestion, make(chan struct{}, answeringMax)
 	a.open.max.Store(questionsMax)
+	for range answeringMax {
+		a.answering <- struct{}{}
+	}
 }
 
 // PeerIDs returns the ids of all other nodes, dead ones included, in order.
@@ -78,10 +82,10 @@ func (n *Node) PeerIDs() []string {
 // node. A node that does not answer is missing in the result. Ask does not wait for nodes that are known to be silent, or too
 // old. It must not be called in a Hold, unless there are no requests.
 func (n *Node) Ask(requests map[string][]byte, meanwhile func()) map[string][]byte {
-	a, deadline := &n.asking, time.Now().Add(AskWait)
+	a, deadline := &n.asking, n.DeadlineIn(AskWait)
 	answers, open := make(chan answer, len(requests)), map[store.NodeID]string{}
-	for name, data := range requests {
-		to := nodeID(name)
+	for _, name := range slices.Sorted(maps.Keys(requests)) {
+		to, data := nodeID(name), requests[name]
 		if !n.mayAnswer(to) {
 			continue
 		}
@@ -96,26 +100,16 @@ func (n *Node) Ask(requests map[string][]byte, meanwhile func()) map[string][]by
 }
 
 // awaitAnswers waits for the answers of the nodes in open, which has their ids as text.
-func (n *Node) awaitAnswers(open map[store.NodeID]string, answers chan answer, deadline time.Time) map[string][]byte {
+func (n *Node) awaitAnswers(open map[store.NodeID]string, answers chan answer, deadline Deadline) map[string][]byte {
 	got := make(map[string][]byte, len(open))
-	recheck := time.NewTicker(askRecheck)
-	defer recheck.Stop()
 	for len(open) > 0 {
-		select {
-		case m := <-answers:
+		if m, ok := receiveBy(n.DeadlineIn(askRecheck), answers); ok {
 			if name, awaited := open[m.from]; awaited && m.data != nil {
 				got[name] = m.data
 			}
 			delete(open, m.from)
-		case <-recheck.C:
-			if len(answers) > 0 {
-				continue
-			}
-			for id := range open {
-				if !n.peers.links.State(id).Up || time.Now().After(deadline) {
-					delete(open, id)
-				}
-			}
+		} else if len(answers) == 0 {
+			maps.DeleteFunc(open, func(id store.NodeID, _ string) bool { return !n.peers.links.State(id).Up || deadline.Passed() })
 		}
 	}
 	return got
@@ -151,7 +145,7 @@ func (a *asks) end(to store.NodeID, number uint64) chan<- answer {
 
 // postAsk sends a message, and reports whether it did. It waits until deadline for a link that has space, so that large
 // answers never keep jobs from being copied.
-func (n *Node) postAsk(to store.NodeID, op byte, number uint64, data []byte, deadline time.Time) bool {
+func (n *Node) postAsk(to store.NodeID, op byte, number uint64, data []byte, deadline Deadline) bool {
 	frame := replication.AppendFrame(make([]byte, 0, replication.FrameOverhead+askHead+len(data)), byte(wire.KindAsk), func(dst []byte) []byte {
 		return append(binary.LittleEndian.AppendUint64(append(dst, op), number), data...)
 	})
@@ -160,14 +154,13 @@ func (n *Node) postAsk(to store.NodeID, op byte, number uint64, data []byte, dea
 		defer n.asking.posting.Unlock()
 		return n.peers.links.State(to).Outbox <= askBacklog && n.peers.links.Post(to, frame, nil)
 	}
-	for !post() {
+	posted := false
+	deadline.Poll(func() bool {
+		posted = post()
 		linkIsGone := op == opRequest && !n.peers.links.State(to).Up // that for an answer may be just about to begin
-		if linkIsGone || !time.Now().Before(deadline) {
-			return false
-		}
-		time.Sleep(time.Millisecond)
-	}
-	return true
+		return posted || linkIsGone
+	})
+	return posted
 }
 
 // receiveAsk handles a request or an answer.
@@ -187,12 +180,12 @@ func (n *Node) receiveAsk(from store.NodeID, payload []byte) error {
 		return nil
 	}
 	if a.open.Take() {
-		if a.onQuestion(&Question{n: n, from: from, number: number, request: data, deadline: time.Now().Add(AskWait)}) {
+		if a.onQuestion(&Question{n: n, from: from, number: number, request: data, deadline: n.DeadlineIn(AskWait)}) {
 			return nil
 		}
 		a.open.Give()
 	}
-	n.postAsk(from, opRefusal, number, nil, time.Time{})
+	n.postAsk(from, opRefusal, number, nil, n.DeadlineIn(0))
 	return nil
 }
 
@@ -202,7 +195,7 @@ type Question struct {
 	from     store.NodeID
 	number   uint64
 	request  []byte
-	deadline time.Time
+	deadline Deadline
 }
 
 // Answer calls work with the request, and sends the result; nil is a refusal. It must be called once. It waits while many
@@ -210,12 +203,10 @@ type Question struct {
 func (q *Question) Answer(work func(request []byte) []byte) {
 	a := &q.n.asking
 	defer a.open.Give()
-	select {
-	case a.answering <- struct{}{}:
-		defer func() { <-a.answering }()
-	case <-time.After(time.Until(q.deadline)):
+	if _, mayRun := receiveBy(q.deadline, a.answering); !mayRun {
 		return
 	}
+	defer func() { a.answering <- struct{}{} }()
 	op, data := byte(opAnswer), work(q.request)
 	if data == nil {
 		op = opRefusal

@@ -28,6 +28,7 @@
 //	upkeep.go           the work that has no exact time
 //	clock.go            the node's time, which nobody can set
 //	clock_*.go          read the clocks of the operating system
+//	deadline.go         wait for other nodes, in a way that a simulator can drive
 //	log.go              switch the log on and off
 //	log_load.go         load the log at the start
 //	log_compactor.go    when old parts of the log are rewritten and deleted

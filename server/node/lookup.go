@@ -102,7 +102,7 @@ func (n *Node) FindQueues(ids []store.ID, keep bool) ([]Found, error) {
 				return nil, err
 			}
 		}
-		late = late || !awaitLookups(open)
+		late = late || !n.awaitLookups(open)
 		for _, l := range open {
 			found = append(found, n.foundSoFar(l))
 		}
@@ -187,18 +187,13 @@ func (n *Node) ask(q question) {
 }
 
 // awaitLookups waits until lookups are settled. It reports false if that takes longer than lookupWait.
-func awaitLookups(list []*lookup) bool {
-	var timeout <-chan time.Time
+func (n *Node) awaitLookups(list []*lookup) bool {
+	deadline := n.DeadlineIn(lookupWait)
 	for _, l := range list {
 		if l.settled == nil { // this node knew the answer
 			continue
 		}
-		if timeout == nil {
-			timeout = time.After(lookupWait)
-		}
-		select {
-		case <-l.settled:
-		case <-timeout:
+		if _, settled := receiveBy(deadline, l.settled); !settled {
 			return false
 		}
 	}

@@ -24,7 +24,8 @@ type state struct {
 	startID  uint64 // random, new each time the node starts, never 0
 	clock    Clock
 	rand     func() uint64
-	manual   bool // see Options.Manual
+	manual   bool                                // see Options.Manual
+	await    func(done func() bool, until int64) // nil outside of simulations
 
 	shards    []shard
 	hashShift uint // hash16 >> hashShift is the number of the shard
@@ -91,7 +92,8 @@ func New(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{state: &state{
-		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, onLogFailure: o.OnFail, onEnd: o.OnEnd, watched: o.Watched,
+		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, await: o.Await, onLogFailure: o.OnFail,
+		onEnd: o.OnEnd, watched: o.Watched,
 		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards), onExpired: o.OnExpired, onBadRules: o.OnBadRules,
 	}}
 	n.hashShift = uint(16 - bits.TrailingZeros(uint(o.Shards)))

@@ -59,6 +59,9 @@ type Options struct {
 	// Manual starts no goroutine. It is for simulators: time passes only in RunDue and RunLog, and only one goroutine at
 	// a time may use the node.
 	Manual bool
+	// Await lets a simulator drive the waits of commands for other nodes. It must return when done has returned true, or Clock.Now
+	// shows until. Meanwhile others may use the node. The default blocks the goroutine.
+	Await func(done func() bool, until int64)
 }
 
 const (

@@ -79,10 +79,7 @@ func (e *Errand) Finish(logged *LogPos) {
 		}
 	})
 	for !e.Step(logged) {
-		select {
-		case <-woken:
-		case <-time.After(time.Duration(e.due-e.n.clock.Now()) * time.Millisecond):
-		}
+		receiveBy(e.n.DeadlineIn(time.Duration(e.due-e.n.clock.Now())*time.Millisecond), woken)
 	}
 }
 

@@ -45,9 +45,7 @@ func (n *Node) AwaitPublish(size int) {
 		return found
 	}
 	if behind() {
-		for end := time.Now().Add(publishWait); behind() && time.Now().Before(end); {
-			time.Sleep(time.Millisecond)
-		}
+		n.DeadlineIn(publishWait).Poll(func() bool { return !behind() })
 	}
 }
 

@@ -129,12 +129,9 @@ func (n *Node) AwaitSubscribers() {
 			asked = append(asked, id)
 		}
 	}
-	timeout := time.NewTimer(countsWait)
-	defer timeout.Stop()
+	deadline := n.DeadlineIn(countsWait)
 	for next := a.nextAnswer(asked, question); next != nil; next = a.nextAnswer(asked, question) {
-		select {
-		case <-next:
-		case <-timeout.C:
+		if _, answered := receiveBy(deadline, next); !answered {
 			return
 		}
 	}

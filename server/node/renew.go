@@ -30,9 +30,9 @@ func (n *Node) WorkingElsewhere(id *store.ID, token int64) (retry uint32, err er
 	if n.hold != nil || n.Get(id, func(*Job) {}) {
 		return 0, ErrNoJob
 	}
-	began := time.Now()
+	deadline := n.DeadlineIn(renewWaitAll)
 	for _, peer := range n.mayRenew(id) {
-		if time.Since(began) > renewWaitAll {
+		if deadline.Passed() {
 			break
 		}
 		switch answer := n.renewAt(peer, id, token); {
@@ -71,12 +71,10 @@ func (n *Node) renewAt(peer uint16, id *store.ID, token int64) wire.Renewed {
 	r.mu.Unlock()
 	defer r.take(request.Request)
 	n.applyUnlogged(n.byHash(id.Hash()), func(s *store.Shard, _ int64, fx *store.Effects) { s.AskToRenew(peer, request, fx) })
-	select {
-	case m := <-answer:
+	if m, ok := receiveBy(n.DeadlineIn(renewWaitOne), answer); ok {
 		return m
-	case <-time.After(renewWaitOne):
-		return wire.Renewed{NoJob: true}
 	}
+	return wire.Renewed{NoJob: true}
 }
 
 // take ends a request, and returns the channel for its answer: nil if it had ended before.

@@ -37,7 +37,8 @@
 //	tokens.go     the checks of tokens
 //	unique.go     jobs with a key
 //	moves.go      LMOVE
-//	sessions.go   runs real sessions for the clients of lists
+//	sessions.go   runs real sessions for the clients
+//	coroutines.go lets them wait for other nodes
 //	list_clients.go  programs that use lists during the faults
 //	limits.go     the checks of RATE, ACTIVE and ORDERED
 //	limit_clients.go the producers and workers of such queues

@@ -25,9 +25,10 @@ type proc struct {
 	node  *node.Node
 	links *links
 
-	broker *broker.Broker
-	conns  []*conn
-	guests []*guest
+	broker  *broker.Broker
+	conns   []*conn
+	guests  []*guest
+	blocked []*coroutine // sessions that wait for other nodes
 
 	faults          faultLog
 	boot            int   // how often it was started; it identifies a run of the process
@@ -101,7 +102,7 @@ func (p *proc) start() {
 	s := p.s
 	p.boot++
 	p.alive, p.frozen, p.logFailed, p.stopping, p.since = true, false, false, false, s.now
-	p.waiters, p.retiring = nil, false
+	p.waiters, p.blocked, p.retiring = nil, nil, false
 	p.postponed, p.timersAt, p.timersNotBefore, p.slowDiskLag = nil, never, 0, 0
 	p.startedAt, p.clockBase = s.now, startTime+s.now+p.clockOffset
 	life := p.boot
@@ -113,7 +114,7 @@ func (p *proc) start() {
 			}
 		},
 		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
-		ErrorText: session.ErrorText,
+		OnQuestion: p.acceptQuestion, ErrorText: session.ErrorText, Await: p.await,
 		Bus: &node.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
@@ -202,6 +203,7 @@ func (p *proc) on(life int, do func()) {
 // checkAfterEvent checks a process after each event, and schedules its timers.
 func (p *proc) checkAfterEvent() {
 	s := p.s
+	p.resumeBlocked()
 	if q := s.clients.limited; q != nil {
 		q.watch(p)
 	}

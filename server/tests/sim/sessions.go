@@ -1,35 +1,66 @@
 package sim
 
 import (
-	"bytes"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
-// Clients of lists talk to real sessions. This file replaces package conn, which runs each session on a goroutine.
+// Clients talk to real sessions. This file replaces package conn, which runs each session on a goroutine.
 
-var sessionConfig = sync.OnceValue(func() *config.Set {
-	cfg := config.Default()
-	cfg.ClusterNodeTimeout = nodeTimeout
-	return config.New(cfg)
-})
+// password is that of all users.
+const password = "secret"
+
+// sessionConfig returns the configuration that all sessions of the simulation share.
+func (s *sim) sessionConfig() *config.Set {
+	if s.config == nil {
+		cfg := config.Default()
+		cfg.ClusterNodeTimeout = nodeTimeout
+		s.config = config.New(cfg)
+		s.commands, _ = command.New(nil) // only a rename can fail
+	}
+	return s.config
+}
+
+// addUser adds a user to all nodes. The rules are those of ACL SETUSER, such as "+@all" and "~mail*".
+func (s *sim) addUser(name string, rules ...string) {
+	cfg := s.sessionConfig().Get() // no other goroutine reads it
+	u, err := acl.NewUser(name)
+	if err == nil {
+		u, err = u.With(append(rules, "on", ">"+password)...)
+	}
+	if err == nil {
+		cfg.User, err = cfg.User.With(u)
+	}
+	if err != nil {
+		panic(err)
+	}
+}
 
 // serveSessions is called when a process has its node.
 func (p *proc) serveSessions() {
-	if p.s.commands == nil {
-		p.s.commands, _ = command.New(nil) // only a rename can fail
+	p.broker, p.conns, p.guests = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+}
+
+// acceptQuestion answers another node's request for its part of a command.
+func (p *proc) acceptQuestion(q *node.Question) bool {
+	answer := func(request []byte) []byte {
+		client := &broker.Client{}
+		client.OnWake(func() {}, nil)
+		return session.AnswerInquiry(p.broker, p.s.commands, client, request)
 	}
-	p.broker, p.conns, p.guests = broker.Around(p.node, sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+	p.in(0, func() { p.spawn(func() { q.Answer(answer) }) })
+	return true
 }
 
 // wakeSessions is called when the leader has changed, or the process stops.
@@ -70,7 +101,7 @@ func (r *routine) wake() {
 	r.p.s.in(0, func() {
 		r.p.on(r.life, func() {
 			r.woken = false
-			r.work()
+			r.p.spawn(r.work)
 		})
 	})
 }
@@ -124,10 +155,10 @@ type conn struct {
 	s      session.Session
 	client broker.Client
 
-	input         []string // commands that are not executed yet
-	sent, arrived uint64   // bytes of replies
-	deaf          bool     // no further reply arrives
-	eof           bool     // the client has closed the connection
+	input         [][]string // commands that are not executed yet
+	sent, arrived uint64     // bytes of replies
+	deaf          bool       // no further reply arrives
+	eof           bool       // the client has closed the connection
 
 	partial []byte             // the beginning of the next reply
 	replies []string           // that have arrived, as replyText writes them
@@ -144,10 +175,24 @@ func (p *proc) connect() *conn {
 	return c
 }
 
+// connectAs is connect for a user that addUser has added.
+func (p *proc) connectAs(user string) *conn {
+	c := p.connect()
+	c.s.SetLogin(broker.Login{Name: user, Password: acl.HashOf([]byte(password))})
+	return c
+}
+
 // send sends a pipeline. The words of each command are separated by spaces.
 func (c *conn) send(commands ...string) {
-	c.p.s.writeAll("a client sends %q to node %d", commands, c.p.num)
-	c.input = append(c.input, commands...)
+	for _, line := range commands {
+		c.sendWords(strings.Fields(line)...)
+	}
+}
+
+// sendWords sends one command, whose words may have any bytes.
+func (c *conn) sendWords(words ...string) {
+	c.p.s.writeAll("a client sends %q to node %d", words, c.p.num)
+	c.input = append(c.input, words)
 	c.wake()
 }
 
@@ -173,8 +218,12 @@ func (c *conn) run() {
 		s.ExecuteParked()
 	}
 	for len(c.input) > 0 && !s.Closing && !s.Halt() {
-		s.Execute(bytes.Fields([]byte(c.input[0])))
+		args := make([][]byte, len(c.input[0]))
+		for i, word := range c.input[0] {
+			args[i] = []byte(word)
+		}
 		c.input = c.input[1:]
+		s.Execute(args)
 	}
 	s.Flush()
 	c.whenLogged(s.WaitLogged, c.answer, s.Due)

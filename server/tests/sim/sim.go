@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -71,6 +72,7 @@ type Result struct {
 func Run(o Options) *Result {
 	s := newSim(o)
 	s.recoverPanics(s.run)
+	s.endCoroutines()
 	s.result.Failure = s.failure
 	s.result.Hash = s.hash.sum
 	return &s.result
@@ -93,7 +95,9 @@ type sim struct {
 	clients clients
 	faults  faultInjector
 
-	commands *session.Commands // of all sessions
+	commands   *session.Commands // of all sessions
+	config     *config.Set       // of all sessions
+	coroutines coroutines
 
 	verify  bool // check the invariants of the nodes
 	checks  int
