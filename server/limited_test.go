@@ -111,9 +111,9 @@ var attempts = map[string][]string{
 	"addjob": {"ADDJOB billing x 0", "ADDJOB mail x 0 UNIQUE secret-key TTL 1 -> +D-"},
 	"getjob": {"GETJOB NOHANG FROM billing", "GETJOB NOHANG FROM mail billing"},
 	"ackjob": {"ACKJOB $id", "ACKJOB $id:1"}, "fastack": {"FASTACK $id"}, "waitjob": {"WAITJOB $id 1"},
-	"nack": {"NACK $id DELAY 5 -> -NOPERM|:0"}, "bury": {"BURY $id REASON x -> -NOPERM|:0"}, "deljob": {"DELJOB $id -> -NOPERM|:0"},
-	"enqueue": {"ENQUEUE $id -> -NOPERM|:0"}, "dequeue": {"DEQUEUE $id -> -NOPERM|:0"}, "kickjob": {"KICKJOB $id -> -NOPERM|:0"},
-	"promote": {"PROMOTE $id -> -NOPERM|:0"}, "working": {"WORKING $id -> -NOPERM|-NOJOB"}, "show": {"SHOW $id FULL -> -NOPERM|$-1"},
+	"nack": {"NACK $id DELAY 5"}, "bury": {"BURY $id REASON x"}, "deljob": {"DELJOB $id -> -NOPERM|:0"},
+	"enqueue": {"ENQUEUE $id"}, "dequeue": {"DEQUEUE $id"}, "kickjob": {"KICKJOB $id"},
+	"promote": {"PROMOTE $id"}, "working": {"WORKING $id"}, "show": {"SHOW $id FULL -> -NOPERM|$-1"},
 	"loadjob": {"LOADJOB x -> -ERR LOADJOB"},
 	"qlen":    {"QLEN billing", "QLEN billing CLUSTER"}, "qstat": {"QSTAT billing", "QSTAT billing FULL", "QSTAT billing CLUSTER"},
 	"qpeek": {"QPEEK billing 1"}, "pause": {"PAUSE billing all bcast"}, "kick": {"KICK billing"}, "qpurge": {"QPURGE billing BCAST"},
@@ -233,15 +233,15 @@ var requests = map[string][]struct {
 }{
 	"POST /v1/queues/{queue}/jobs":     {{"/v1/queues/billing/jobs", "x", 403, 403}},
 	"POST /v1/queues/{queue}/jobs:get": {{"/v1/queues/billing/jobs:get", "", 403, 403}},
-	"POST /v1/jobs:ack":                {{"/v1/jobs:ack", `{"ack":["$id"]}`, 403, 403}, {"/v1/jobs:ack", `{"nack":["$id"]}`, 403, 200}},
+	"POST /v1/jobs:ack":                {{"/v1/jobs:ack", `{"ack":["$id"]}`, 403, 403}, {"/v1/jobs:ack", `{"nack":["$id"]}`, 403, 403}},
 	"GET /v1/jobs/{id}":                {{"/v1/jobs/$id", "", 403, 404}},
 	"DELETE /v1/jobs/{id}":             {{"/v1/jobs/$id", "", 403, 403}},
 	"POST /v1/jobs/{id}:wait":          {{"/v1/jobs/$id:wait", "", 403, 403}},
-	"POST /v1/jobs/{id}:nack":          {{"/v1/jobs/$id:nack", "", 403, 404}},
-	"POST /v1/jobs/{id}:working":       {{"/v1/jobs/$id:working", "", 403, 404}},
-	"POST /v1/jobs/{id}:bury":          {{"/v1/jobs/$id:bury", "", 403, 404}},
-	"POST /v1/jobs/{id}:kick":          {{"/v1/jobs/$id:kick", "", 403, 404}},
-	"POST /v1/jobs/{id}:promote":       {{"/v1/jobs/$id:promote", "", 403, 404}},
+	"POST /v1/jobs/{id}:nack":          {{"/v1/jobs/$id:nack", "", 403, 403}},
+	"POST /v1/jobs/{id}:working":       {{"/v1/jobs/$id:working", "", 403, 403}},
+	"POST /v1/jobs/{id}:bury":          {{"/v1/jobs/$id:bury", "", 403, 403}},
+	"POST /v1/jobs/{id}:kick":          {{"/v1/jobs/$id:kick", "", 403, 403}},
+	"POST /v1/jobs/{id}:promote":       {{"/v1/jobs/$id:promote", "", 403, 403}},
 	"GET /v1/queues":                   {{"/v1/queues", "", 200, 200}},
 	"GET /v1/queues/{queue}":           {{"/v1/queues/billing", "", 403, 403}},
 	"POST /v1/queues/{queue}:pause":    {{"/v1/queues/billing:pause?bcast=true", "", 403, 403}},
@@ -352,14 +352,14 @@ func TestLimitedUserReachesOwnJobsAtAnyNode(t *testing.T) {
 	require.Equal(t, ":1\r\n", l.root[0].Do("DELJOB", unknown))
 	require.Equal(t, bulk("gone"), c.Do("WAITJOB", unknown, "0"))
 	for name, ack := range map[string]func(id string){
-		"ACKJOB":  func(id string) { require.Equal(t, ":0\r\n", c.Do("ACKJOB", unknown, id)) },
-		"FASTACK": func(id string) { require.Equal(t, ":0\r\n", c.Do("FASTACK", id)) },
+		"ACKJOB":  func(id string) { require.Equal(t, ":1\r\n", c.Do("ACKJOB", unknown, id)) },
+		"FASTACK": func(id string) { require.Equal(t, ":1\r\n", c.Do("FASTACK", id)) },
 		"pipeline": func(id string) {
 			c.Send("PING\r\nACKJOB " + id + "\r\nPING\r\n")
-			require.Equal(t, pong+":0\r\n"+pong, c.Raw()+c.Raw()+c.Raw())
+			require.Equal(t, pong+":1\r\n"+pong, c.Raw()+c.Raw()+c.Raw())
 		},
 		"MULTI": func(id string) {
-			require.Equal(t, ok+queued+"*1\r\n:0\r\n", c.Do("MULTI")+c.Do("ACKJOB", id)+c.Do("EXEC"))
+			require.Equal(t, ok+queued+"*1\r\n:1\r\n", c.Do("MULTI")+c.Do("ACKJOB", id)+c.Do("EXEC"))
 		},
 		"HTTP": func(id string) {
 			status, _ := l.request(1, "POST", "/v1/jobs:ack", `{"ack":["`+id+`"]}`)

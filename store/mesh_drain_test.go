@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -315,4 +316,31 @@ func TestDrainWaitsForItsOwnCopy(t *testing.T) {
 	}
 	m.pass(5000)
 	require.Empty(t, m.where())
+}
+
+// Each holder of a job that backs off leaves in turn. The job comes back at its time, which is long after its RETRY.
+func TestBackOffMovesWithTheJob(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 5)
+	first := m.nodes[0]
+	id, _ := first.add(m.spec("q", "body", 2, 2, 3))
+	m.pass(10)
+	first.fetch("q", 1)
+	first.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, &Refusal{Delay: 40}, &first.fx)) })
+	due := m.now + 40_000
+	for range 3 {
+		n := m.nodes[slices.Index(m.states(id), "active")]
+		n.s.view.Leaving = true
+		m.updateViews()
+		n.apply(func(s *Shard) { s.drainJob(m.now, s.index.Find(&id), &n.fx) })
+		m.run(1000)
+		require.False(t, n.s.lives(&id))
+		m.kill(n.num)
+		m.run(7000)
+		require.NotContains(t, m.states(id), "queued")
+	}
+	m.run(due - 1000 - m.now)
+	require.NotContains(t, m.states(id), "queued")
+	m.run(2000)
+	require.Contains(t, m.states(id), "queued")
 }

@@ -310,3 +310,18 @@ func TestFollowerHearsThatAListHasTurned(t *testing.T) {
 	require.Equal(t, Left, leader.s.lookup(listName).list.tail)
 	require.Equal(t, Left, follower.s.lookup(listName).list.tail)
 }
+
+// A new leader queues an element with attributes together with the others.
+func TestElementsWithAttributesAreGathered(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	sp := m.spec("q", "element", 2, 2, 300)
+	sp.TTL, sp.Attributes = Forever, &Attributes{Priority: DefaultPriority, MaxTries: 5}
+	m.nodes[0].add(sp)
+	m.pass(10)
+	m.lead(1)
+	next := m.nodes[1]
+	next.apply(func(s *Shard) { s.Claim(m.now, 0, 100, &next.fx) })
+	require.Equal(t, 1, next.s.Len(listName))
+}

@@ -207,11 +207,16 @@ func (e *Errand) takeOverHere(jobs []int, logged *LogPos) {
 		}
 	}
 	e.runHere(jobs, true, logged)
-	v := e.n.peers.view.Load()
-	mayHaveThem := v.Known.Minus(v.Gone).Minus(v.Outdated).Minus(e.askable())
-	if e.Unknown > 0 && e.Err == nil && !mayHaveThem.Empty() && needsHolder(e.command.Op) {
+	someAreSilent := !e.silent.Minus(e.n.peers.view.Load().Gone).Empty() || e.n.HasSilentPeers()
+	if e.Unknown > 0 && e.Err == nil && someAreSilent && needsHolder(e.command.Op) {
 		e.Err = ErrOwnerSilent
 	}
+}
+
+// HasSilentPeers reports whether some node neither answers nor is gone.
+func (n *Node) HasSilentPeers() bool {
+	v := n.peers.view.Load()
+	return !v.Known.In(v.Linked.Or(v.Leavers).Or(v.Congested).Or(v.Gone))
 }
 
 // needsHolder reports whether a command is lost if it reaches no holder.

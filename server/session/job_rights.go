@@ -50,6 +50,8 @@ func (s *Session) keepOwnJobs(o *wire.Order) error {
 			if err := s.deferJob(o.Command, t); err != nil {
 				return lookupFault(err)
 			}
+		case found[i].Open && o.Op != wire.OpWorking && s.Node.HasSilentPeers():
+			return node.ErrOwnerSilent
 		case !found[i].Open && len(found[i].Queues) > 0:
 			own = append(own, t)
 		}

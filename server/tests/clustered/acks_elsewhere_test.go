@@ -13,7 +13,7 @@ func TestAtMostOnceJobAcknowledgedElsewhere(t *testing.T) {
 	for _, command := range []string{"ACKJOB", "FASTACK"} {
 		id := s.c[0].Job("q", "b", "RETRY", "0", "REPLICATE", "1")
 		require.Equal(t, id, getOne(t, s.c[0], "q").id)
-		require.Equal(t, ":0\r\n", s.c[1].Do(command, id))
+		require.Equal(t, ":1\r\n", s.c[1].Do(command, id))
 		s.waitGone(id)
 	}
 	s.waitEmpty()

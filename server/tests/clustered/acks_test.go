@@ -43,14 +43,8 @@ func TestAcknowledgedAnywhere(t *testing.T) {
 				if taken {
 					require.Equal(t, id, getOne(t, s.c[0], "q").id)
 				}
-				at, want := 0, ":1\r\n"
-				switch where {
-				case "holder":
-					at = holder
-				case "other":
-					at, want = other, ":0\r\n"
-				}
-				require.Equal(t, want, s.c[at].Do(command, id), "%s at %s", command, where)
+				at := map[string]int{"origin": 0, "holder": holder, "other": other}[where]
+				require.Equal(t, ":1\r\n", s.c[at].Do(command, id), "%s at %s", command, where)
 				s.waitGone(id)
 				require.Equal(t, ":0\r\n", s.c[0].Do(command, id))
 			}
@@ -135,7 +129,7 @@ func TestWorkingAndNackElsewhere(t *testing.T) {
 		require.Equal(t, 3, s.countStates(id, "active"), "after %d", i)
 	}
 	require.Equal(t, ":1\r\n", s.c[1].Do("NACK", id))
-	require.Equal(t, "queued", s.state(1, id))
+	require.Equal(t, "queued", s.state(0, id))
 	s.eventually("all nodes know the NACK", func() bool {
 		return !slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return showJob(t, s.c[i], id)["nacks"] != int64(1) })
 	})

@@ -136,7 +136,8 @@ func TestChangeJobsAtNodeWithoutCopy(t *testing.T) {
 	require.Equal(t, int64(7), show("queued")["priority"])
 	require.Equal(t, ":1\r\n", c.Do("BURY", jobs["queued"], "REASON", "cluster", "CLUSTER"))
 	require.Equal(t, []any{"dead", "cluster"}, []any{show("queued")["state"], show("queued")["reason"]})
-	require.Equal(t, ":0\r\n", c.Do("BURY", jobs["active"], "REASON", "CLUSTER"), "this is a reason")
+	require.Equal(t, ":1\r\n", c.Do("BURY", jobs["active"], "REASON", "CLUSTER"))
+	require.Equal(t, "CLUSTER", show("active")["reason"])
 
 	all := []string{"DELJOB", jobs["active"], jobs["backing off"], jobs["dead"], jobs["delayed"], jobs["queued"], "CLUSTER"}
 	require.Equal(t, ":5\r\n", c.Do(all...))

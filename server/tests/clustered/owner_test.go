@@ -124,3 +124,41 @@ func TestDeletedJobOfTheLeaderDoesNotRun(t *testing.T) {
 		s.waitGone(id)
 	}
 }
+
+// A follower takes turns as one node would, whichever queues are empty, and the jobs of an unread reply can still return.
+func TestGetJobTakesTurnsAtAFollower(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	_, followers := s.roles()
+	c := followers[0]
+	requireReplies(t, c, "OK", "QSET limited* ACTIVE 100")
+	for i := range 4 {
+		c.Job("plain", fmt.Sprint("p", i))
+		c.Job("limited", fmt.Sprint("l", i))
+	}
+	bodies := func(command string) (all []any) {
+		jobs, _ := do(t, c, command)[0].([]any)
+		for _, job := range jobs {
+			all = append(all, job.([]any)[2])
+		}
+		return all
+	}
+	require.Equal(t, []any{"p0"}, bodies("GETJOB FROM plain limited"))
+	require.Equal(t, []any{"l0", "p1", "l1"}, bodies("GETJOB COUNT 3 FROM limited-empty limited plain"))
+	require.Equal(t, []any{"p2", "l2", "p3", "l3"}, bodies("GETJOB NOHANG COUNT 10 FROM plain empty limited"))
+	require.Empty(t, bodies("GETJOB NOHANG FROM plain limited"))
+	c.Job("plain", "last")
+	require.Equal(t, []any{"last"}, bodies("GETJOB COUNT 2 FROM limited plain"))
+}
+
+// A queue is paused at one node, and then gets limits, so that its jobs go to the leader.
+func TestPauseFollowsAQueueToTheLeader(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	leader, followers := s.roles()
+	followers[0].Job("q", "x")
+	requireReplies(t, followers[0], "out OK", "PAUSE q out", "QSET q ACTIVE 5")
+	requireReplies(t, leader, "out <nil>", "PAUSE q state", "GETJOB NOHANG FROM q")
+	requireReplies(t, leader, "none", "PAUSE q none")
+	s.fetch(s.leader(), "q")
+}

@@ -25,7 +25,7 @@ func TestWorkingAtNodeWithoutCopy(t *testing.T) {
 	require.Equal(t, ":60\r\n", c.Do("WORKING", named(token)))
 	require.Equal(t, ":0\r\n", c.Do("WORKING", named(token-1)))
 
-	for user, reply := range map[string]string{"mail": `^:60`, "other": `^-NOJOB`} {
+	for user, reply := range map[string]string{"mail": `^:60`, "other": `^-NOPERM`} {
 		require.Equal(t, "+OK\r\n", c.Do("ACL", "SETUSER", user, "on", ">pw", "~"+user, "+@consume"))
 		limited := s.nodes[stranger].Dial(t)
 		require.Equal(t, "+OK\r\n", limited.Do("AUTH", user, "pw"))
