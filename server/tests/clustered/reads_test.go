@@ -13,8 +13,8 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// addBacklog adds jobs at each node in turn, in runs of different lengths.
-func (s *testCluster) addBacklog(queue string, runs ...int) {
+// spreadJobs adds jobs at each node in turn, in runs of different lengths.
+func (s *testCluster) spreadJobs(queue string, runs ...int) {
 	s.t.Helper()
 	number := 0
 	for i, n := range runs {
@@ -39,7 +39,7 @@ func (s *testCluster) shares(queue string) (lengths []any) {
 func TestReadsMoveNoJobs(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
-	s.addBacklog("q", 5000, 3, 700, 1, 1, 1, 40, 4500, 2)
+	s.spreadJobs("q", 5000, 3, 700, 1, 1, 1, 40, 4500, 2)
 	before := s.shares("q")
 	reads := []string{
 		"LLEN q", "EXISTS q none q", "TYPE q", "TYPE none", "TTL q", "PTTL none", "EXPIRETIME q", "KEYS *", "SCAN 0 COUNT 10000", "DBSIZE",
@@ -73,7 +73,7 @@ func TestReadsMoveNoJobs(t *testing.T) {
 func TestReadsBesideOtherCommands(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
-	s.addBacklog("q", 1, 2, 3)
+	s.spreadJobs("q", 1, 2, 3)
 	for i, c := range s.c {
 		before := s.shares("q")
 		requireReplies(t, c, fmt.Sprint(i+1, " 6 0 ", i+1, " [job6]"), "RPUSH list x", "LLEN q", "LLEN none", "LLEN list", "LRANGE q 5 9")
@@ -90,8 +90,8 @@ func TestReadsBesideOtherCommands(t *testing.T) {
 func TestReadsOfDatabasesAndLimitedUsers(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
-	s.addBacklog("db3:q", 1, 1, 1)
-	s.addBacklog("q", 2, 2, 2)
+	s.spreadJobs("db3:q", 1, 1, 1)
+	s.spreadJobs("q", 2, 2, 2)
 	for _, c := range s.c {
 		requireReplies(t, c, "OK OK 6 OK 3 3", "ACL SETUSER ann on >pw ~db3:* +@all", "SELECT 0", "LLEN q", "SELECT 3", "LLEN q", "LLEN q")
 		requireReplies(t, c, "OK 3 [job3] OK", "AUTH ann pw", "LLEN q", "LRANGE q 2 2", "SELECT 0")
@@ -131,7 +131,7 @@ func TestWatchOfABacklog(t *testing.T) {
 	} {
 		for _, last := range []string{"LLEN", "LPOP"} { // LPOP moves the jobs to the leader, which is no change
 			queue := fmt.Sprint(last, i)
-			s.addBacklog(queue, change.backlog, change.backlog, change.backlog)
+			s.spreadJobs(queue, change.backlog, change.backlog, change.backlog)
 			requireReplies(t, watcher, "OK", "WATCH "+queue)
 			for _, command := range change.commands {
 				do(t, other, strings.Replace(command, " Q", " "+queue, 1))
