@@ -13,10 +13,12 @@ import (
 type busyLinks struct {
 	room int
 	lag  int64
+	old  bool // the peers have version 0.3
 }
 
-func (l *busyLinks) Room(uint16) int          { return l.room }
-func (l *busyLinks) Lag(uint16) (int64, bool) { return l.lag, true }
+func (l *busyLinks) TakesBodiless(uint16) bool { return !l.old }
+func (l *busyLinks) Room(uint16) int           { return l.room }
+func (l *busyLinks) Lag(uint16) (int64, bool)  { return l.lag, true }
 
 // slowLinks makes all messages of a node take so many milliseconds. Its pings show that.
 func (n *meshNode) slowLinks(ms int64) *busyLinks {
@@ -70,18 +72,19 @@ func TestLargeCopiesGetMoreTime(t *testing.T) {
 	require.Equal(t, 2, m.sent[wire.KindReplJob])
 }
 
-// A copy is sent again if the link that carries it is replaced, or the one that carries the answer. Other nodes get none.
+// A copy is sent again if the link that carries it is replaced, or the one that carries the answer. In that case it needs no
+// body. Other nodes get none.
 func TestCopyIsResentOverANewLink(t *testing.T) {
 	t.Parallel()
-	for _, cut := range [][2]int{{0, 1}, {1, 0}} {
+	for cut, bodies := range map[[2]int]int{{0, 1}: 3, {1, 0}: 2} {
 		m := newMesh(t, 3)
 		m.cutLinks[cut], m.extraDelay = true, map[[2]int]int64{{0, 2}: 6000}
 		id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 300))
 		m.pass(5000)
-		require.Equal(t, 2, m.sent[wire.KindReplJob])
+		require.Equal(t, 2, m.bodies)
 		m.heal()
 		m.pass(1010)
-		require.Equal(t, 3, m.sent[wire.KindReplJob])
+		require.Equal(t, bodies, m.bodies)
 		require.Equal(t, map[ID]error{id: nil}, m.nodes[0].added)
 	}
 }
@@ -129,4 +132,28 @@ func TestLeavingOverSlowLinksSendsEachJobOnce(t *testing.T) {
 	require.Equal(t, 1, m.sent[wire.KindReplJob])
 	require.Equal(t, 1, m.countInState(id, "queued"))
 	require.Zero(t, n.s.Jobs())
+}
+
+// A holder gets a job for its consumers, or from a node that leaves, without the body. It gets the body if it has lost its copy, or
+// has version 0.3.
+func TestHoldersGetNoSecondBody(t *testing.T) {
+	t.Parallel()
+	for _, leaves := range []bool{false, true} {
+		for _, receiver := range []string{"holds", "lost", "old"} {
+			m := newMesh(t, 2)
+			giver, taker := m.nodes[0], m.nodes[1]
+			giver.slowLinks(0).old = receiver == "old"
+			giver.add(m.spec("q", "body", 2, 2, 300))
+			m.pass(10)
+			if receiver == "lost" {
+				taker.start()
+			}
+			giver.s.view.Leaving, giver.s.view.Ending = true, true
+			m.updateViews()
+			giver.apply(func(s *Shard) { s.Retire(m.now, 0, 100, !leaves, true, &giver.fx) })
+			m.pass(100)
+			require.Equal(t, []string{"body"}, taker.fetch("q", 1))
+			require.Equal(t, map[string]int{"holds": 1, "lost": 2, "old": 2}[receiver], m.bodies, "%s, leaves: %v", receiver, leaves)
+		}
+	}
 }

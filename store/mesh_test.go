@@ -54,6 +54,7 @@ type mesh struct {
 	cutLinks   map[[2]int]bool // links that lose all messages, by sender and receiver
 	extraDelay map[[2]int]int64
 	sent       map[wire.Kind]int
+	bodies     int // messages with the body of a job
 	rnd        *rand.Rand
 
 	repairBytes int64 // what a node may send in a tenth of a second to replace lost copies
@@ -278,7 +279,9 @@ func (n *meshNode) applyEffects() {
 		from = mail.End
 		mail.To.Each(func(num uint16) bool {
 			to := meshIndex{n.mesh, n.num}.node(num)
-			n.mesh.sent[mail.Kind]++
+			if n.mesh.sent[mail.Kind]++; n.hasBody(mail.Kind, data) {
+				n.mesh.bodies++
+			}
 			if !n.mesh.cutLinks[[2]int{n.num, to}] {
 				l := networkMessage{n.mesh.now + 1 + n.mesh.extraDelay[[2]int{n.num, to}], n.num, to, mail.Kind, data}
 				at, _ := slices.BinarySearchFunc(n.mesh.inFlight, l.at+1, func(l networkMessage, at int64) int { return cmp.Compare(l.at, at) })
@@ -294,6 +297,18 @@ func (n *meshNode) applyEffects() {
 	}
 	n.ended = append(n.ended, n.fx.Ended...)
 	n.fx.Added, n.fx.Wakes, n.fx.Ended = nil, nil, nil
+}
+
+func (n *meshNode) hasBody(kind wire.Kind, data []byte) bool {
+	if kind != wire.KindReplJob && kind != wire.KindYourJob {
+		return false
+	}
+	e, err := wire.Decode(kind, data, n.s.limits.Nodes)
+	require.NoError(n.t, err)
+	if m, ok := e.Message.(*wire.YourJob); ok {
+		return !m.WithoutBody
+	}
+	return !e.Message.(*wire.ReplJob).WithoutBody
 }
 
 type adder struct{ id ID }

@@ -99,6 +99,11 @@ func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
 
 // sendCopy asks nodes to hold a job, unless a copy is on its way to them.
 func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
+	s.offerCopy(now, h, to, Set{}, fx)
+}
+
+// offerCopy is sendCopy for nodes of which those in likely may well have a copy, and need only confirm it.
+func (s *protocol) offerCopy(now int64, h uint32, to, likely Set, fx *Effects) {
 	m, j := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)}), s.slots.get(h)
 	delayEnd := j.qtime
 	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
@@ -111,14 +116,27 @@ func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
 	if planted.Is(planted.LongerTTL) {
 		m.Job.TTLLeft += 60_000
 	}
-	m.ForLeader = (j.isElement() || s.queues[j.queue].gate != nil) && to.Len() == 1 && s.follows(to.At(0))
+	m.ForLeader = to.Len() == 1 && s.isForLeader(h, to.At(0))
 	if !m.ForLeader { // the leader may refuse an ordinary copy
 		to = to.Minus(s.sent(h))
 	}
-	s.send(to, m, fx)
+	if likely.Empty() {
+		s.send(to, m, fx)
+	} else {
+		likely = s.bodiless(h, likely.And(to))
+		s.send(to.Minus(likely), m, fx)
+		m.Job.Body, m.WithoutBody = nil, true
+		s.send(likely, m, fx)
+	}
 	s.reused.Release()
 	s.setSent(h, s.sent(h).Or(to))
 	s.sendExpiryAfter(now, h, to, fx)
+}
+
+// isForLeader reports whether a node is the leader, and serves the queue of a job.
+func (s *protocol) isForLeader(h uint32, node uint16) bool {
+	j := s.slots.get(h)
+	return (j.isElement() || s.queues[j.queue].gate != nil) && s.follows(node)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
@@ -330,12 +348,16 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	}
 	unsent := asked.Minus(s.sent(h)).And(s.view.Linked)
 	wanted, awaited := unsent.Or(s.pickMore(now, h, asked)), s.awaited(h)
-	to := s.withRoom(wanted, fx)
-	if s.addHolders(h, to, fx) {
+	to, likely := s.withRoom(wanted, fx), unsent
+	if c.flags&flagRepairing != 0 && c.tries > 0 { // they have asked for the body, and the link had no room for it
+		likely = likely.And(s.probableHolders(h))
+	}
+	// The receivers must also know those that wait for room, or they would make these copies too.
+	if !to.Empty() && s.addHolders(h, to.Or(wanted.And(s.view.Linked)), fx) {
 		s.send(s.others(h).And(confirmed.Or(s.sent(h))).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
 	}
 	if !to.Empty() {
-		s.sendCopy(now, h, to, fx)
+		s.offerCopy(now, h, to, likely, fx)
 	}
 	longest := int64(copiesMax)
 	if awaited {

@@ -62,7 +62,7 @@ func (s *protocol) resultOf(id *ID) []byte {
 // sendFinished goes on with a round for up to n finished jobs, and reports whether the shard has no more.
 func (s *protocol) sendFinished(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
 	for all := s.finished.places(); r.finishedPos < len(all); r.finishedPos++ {
-		if n--; n < 0 || len(fx.Outbox.Buf) >= maxOutbox {
+		if n--; n < 0 || len(fx.Outbox.Buf) >= bulkBytes {
 			return false
 		}
 		if f := all[r.finishedPos]; f != nil && (r.Attempt == 0 || f.attempt != r.Attempt) {

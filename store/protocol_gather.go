@@ -150,7 +150,7 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 // SendWanted sends the leader copies of the first few of these elements, and returns of how many. They must be in this shard.
 // It writes nothing to the log.
 func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
-	for ; done < len(ids) && len(fx.Outbox.Buf) < maxOutbox; done++ {
+	for ; done < len(ids) && len(fx.Outbox.Buf) < bulkBytes; done++ {
 		if leader := s.view.Leader; s.follows(leader) && s.lives(&ids[done]) {
 			if h := s.index.Find(&ids[done]); s.holders(h).Has(leader) {
 				s.slots.copies(h).noteGiven(leader)

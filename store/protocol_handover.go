@@ -11,7 +11,7 @@ import (
 // handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
 // job again, unless the other node answers that it did not take it.
 func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
-	j := s.slots.get(h)
+	j, holdsCopy := s.slots.get(h), s.probableHolders(h).Has(to)
 	s.takeFromQueue(now, h, j)
 	var c *copies
 	s.reschedule(h, func() {
@@ -31,14 +31,23 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 		}
 	})
 	s.logStateAndHolders(h, j.retry == 0, fx)
-	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: c.handovers, Stopping: s.view.Ending}
-	m.ForLeader = s.follows(to) && s.isList(s.queues[j.queue])
-	s.post(SetOf(to), m, j.retry == 0, fx)
-	s.sendExpiryAfter(now, h, SetOf(to), fx)
+	s.sendHandover(now, h, to, holdsCopy, fx)
 	if s.view.Ending && j.retry > 0 {
 		c.flags |= flagHandingOver
 		s.forwardLocation(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
 	}
+}
+
+// sendHandover sends the YOURJOB of the latest handover of a job.
+func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, fx *Effects) {
+	j := s.slots.get(h)
+	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Stopping: s.view.Ending}
+	m.ForLeader = s.follows(to) && s.isList(s.queues[j.queue])
+	if holdsCopy && !m.ForLeader && !s.bodiless(h, SetOf(to)).Empty() { // the leader needs the job before the next message
+		m.Job.Body, m.WithoutBody = nil, true
+	}
+	s.post(SetOf(to), m, j.retry == 0, fx)
+	s.sendExpiryAfter(now, h, SetOf(to), fx)
 }
 
 // markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"errors"
+
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -91,10 +93,15 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 	return nil
 }
 
+var errNoBody = errors.New("store: a copy without its body")
+
 // addCopy adds the job of a message. It is active and not queued. If this node wants to queue it later, it asks the
 // sender first.
 func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx *Effects) (uint32, error) {
 	job := &m.Job
+	if m.WithoutBody { // the job was dropped after lacksBody
+		return 0, errNoBody
+	}
 	if s.full() {
 		return 0, ErrFull
 	}

@@ -51,13 +51,14 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 		c.flags = c.flags&^flagSpreading | flagDraining
 		c.actAt = now + drainWait
 	})
+	held := s.probableHolders(h)
 	s.addHolders(h, to, fx)
 	s.setPending(h, s.pending(h).Or(to)) // a late GOTJOB of another holder must not end the wait for this copy
 	c.noteGiven(to.At(0))
 	to = to.Minus(s.sent(h))
 	// Another holder that leaves at the same time needs to know the new one.
 	s.send(s.others(h).Minus(to), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
-	s.sendCopy(now, h, to, fx)
+	s.offerCopy(now, h, to, held, fx)
 }
 
 // completeDrain is called when another node has confirmed that it holds a job. That node queues the job if it was

@@ -1,5 +1,7 @@
 package store
 
+import "github.com/disqo/disqo/store/wire"
+
 // A link loses nothing while it lasts, and the receiver answers each copy. So a copy that was sent (jobTable.sent) is not sent
 // again, however long the answer takes: on a slow link, that would only make it slower. It counts as unsent again if
 //
@@ -7,7 +9,12 @@ package store
 //   - the receiver refuses it, or
 //   - this node has no space to log the answer.
 //
+// A node that probably holds the job gets copies and handovers without the body, and asks for it if it does not (NeedBody).
+//
 // Only the first copies of a new job leave at once. All others wait for room in the link.
+
+// bulkBytes is how many bytes of bodies a change sends if its caller looks for room in the link only between changes.
+const bulkBytes = 128 << 10
 
 // Links says how busy the links to other nodes are. Its methods are called during changes.
 type Links interface {
@@ -15,11 +22,14 @@ type Links interface {
 	Room(node uint16) int
 	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
 	Lag(node uint16) (ms int64, up bool)
+	// TakesBodiless reports whether a node understands wire.Copy.WithoutBody. Version 0.3 does not.
+	TakesBodiless(node uint16) bool
 }
 
 // idleLinks stands in if Limits has no Links.
 type idleLinks struct{ table *jobTable }
 
+func (idleLinks) TakesBodiless(uint16) bool       { return true }
 func (idleLinks) Room(uint16) int                 { return maxOutbox }
 func (l idleLinks) Lag(node uint16) (int64, bool) { return 0, l.table.view.Linked.Has(node) }
 
@@ -73,6 +83,56 @@ func (s *protocol) standIns(h uint32, waited int64) (prompt Set) {
 func (s *protocol) worthWaiting(h uint32) bool {
 	sent, others := s.sent(h), s.view.Linked.Minus(s.refusers)
 	return !sent.Empty() && (others.Empty() || !sent.And(s.view.Linked.Or(s.view.Congested)).Empty())
+}
+
+// probableHolders returns the nodes that have confirmed a copy of a job, or were sent one by this node.
+func (s *protocol) probableHolders(h uint32) Set {
+	c := s.slots.copies(h)
+	switch {
+	case c == nil:
+		return Set{}
+	case c.gaveTo == severalNodes:
+		return s.holders(h)
+	}
+	return s.confirmed(h).Or(s.sent(h)).With(uint16(c.gaveTo)).And(s.holders(h))
+}
+
+// bodiless returns those of some likely holders of a job that can get it without the body.
+func (s *protocol) bodiless(h uint32, likely Set) (out Set) {
+	if s.slots.get(h).retry == 0 { // only the order of messages keeps such a job at one node
+		return out
+	}
+	for n := range likely.Without(Self).Each {
+		if s.links().TakesBodiless(n) {
+			out = out.With(n)
+		}
+	}
+	return out
+}
+
+// lacksBody reports whether a message comes without the body of a job that this node does not know.
+func (s *protocol) lacksBody(m *wire.Copy) bool { return m.WithoutBody && s.index.Find(&m.ID) == 0 }
+
+// onNeedBody repeats a copy or a handover with the body.
+//
+// Invariant: the sender no longer counts as a copy, unless the body is on its way to it.
+func (s *protocol) onNeedBody(now int64, from uint16, m *wire.NeedBody, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	if h == 0 || s.slots.get(h).state == Acked || !s.holders(h).Has(from) {
+		return
+	}
+	c, to := s.slots.copies(h), SetOf(from)
+	switch {
+	case !m.OfYourJob:
+		s.markUnsent(&m.ID, from)
+		if c.flags&flagSpreading == 0 || !s.withRoom(to, fx).Empty() { // otherwise retryCopies goes on
+			s.sendCopy(now, h, to, fx)
+		}
+	case c.handovers == m.Handover && s.slots.get(h).state == Active && c.queuedAt(from):
+		s.sendHandover(now, h, from, false, fx)
+	default:
+		s.hasNone(now, h, from, true, fx)
+	}
 }
 
 // markUnsent notes that no answer to a copy will come from a node.

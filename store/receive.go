@@ -45,12 +45,22 @@ func (s *protocol) spreadToken(from uint16, e *wire.Envelope, known int64, fx *E
 func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effects) (err error) {
 	switch m := message.(type) {
 	case *wire.ReplJob:
+		if s.lacksBody(&m.Copy) {
+			s.send(SetOf(from), &wire.NeedBody{ID: m.ID}, fx)
+			return nil
+		}
 		err = s.withKey(now, &m.Copy, fx, func() error { return s.onReplJob(now, from, m, fx) })
 	case *wire.YourJob:
+		if s.lacksBody(&m.Copy) {
+			s.send(SetOf(from), &wire.NeedBody{ID: m.ID, Handover: m.Handover, OfYourJob: true}, fx)
+			return nil
+		}
 		err = s.withKey(now, &m.Copy, fx, func() error { return s.onYourJob(now, from, m, fx) })
 	case *wire.GotJob:
 		s.onGotJob(now, from, m, fx)
 		s.noteCopied(&m.ID, fx)
+	case *wire.NeedBody:
+		s.onNeedBody(now, from, m, fx)
 	case *wire.Refused:
 		s.onRefused(now, from, m, fx)
 	case *wire.NeedJobs:
@@ -143,6 +153,9 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 		}
 	case *wire.GotJob:
 		s.markUnsent(&m.ID, from)
+	case *wire.NeedBody:
+		s.markUnsent(&m.ID, from)
+		s.CheckCopies(now, SetOf(from), Set{})
 	case *wire.Dropped:
 		s.markUnsent(&m.ID, from)
 		s.CheckCopies(now, SetOf(from), Set{})

@@ -24,6 +24,7 @@ type testCluster struct {
 	wire  []func()
 	sent  int // STATS messages
 	other int // all other messages
+	bytes int
 }
 
 // testNode is a node and its Links.
@@ -38,6 +39,7 @@ type testNode struct {
 	cut       bool // the links to it are down, and lose what is on its way
 	refuses   bool // its machine refuses connections
 	waiting   int  // bytes in the outboxes of other nodes for this one
+	unread    int  // bytes that other nodes have sent to this one, and that fill their windows
 	congested bool // these outboxes are half full
 
 	scheduledJob func(add [][]byte) (*store.Spec, error)
@@ -142,6 +144,7 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 	} else {
 		m.c.other++
 	}
+	m.c.bytes += len(data)
 	require.LessOrEqual(m.c.t, typ, o.kinds)
 	m.c.wire = append(m.c.wire, func() {
 		if !o.stopped && !o.cut {
@@ -153,7 +156,7 @@ func (m *testNode) Post(to store.NodeID, frames []byte, _ replication.LogWait) b
 
 // The other methods of Links.
 func (m *testNode) SetPeers([]store.NodeID)           {}
-func (m *testNode) Room(store.NodeID) int             { return 1 << 20 }
+func (m *testNode) Room(to store.NodeID) int          { return 1<<20 - m.peer(to).unread }
 func (m *testNode) HasCapacity(to store.NodeID) bool  { return !m.peer(to).congested }
 func (m *testNode) Stats() (a, b, c, d int64)         { return }
 func (m *testNode) CloseWhenRead(ctx context.Context) {}

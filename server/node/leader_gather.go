@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -50,6 +52,36 @@ type pass struct {
 	asked      store.Set // followers that have answered all rounds so far
 	wanted     bool      // this round has found elements that the leader did not know
 	incomplete bool      // it had no space for something
+
+	// Several followers may offer an element that the leader lacks. It asks one, and keeps the other offers in case that sends nothing.
+	requested map[store.ID]bool
+	reserve   []offer
+}
+
+// offer has elements that a follower holds.
+type offer struct {
+	from uint16
+	ids  []store.ID
+}
+
+// request returns those of some wanted elements that no other follower was asked for.
+func (ps *pass) request(from uint16, wanted []store.ID) (first []store.ID) {
+	if ps.requested == nil {
+		ps.requested = map[store.ID]bool{}
+	}
+	later := offer{from: from}
+	for _, id := range wanted {
+		if ps.requested[id] {
+			later.ids = append(later.ids, id)
+		} else {
+			ps.requested[id], first = true, append(first, id)
+		}
+	}
+	if len(later.ids) > 0 {
+		ps.reserve = append(ps.reserve, later)
+	}
+	ps.wanted = true
+	return first
 }
 
 // endTerm forgets what the followers have answered.
@@ -184,11 +216,30 @@ func (n *Node) gatherStep() bool {
 	case ps.step == 0:
 		return n.claimStep(ps)
 	case ps.round.Done():
+		n.useReserve(ps)
 		n.nextRound(ps)
 	default:
 		return false
 	}
 	return true
+}
+
+// useReserve is called at the end of a round. If the copies that were asked for should be here, it asks other followers for those
+// that are not.
+func (n *Node) useReserve(ps *pass) {
+	n.peers.mu.Lock()
+	var reserve []offer
+	switch {
+	case ps.round.failed: // all offer again
+		ps.requested, ps.reserve = nil, nil
+	case ps.step == wire.AskCopies:
+		reserve, ps.requested, ps.reserve = ps.reserve, nil, nil
+		reserve = slices.DeleteFunc(reserve, func(o offer) bool { return !ps.asked.Has(o.from) })
+	}
+	n.peers.mu.Unlock()
+	for _, o := range reserve {
+		n.receiveOffer(o.from, &wire.Gather{IDs: o.ids})
+	}
 }
 
 // nextRound asks the next question of a pass, or goes on to claiming.
@@ -246,12 +297,14 @@ func (n *Node) receiveOffer(from uint16, m *wire.Gather) {
 	if len(wanted) == 0 {
 		return
 	}
-	n.sendGather(store.SetOf(from), &wire.Gather{Step: wire.Want, IDs: wanted}, nil)
 	p := &n.peers
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if ps := n.lead.gather.pass; ps != nil {
-		ps.wanted = true
+	if ps := n.lead.gather.pass; ps != nil && ps.step != 0 {
+		wanted = ps.request(from, wanted)
+	}
+	if len(wanted) > 0 {
+		n.sendGather(store.SetOf(from), &wire.Gather{Step: wire.Want, IDs: wanted}, nil)
 	}
 }
 

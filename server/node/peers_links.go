@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A link loses nothing while it lasts. So the store sends each copy once, and again only after a link was replaced
@@ -62,6 +63,22 @@ func (l linkLoad) Lag(peer uint16) (ms int64, up bool) {
 		ms = max(ms, l.node.clock.Now()-link.PingSent)
 	}
 	return ms, link.Up
+}
+
+// TakesBodiless implements store.Links.
+func (l linkLoad) TakesBodiless(peer uint16) bool {
+	p := &l.node.peers
+	return knows(p.links.State(p.index.ID(peer)), wire.KindSurvey)
+}
+
+// haveRoom reports whether bulk may follow to all of some peers. It waits for none that does not answer.
+func (n *Node) haveRoom(peers store.Set) bool {
+	for peer := range peers.And(n.peers.view.Load().Linked).Each {
+		if (linkLoad{n}).Room(peer) <= 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // linksAreFull reports whether there are peers that take copies, but no link to one of them has room for more.

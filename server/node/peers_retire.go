@@ -188,7 +188,7 @@ func (n *Node) handOverKeys() bool {
 		r.keyShard = 0
 	}
 	for r.keyShard < len(n.shards) {
-		if _, capacity := n.peerCapacity(false); !capacity {
+		if _, capacity := n.peerCapacity(false); !capacity || !n.haveRoom(keepers) {
 			return false
 		}
 		if n.sendKeys(r.keyShard, &h.keys) {

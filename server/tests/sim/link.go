@@ -116,6 +116,7 @@ func (l *link) send(data []byte) {
 	}
 	if w.misdelivered > 0 && s.rng.IntN(1000) < w.misdelivered && mayMisdeliver(data) {
 		s.clients.noteMisdelivery(l, data)
+		s.net.traffic.misdelivered[messagesIn(data)[0].ID] = true
 		l.misdeliver(data)
 		if twice := s.rng.IntN(2) == 0; !twice {
 			l.inFlight -= int64(len(data))

@@ -57,7 +57,7 @@ func (s *sim) waitForCopies() {
 				expected = append(expected, j)
 			}
 		})
-		tooFew := func(j *job) bool { return c.copiesElsewhere(j, nil) < min(j.repl, s.alive()) }
+		tooFew := func(j *job) bool { return c.copiesElsewhere(j, nil) < min(j.wantedCopies(), s.alive()) }
 		lacks := func(j *job) bool { return tooFew(j) || s.lacksZone(j, j.repl) }
 		why := func(j *job) excuse { return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost()) }
 		if s.now <= until && slices.ContainsFunc(expected, func(j *job) bool { return why(j) == "" && lacks(j) }) {
@@ -73,6 +73,18 @@ func (s *sim) waitForCopies() {
 		}
 		return
 	}
+}
+
+// defaultCopies is default-replicate.
+const defaultCopies = 3
+
+// wantedCopies returns how many copies a job should have in a cluster that is large enough. A node that was alone or in a small cluster
+// has added it with fewer.
+func (j *job) wantedCopies() int {
+	if j.spec.DefaultRepl && j.spec.Retry > 0 {
+		return defaultCopies
+	}
+	return j.repl
 }
 
 const flushedCopy excuse = "copy deleted by FLUSHALL" // no node tells the others of that

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -18,13 +20,15 @@ type traffic struct {
 	sentAt   map[transfer]int64 // until the receiver says that it has no copy
 	relinked map[[2]int]int64   // when a link between two nodes was last replaced, the lower number first
 	copied   map[store.ID]bool
+
+	misdelivered map[store.ID]bool // jobs with a message that was repeated or out of order
 }
 
 // relinkNews is how long a node takes to notice a new link. It may repeat the copies that it has sent meanwhile.
 const relinkNews = 250
 
 func newTraffic() traffic {
-	return traffic{map[transfer]int64{}, map[[2]int]int64{}, map[store.ID]bool{}}
+	return traffic{map[transfer]int64{}, map[[2]int]int64{}, map[store.ID]bool{}, map[store.ID]bool{}}
 }
 
 func (l *link) pair() [2]int { return [2]int{min(l.from.num, l.to.num), max(l.from.num, l.to.num)} }
@@ -34,27 +38,28 @@ func (l *link) noteRelink() { l.from.s.net.traffic.relinked[l.pair()] = l.from.s
 
 // noteAnswer is called when a frame arrives.
 func (l *link) noteAnswer(data []byte) {
-	if kind := frameKind(data); kind == wire.KindDropped || kind == wire.KindGotJob || kind == wire.KindBundle {
-		for _, m := range messagesIn(data) {
-			if m.Kind == wire.KindDropped || m.Kind == wire.KindGotJob {
-				delete(l.from.s.net.traffic.sentAt, transfer{l.to.num, l.from.num, m.ID})
-			}
+	if kind := frameKind(data); kind != wire.KindDropped && kind != wire.KindRefused && kind != wire.KindBundle {
+		return
+	}
+	for _, m := range messagesIn(data) {
+		if m.Kind == wire.KindDropped || m.Kind == wire.KindRefused {
+			delete(l.from.s.net.traffic.sentAt, transfer{l.to.num, l.from.num, m.ID})
 		}
 	}
 }
 
 // checkTraffic is called when a frame is posted.
 func (l *link) checkTraffic(data []byte) {
-	if frameKind(data) != wire.KindReplJob {
+	c := copyIn(data)
+	if c == nil {
 		return
 	}
-	m, err := decodeFrame(data)
-	if err != nil {
-		return // the receiver complains
+	if frameKind(data) == wire.KindReplJob {
+		l.checkReceiverLives(c.ID)
 	}
-	l.checkReceiverLives(m.ID)
-	if c := m.Message.(*wire.ReplJob); l.up && !c.ForLeader { // the leader asks for these
-		l.checkSentOnce(m.ID)
+	movesAlone := c.ID.AtMostOnce() // no copy stays behind
+	if l.up && !c.WithoutBody && !c.ForLeader && !movesAlone {
+		l.checkSentOnce(c.ID)
 	}
 }
 
@@ -64,10 +69,35 @@ func (l *link) checkSentOnce(id store.ID) {
 	before, again := s.net.traffic.sentAt[t]
 	s.net.traffic.sentAt[t] = s.now
 	sameLinks := again && s.net.traffic.relinked[l.pair()]+relinkNews < before
+	needless := sameLinks && (l.carries(id) || l.to.alive && l.to.hasLive(id))
 	noticedLate := l.from.faults.since(frozen, before).when(again)
-	if j := s.clients.find(id); s.violates("sent once", j, sameLinks, noticedLate) {
+	askedTwice := faultNames[misdelivery.index()].when(again && s.net.traffic.misdelivered[id])
+	if j := s.clients.find(id); s.violates("sent once", j, needless, noticedLate, askedTwice) {
 		s.failAfterEvent("sent once", j, "node %d sends %v to node %d again after %d ms, over the same link", l.from.num, id, l.to.num, s.now-before)
 	}
+}
+
+// carries reports whether the body of a job is on its way over a link.
+func (l *link) carries(id store.ID) bool {
+	return slices.ContainsFunc(l.wire, func(f frame) bool {
+		c := copyIn(f.data)
+		return c != nil && c.ID == id && !c.WithoutBody
+	})
+}
+
+// copyIn returns the copy in a frame, or nil.
+func copyIn(data []byte) *wire.Copy {
+	if kind := frameKind(data); kind != wire.KindReplJob && kind != wire.KindYourJob {
+		return nil
+	}
+	m, _ := decodeFrame(data) // the receiver complains about a bad frame
+	switch m := m.Message.(type) {
+	case *wire.ReplJob:
+		return &m.Copy
+	case *wire.YourJob:
+		return &m.Copy
+	}
+	return nil
 }
 
 // checkReceiverLives checks that no new job gets a holder that has long been dead. The others keep each acknowledgement until all

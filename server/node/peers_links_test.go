@@ -1,0 +1,56 @@
+package node
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store"
+)
+
+const largeBody = 100 << 10
+
+// Two followers hold the elements that a new leader lacks. Only one of them sends each.
+func TestLeaderGathersEachElementOnce(t *testing.T) {
+	t.Parallel()
+	const elements = 20
+	c := newTestCluster(t, 4)
+	c.run(10 * time.Second)
+	leader := c.nodes[slices.IndexFunc(c.nodes, func(m *testNode) bool { return m.Leads() })]
+	push := &Push{Spec: store.Spec{Queue: []byte("list"), Side: store.Right, Retry: 300}}
+	push.Bodies = slices.Repeat([][]byte{make([]byte, largeBody)}, elements)
+	_, _, err := leader.Push(push, &LogPos{})
+	require.NoError(t, err)
+	c.run(5 * time.Second)
+
+	spare := c.nodes[slices.IndexFunc(c.nodes, func(m *testNode) bool { return m.Jobs() == 0 })]
+	for _, m := range c.nodes {
+		if m != spare && m != leader {
+			m.SetMaxMemory(1) // so it is less fit to lead
+		}
+	}
+	c.run(time.Second)
+	leader.stopped, leader.refuses, c.bytes = true, true, 0
+	c.run(20 * time.Second)
+	require.True(t, spare.Leads())
+	require.Equal(t, elements, spare.Jobs())
+	require.Less(t, c.bytes, elements*largeBody*11/10)
+}
+
+// Repair waits while the link to the only node that needs copies is busy.
+func TestRepairWaitsForRoom(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2)
+	c.meet(1)
+	_, _, err := c.nodes[0].Add(&store.Spec{Queue: []byte("q"), Body: []byte("b"), Retry: 300, TTL: 3600}, false, &LogPos{})
+	require.NoError(t, err)
+	c.nodes[1].unread = 1 << 20
+	c.meet(2)
+	require.Zero(t, c.nodes[1].Jobs())
+	require.Equal(t, 1, c.nodes[0].Copies().TooFew)
+	c.nodes[1].unread = 0
+	c.run(time.Second)
+	require.Equal(t, 1, c.nodes[1].Jobs())
+}
