@@ -62,17 +62,18 @@ func (s *protocol) leavesWithNode(h uint32, stay Set) bool {
 func (s *protocol) leaveCopy(now int64, h uint32, stay Set, last *LastCopies, fx *Effects) bool {
 	j := s.slots.get(h)
 	asked := last.unconfirmed[j.id]
-	if s.pending(h).And(stay).Has(asked.node) && now-asked.at < drainWait {
+	patient := now-asked.at < drainWait || s.worthWaiting(h)
+	if patient && s.pending(h).And(stay).Has(asked.node) {
 		return true
 	}
 	able := stay.And(s.view.Linked.Or(s.view.Congested)).Minus(s.view.Full).Minus(asked.tried)
 	if able.Empty() {
 		return false
 	}
-	if len(fx.Outbox.Buf) >= maxOutbox {
+	chosen := s.chooseByID(&j.id, able)
+	if len(fx.Outbox.Buf) >= maxOutbox || s.withRoom(SetOf(chosen), fx).Empty() {
 		return true
 	}
-	chosen := s.chooseByID(&j.id, able)
 	if last.unconfirmed == nil {
 		last.unconfirmed = map[ID]lastCopy{}
 	}

@@ -85,11 +85,20 @@ func (n *Node) backlogged(peer uint16) bool {
 	return link.Outbox > catchUpBacklog || link.Up && !p.links.HasCapacity(id)
 }
 
+// mustWaitFor reports whether the link to the leader is too busy for the next step.
+func (n *Node) mustWaitFor(leader uint16) bool {
+	hasBodies := n.hasWanted()
+	for i := range n.shards {
+		hasBodies = hasBodies || n.shards[i].hasStrays.Load()
+	}
+	return n.backlogged(leader) || hasBodies && !n.haveRoom(store.SetOf(leader))
+}
+
 // answerStep takes one step with each kind of work. It reports whether it has done something, and whether work is left
 // that must wait.
 func (n *Node) answerStep() (worked, waits bool) {
 	a, v := &n.lead.answers, n.peers.view.Load()
-	if v.Leader != 0 && n.backlogged(v.Leader) {
+	if v.Leader != 0 && n.mustWaitFor(v.Leader) {
 		return false, true
 	}
 	passes, sends := n.passStrays(), n.sendWanted()

@@ -31,6 +31,7 @@ type keyRefill struct {
 	round   store.KeyRound // none is under way if Nodes is empty
 	members store.Set      // the peers that were not lost when the last round began, or have come since
 	shard   int
+	served  store.Set // peers that have got or are getting all keys over their present links
 }
 
 func (r *keyRefill) noteWanted(from uint16) {
@@ -53,7 +54,7 @@ func (n *Node) refillKeys() {
 		return
 	}
 	r.mu.Lock()
-	wanted, missing := r.wanted.And(v.Linked), v.Linked.Minus(r.received)
+	wanted, missing := r.wanted.And(v.Linked).Minus(r.served), v.Linked.Minus(r.received)
 	r.wanted = store.Set{} // a peer asks until it has all
 	r.mu.Unlock()
 	if !missing.Empty() && n.emptyAt.Load() != 0 && !v.Leaving && now-r.askedAt >= keysAskAgain {
@@ -63,11 +64,11 @@ func (n *Node) refillKeys() {
 	members := v.Known.Minus(v.Lost)
 	r.members = r.members.Or(members)
 	if someLost := !r.members.In(members); r.round.Nodes.Empty() && (someLost || !wanted.Empty()) {
-		r.members = members
+		r.members, r.served = members, r.served.Or(wanted)
 		r.round = store.KeyRound{Nodes: n.keyKeepers(v.Linked).With(store.Self), Empty: wanted}
 	}
 	if !r.round.Nodes.Empty() && n.sendRefill() {
-		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty, fx) })
+		n.applyUnlogged(&n.shards[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty.And(r.served), fx) })
 		r.round, r.shard = store.KeyRound{}, 0
 	}
 }
@@ -78,6 +79,9 @@ func (n *Node) sendRefill() bool {
 	r := &n.peers.catchUp.keys
 	for batches := 0; r.shard < len(n.shards); {
 		if backlog, capacity := n.outboxes(); !capacity || batches == keysPerUpkeep || batches > 0 && backlog > catchUpBacklog {
+			return false
+		}
+		if !n.haveRoom(r.round.Empty) {
 			return false
 		}
 		if n.sendKeys(r.shard, &r.round) {

@@ -37,6 +37,7 @@ func (n *Node) resendCopies() {
 	if replaced.Empty() {
 		return
 	}
+	p.catchUp.keys.served = p.catchUp.keys.served.Minus(replaced)
 	for i := range n.shards {
 		for pos := int64(0); pos >= 0; {
 			n.applyUnlogged(&n.shards[i], func(s *store.Shard, now int64, _ *store.Effects) {

@@ -54,3 +54,27 @@ func TestRepairWaitsForRoom(t *testing.T) {
 	c.run(time.Second)
 	require.Equal(t, 1, c.nodes[1].Jobs())
 }
+
+// A node that has started empty asks for finished jobs until it has them. Requests that cross the answer cause no second one.
+func TestFinishedJobsAreSentOnce(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2)
+	c.run(5 * time.Second)
+	keeper, empty := c.nodes[0], c.nodes[1]
+	attributes := &store.Attributes{Priority: DefaultPriority, Keep: 3600}
+	spec := &store.Spec{Queue: []byte("q"), Body: make([]byte, largeBody), Retry: 300, TTL: 3600, Attributes: attributes}
+	id, _, err := keeper.Add(spec, false, &LogPos{})
+	require.NoError(t, err)
+	c.run(time.Second)
+	keeper.applyUnlogged(keeper.byHash(id.Hash()), func(s *store.Shard, now int64, fx *store.Effects) { s.Ack(now, &id, fx) })
+	c.run(time.Second)
+
+	empty.start(empty.ID(), 9)
+	empty.Node.SetPeers([]Peer{{ID: keeper.ID()}})
+	c.bytes = 0
+	for range 5 {
+		c.run(time.Second)
+		keeper.peers.catchUp.keys.noteWanted(1)
+	}
+	require.Equal(t, 1, c.bytes/largeBody)
+}
