@@ -37,6 +37,7 @@ type Purging struct {
 
 	// These are for a purge with STATE; see purge_states.go.
 	undated   handles
+	statesAt  int64 // ToldAt, or when the command arrived if this node's clock is behind
 	dueAt     int64 // when a second pass goes on, in milliseconds
 	hindsight hindsight
 	spared    bool // jobs that a second pass may be able to judge
@@ -46,7 +47,7 @@ type Purging struct {
 
 // BeginPurge returns the purge of a client of this node. PurgeStep does it.
 func (s *Shard) BeginPurge(now int64, name []byte, which Classes) *Purging {
-	p := &Purging{Queue: string(name), Classes: which, CreatedUntil: s.Newest(now, true), ToldAt: now}
+	p := &Purging{Queue: string(name), Classes: which, CreatedUntil: s.Newest(now, true), ToldAt: now, statesAt: now}
 	s.noteUndated(now, p)
 	return p
 }

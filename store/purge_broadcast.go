@@ -76,7 +76,7 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 		s.NoteMissed(from)
 		return
 	}
-	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Until, hindsight: unsharedJobs, fresh: m.Fresh}
+	p := &Purging{Queue: string(m.Queue), Classes: which, ToldAt: m.Until, statesAt: min(now, m.Until), hindsight: unsharedJobs, fresh: m.Fresh}
 	if m.Fresh || m.Until >= emptyAt {
 		p.CreatedUntil = min(s.Newest(min(now, m.Until), false), m.Until*1e6+999_999) // the end of that millisecond
 	}
@@ -130,7 +130,7 @@ func (s *Shard) ContinuePurges(now int64, n int, fx *Effects) (deleted int) {
 }
 
 func (s *protocol) planSecondPass(now int64, first *Purging) {
-	p := &Purging{Queue: first.Queue, Classes: first.Classes & Purgeable, CreatedUntil: first.CreatedUntil, ToldAt: first.ToldAt}
+	p := &Purging{Queue: first.Queue, Classes: first.Classes & Purgeable, CreatedUntil: first.CreatedUntil, ToldAt: first.ToldAt, statesAt: first.statesAt}
 	if p.dueAt, p.hindsight = now+answerTime, linkedLiveJobs; first.fresh {
 		p.hindsight = linkedJobs
 	}

@@ -97,7 +97,7 @@ func (s *jobTable) hadState(now int64, h uint32, p *Purging) bool {
 	if p.undated.has(h) {
 		return true
 	}
-	if since, known := s.inStateSince(now, h); !known || since > p.ToldAt {
+	if since, known := s.inStateSince(now, h); !known || since > p.statesAt {
 		return false
 	}
 	others, v := s.others(h), s.view

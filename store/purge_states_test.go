@@ -61,3 +61,17 @@ func TestLatePurgeAfterARestart(t *testing.T) {
 	require.Equal(t, 2, r.s.ContinuePurges(r.now, 100, &r.fx))
 	require.True(t, r.s.lives(&ids[2]))
 }
+
+// By this node's clock, the command is given in a second. But it cannot be later than its message.
+func TestPurgeFromAClockThatIsAhead(t *testing.T) {
+	t.Parallel()
+	r := newTestShard(t)
+	r.add(r.spec("q", "before"))
+	after := r.add(r.spec("q", "after"))
+	r.fetch("q", 1)
+	r.s.PurgeLater(r.now, 1, &wire.Purge{Queue: []byte("q"), Classes: uint8(ClassActive.Of()), Until: r.now + 1000, Fresh: true}, 0)
+	r.now += 10
+	r.fetch("q", 1)
+	require.Equal(t, 1, r.s.ContinuePurges(r.now, 100, &r.fx))
+	require.True(t, r.s.lives(&after))
+}

@@ -60,13 +60,15 @@ func (c *clients) purgeState(p *proc, queue string, which purgedState, bcast boo
 		}
 	}
 	if bcast {
-		s.in(until-s.now, func() { s.excuseChanged(spared, before, which) })
+		s.excuseChanged(spared, before, which, s.now, until)
 	}
 }
 
-// excuseChanged is called when a purge has reached all nodes that are not late. They may have found jobs in a state that began just after
-// the command.
-func (s *sim) excuseChanged(spared []*job, before [][]*proc, which purgedState) {
+// excuseChanged follows the jobs while a purge is on its way. Other nodes may find them in a state that began just after the command.
+func (s *sim) excuseChanged(spared []*job, before [][]*proc, which purgedState, began, until int64) {
+	if s.now < until {
+		s.in(min(1+(s.now-began)/50, until-s.now), func() { s.excuseChanged(spared, before, which, began, until) })
+	}
 	for i, j := range spared {
 		ended := slices.ContainsFunc(before[i], func(p *proc) bool { return p.alive && !p.hasLive(j.id) })
 		j.deleted = j.deleted || ended || s.mayHaveState(j, which, s.now)
