@@ -257,7 +257,7 @@ func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	node, needed := m.To.At(0), to.lives(&m.New) && !m.New.AtMostOnce()
 	if newH := to.index.Find(&m.New); needed && to.holders(newH).Has(node) {
 		to.slots.copies(newH).noteGiven(node)
-		to.sendCopy(now, newH, m.To, fx)
+		to.offerCopy(now, newH, m.To, to.confirmed(newH), fx) // its answer may have crossed an earlier copy
 	}
 	waits := needed && from.view.Current.Has(node) && !from.view.Ending
 	if !waits && from.is(&m.Old, Acked) {
