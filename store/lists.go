@@ -118,7 +118,9 @@ func (s *jobTable) placeLast(jobs *line.Line, j *slot) {
 		if j.ctime = s.slots.get(h).ctime + 1; element {
 			j.etime = foreverFrom(j.ctime / 1e6)
 		}
-		s.newest = max(s.newest, j.ctime)
+		if s.newest = max(s.newest, j.ctime); j.ctime/1e6 == s.lastCtime/1e6 { // an ADDJOB in this millisecond must come behind it
+			s.lastCtime = j.ctime
+		}
 	}
 }
 
