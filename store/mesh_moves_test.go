@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -280,4 +281,36 @@ func TestMoveWhileAnExternalNodeWaits(t *testing.T) {
 	m.nodes[0].apply(func(s *Shard) { s.collect(m.now, s.index.Find(&id), &m.nodes[0].fx) })
 	m.pass(5)
 	require.Equal(t, map[string]int{"b": 3}, m.where())
+}
+
+// MOVED is repeated because its answer was lost. The receiver has confirmed the new id, and still counts as a copy.
+func TestRepeatedMoveKeepsConfirmedCopies(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	old, _ := n.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	n.move("a", "b")
+	next, _ := n.s.Successor(&old)
+	n.apply(func(s *Shard) {
+		s.onGotJob(m.now, n.numberOf(1), &wire.GotJob{ID: next}, &n.fx)
+		TellMoved(m.now, s, s, &Moved{Old: old, New: next, To: SetOf(n.numberOf(1))}, &n.fx)
+	})
+	require.Equal(t, 2, n.s.confirmed(n.s.index.Find(&next)).Len())
+}
+
+// A holder that knows neither id gets the body with a handover, and not again when its answer to MOVED arrives.
+func TestMissedMoveCrossesAHandover(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	n := m.nodes[0]
+	old, _ := n.add(m.spec("a", "body", 2, 2, 300))
+	m.pass(5)
+	m.nodes[1].apply(func(s *Shard) { s.Delete(m.now, &old, &m.nodes[1].fx) })
+	n.move("a", "b")
+	next, _ := n.s.Successor(&old)
+	n.apply(func(s *Shard) { s.handOver(m.now, s.index.Find(&next), n.numberOf(1), &n.fx) })
+	m.pass(2)
+	i := slices.IndexFunc(m.inFlight, func(l networkMessage) bool { return l.kind == wire.KindReplJob })
+	require.NotContains(t, string(m.inFlight[i].data), "body")
 }

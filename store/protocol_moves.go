@@ -235,8 +235,12 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	}
 	job := to.onWire(now, newH)
 	job.Body, job.Delay = nil, 0
+	unconfirmed := m.To.Minus(to.confirmed(newH))
 	to.addHolders(newH, m.To, fx)
-	to.setPending(newH, to.pending(newH).Or(m.To)) // a copy may be on its way to them
+	to.setPending(newH, to.pending(newH).Or(unconfirmed))
+	for node := range m.To.Minus(unconfirmed).Each { // a copy may be on its way to them, too
+		to.slots.copies(newH).noteGiven(node)
+	}
 	from.sendAfterLog(m.To, &wire.Moved{ID: m.New, OldID: m.Old, Job: job, Holders: from.holders(h)}, fx)
 	to.sendExpiryAfter(now, newH, m.To, fx)
 	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
@@ -256,8 +260,8 @@ func (s *protocol) mayHaveLeft(now int64, id *ID, since int64) bool {
 func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	node, needed := m.To.At(0), to.lives(&m.New) && !m.New.AtMostOnce()
 	if newH := to.index.Find(&m.New); needed && to.holders(newH).Has(node) {
+		to.offerCopy(now, newH, m.To, to.probableHolders(newH), fx) // its answer may have crossed a copy or a handover
 		to.slots.copies(newH).noteGiven(node)
-		to.offerCopy(now, newH, m.To, to.confirmed(newH), fx) // its answer may have crossed an earlier copy
 	}
 	waits := needed && from.view.Current.Has(node) && !from.view.Ending
 	if !waits && from.is(&m.Old, Acked) {
