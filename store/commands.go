@@ -15,6 +15,9 @@ import (
 //
 // If the key of the job belongs to another one, the error is *Taken, here or for the Adder.
 func (s *Shard) Add(now int64, spec *Spec, fx *Effects) (waits bool, err error) {
+	if s.observer != nil {
+		s.observer.Adds(*spec)
+	}
 	if len(spec.Unique) > 0 {
 		return s.addUnique(now, spec, fx)
 	}
@@ -309,6 +312,9 @@ func (s *Shard) Return(now int64, id *ID, lease int64, turn uint8, fx *Effects) 
 	if j.state != Active || j.flags&flagDelivered == 0 || j.qtime != lease || j.flags>>seqShift != turn {
 		return false
 	}
+	if s.observer != nil {
+		s.observer.Returns(*id)
+	}
 	if j.flags&flagEvictable != 0 {
 		s.evictable.Delete(h)
 		s.reschedule(h, func() { j.flags &^= flagEvictable | flagDelivered })
@@ -322,6 +328,9 @@ func (s *Shard) GiveBack(now int64, id *ID, lease int64, turn uint8, fx *Effects
 		return
 	}
 	if h := s.index.Find(id); h != 0 && s.isStandby(h) && s.slots.copies(h).mayBeLeased(s.slots.get(h)) {
+		if s.observer != nil {
+			s.observer.Returns(*id)
+		}
 		s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
 	}
 }

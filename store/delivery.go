@@ -225,7 +225,9 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 		s.announceSoon(now, h)
 	}
 	view := s.jobView(h)
-	view.Token = token
+	if view.Token = token; s.observer != nil {
+		s.observer.Delivers(view, how)
+	}
 	return view
 }
 

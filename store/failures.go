@@ -13,8 +13,8 @@ import (
 // The generation of a job says whether it is dead: each death and each return raises it by one, and odd means dead.
 // What nodes say about a job counts only within its generation. The node that raises it tells the other holders.
 //
-// Only the node that made a delivery counts its failure, and the highest count is valid for all. So a count may be too
-// low, but never too high.
+// Only the node that made a delivery counts its failure, or the holder that takes its place. The highest count is valid for all. So a
+// count may be too low, but never too high.
 
 // Refusal is how a consumer gives a job back.
 type Refusal struct {
@@ -91,6 +91,9 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 		s.enqueue(now, h, j, byTakeover, fx)
 		return
 	}
+	if a != nil && a.flags&attrsOfBackOff == 0 && s.inheritsLease(h) {
+		a.flags |= attrDelivered
+	}
 	if a == nil || !j.returns() || !a.countFailure() {
 		s.enqueue(now, h, j, byTimer, fx)
 		return
@@ -106,6 +109,12 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	j.redeliveries = saturate(j.redeliveries)
 	s.countJobEvent(j, EventRetried)
 	s.dieOrBackOff(now, h, wait, false, fx)
+}
+
+// inheritsLease reports whether a job was delivered by a node that has handed its copy over. That node cannot count the failure any more.
+func (s *protocol) inheritsLease(h uint32) bool {
+	c := s.slots.copies(h)
+	return c != nil && c.location == locationLeased && c.node != Self && !s.holders(h).Has(c.node)
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.
@@ -196,6 +205,9 @@ const lastGeneration = 1<<32 - 3
 // kick puts a dead job back into its queue.
 func (s *protocol) kick(now int64, h uint32, fx *Effects) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
+	if s.observer != nil {
+		s.observer.Kicks(j.id)
+	}
 	a.generation++
 	s.setExtension(h, a, s.keepOf(h), 0)
 	a.tries, j.nacks, j.redeliveries = 0, 0, 0

@@ -206,6 +206,9 @@ func (s *Shard) Push(now int64, specs []Spec, existing bool, fx *Effects) (lengt
 	}
 	var q *queue
 	for i := range specs {
+		if s.observer != nil {
+			s.observer.Adds(specs[i])
+		}
 		var waits bool
 		if q, waits, err = s.add(now, &specs[i], fx); err != nil {
 			s.undoPush(now, specs[:i], fx)

@@ -21,6 +21,9 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 		r, hint = s.disown(h, t)
 		return r, hint, nil
 	case h != 0 && s.comesTooLate(h, o.Op, t):
+		if s.observer != nil {
+			s.observer.Runs(o.Command, *t, s.lives(&t.ID))(0)
+		}
 		return wire.Receipt{Role: wire.Owner}, Self, nil
 	case refused != nil:
 		return r, Self, refused
@@ -28,7 +31,13 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 		s.takeOverFor(now, h, o.Op)
 	}
 	r.Role = wire.Owner
+	if s.observer == nil {
+		r.Value, err = s.execute(now, &o.Command, t, fx)
+		return r, Self, err
+	}
+	done := s.observer.Runs(o.Command, *t, s.lives(&t.ID))
 	r.Value, err = s.execute(now, &o.Command, t, fx)
+	done(r.Value)
 	return r, Self, err
 }
 

@@ -75,6 +75,7 @@ type jobTable struct {
 
 	stall         stall
 	expiredLeases Deliveries
+	observer      Observer // nil outside the simulator
 }
 
 // init empties the table. Its time starts at now, in milliseconds.

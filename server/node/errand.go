@@ -11,10 +11,11 @@ import (
 )
 
 // An Errand takes a command to the owners of its jobs. This is the only way in which a command reaches a job at another node. It
-// goes in rounds, and each node that is asked runs the command for the jobs that it owns:
+// goes in rounds:
 //
-//  1. It asks the node that most likely has each job.
-//  2. It asks all nodes about the jobs that are left. It repeats this for a moment if a job seems to be on its way.
+//  1. It sends the command to the node that most likely has each job, which runs it if it owns the job.
+//  2. It asks all nodes who owns the jobs that are left, and goes back to 1 with the answer. It asks again for a moment if a job
+//     seems to be on its way. The command itself never goes to all, because it could meet a job that moves at two owners.
 //  3. No node that answers owns the rest. The holder that knows most about a job takes it over, and runs the command. If no node
 //     holds it, the command runs here, which keeps an acknowledgement.
 //
@@ -26,6 +27,7 @@ const (
 	arrivalWait = 250  // for a job that is on its way to its next owner
 
 	errandBatch = 1024 // jobs whose rounds run at the same time
+	maxChases   = 8    // rounds in which a job may escape from the owner that was found; then that node runs the command anyway
 )
 
 // ErrOwnerSilent is the error of a command for a job that only nodes can have which do not answer.
@@ -40,6 +42,7 @@ type Errand struct {
 	batch   int         // how many these are
 	began   int64       // their first round
 	stage   errandStage
+	chases  int   // rounds that have followed the owners which all nodes were asked for
 	pause   int64 // between two rounds that ask all
 	due     int64 // the end of the round, or of the pause
 	silent  store.Set
@@ -67,7 +70,8 @@ const (
 type errandJob struct {
 	wire.Target
 	deliverer uint16 // the node that knows Target.Seq
-	next      uint16 // the node to ask; after a round that has asked all, the holder that knows most
+	next      uint16 // the node to ask; after a round that has asked all, the owner or else the holder that knows most
+	found     bool   // that round has found the owner
 	known     wire.Receipt
 	doubted   bool // all nodes have said once that they do not know it
 	done      bool
@@ -116,7 +120,7 @@ func (e *Errand) Abandon() {
 // waits reports whether the round has a question whose answer matters, or the errand pauses.
 func (e *Errand) waits() bool {
 	for _, jobs := range e.asked {
-		if slices.ContainsFunc(jobs, func(i int) bool { return !e.jobs[i].done }) {
+		if slices.ContainsFunc(jobs, func(i int) bool { return !e.jobs[i].done && !e.jobs[i].found }) {
 			return true
 		}
 	}
@@ -143,10 +147,13 @@ func (e *Errand) nextRound(now int64, logged *LogPos) {
 	switch {
 	case len(e.jobs) == 0:
 	case e.batch == 0:
-		e.batch, e.began, e.pause = min(len(e.jobs), errandBatch), now, 0
+		e.batch, e.began, e.pause, e.chases = min(len(e.jobs), errandBatch), now, 0, 0
 		e.ask(now, asksLikely, logged)
 	case e.stage != asksAll:
 		e.ask(now, asksAll, logged)
+	case e.chases < maxChases && slices.ContainsFunc(e.jobs[:e.batch], func(j errandJob) bool { return j.found }):
+		e.chases++
+		e.ask(now, asksLikely, logged)
 	case now < e.began+arrivalWait && e.mayArrive():
 		e.stage, e.due, e.pause = pauses, now+e.pause, max(1, 2*e.pause)
 	default:
@@ -170,7 +177,8 @@ func (e *Errand) ask(now int64, stage errandStage, logged *LogPos) {
 	e.stage, e.due, e.asked = stage, now+ownerWait, map[uint16][]int{}
 	var all, here []int
 	for i := range e.jobs[:e.batch] {
-		switch j := &e.jobs[i]; {
+		j := &e.jobs[i]
+		switch j.found = false; {
 		case stage == asksAll:
 			j.known, j.next, all = wire.Receipt{}, store.Self, append(all, i)
 		case askable.Has(j.next):
@@ -191,6 +199,9 @@ func (e *Errand) ask(now int64, stage errandStage, logged *LogPos) {
 	for k := 0; k < askable.Len() && e.Err == nil; k++ {
 		if node := askable.At(k); e.asked[node] != nil {
 			order := e.orderFor(node, e.asked[node], stage == asksToTakeOver)
+			if stage == asksAll {
+				order.Command = wire.Command{Op: wire.OpLook}
+			}
 			if order.Round = round; !e.n.postCommand(node, order.Append, nil) {
 				e.silent = e.silent.With(node)
 				delete(e.asked, node)
@@ -257,11 +268,13 @@ func (e *Errand) receive(from uint16, m *wire.Receipts) {
 	}
 }
 
-// note takes what a node has said about a job. Two nodes own one only just after a partition; then it counts once.
+// note takes what a node has said about a job. Two nodes own one only just after a partition; then the first one counts.
 func (e *Errand) note(from uint16, j *errandJob, r wire.Receipt) {
 	j.Lapsed = j.Lapsed || r.Lapsed
 	switch {
-	case j.done, r.Role == wire.Stranger:
+	case j.done, j.found, r.Role == wire.Stranger:
+	case r.Role == wire.Owner && e.stage == asksAll && from != store.Self:
+		j.found, j.next = true, from
 	case r.Role == wire.Owner:
 		j.done, e.Sum = true, e.Sum+int(r.Value)
 	case j.known.Role == wire.Stranger || e.knowsMore(from, r, j) > 0:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // GETJOB ... HELD delivers jobs that return to their queue when the connection ends, without using up a try. So another
@@ -52,7 +53,8 @@ func (s *Session) returnHeld() {
 	}
 	for _, h := range s.held {
 		if s.Node.HasDelivery(&h.id, h.token) {
-			_, _ = s.Node.Nack(&h.id, node.Delivery{Token: h.token}, &node.Refusal{Delay: s.Returns.Delay(h.id), Free: true}, &node.LogPos{})
+			nack := wire.Command{Op: wire.OpNack, Delay: s.Returns.Delay(h.id), Free: true}
+			s.Node.Run(&wire.Order{Command: nack, TakeOver: true, Jobs: []wire.Target{{ID: h.id, Token: h.token}}}, nil, &node.LogPos{})
 		}
 	}
 	s.held = nil

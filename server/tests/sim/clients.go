@@ -1,12 +1,12 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // clients are all producers and consumers of the cluster. They remember what they were told about each job.
@@ -22,7 +22,6 @@ type clients struct {
 
 	waitsSince     map[wait]int64        // since when each wait has lasted
 	lostRequests   map[wait]bool         // the network has lost the job that was sent for this wait
-	deliveredAt    map[store.ID][]int64  // when nodes delivered each job; without deliveries that were returned
 	latest         map[store.ID]delivery // the one with the largest token
 	byKey          map[string][]*job     // jobs with a key, in the order of their ADDJOBs
 	purgedUntil    map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
@@ -37,46 +36,33 @@ type clients struct {
 }
 
 func (c *clients) init(s *sim) {
-	c.s, c.byID, c.purgedUntil, c.deliveredAt = s, map[store.ID]*job{}, map[string]int64{}, map[store.ID][]int64{}
+	c.s, c.byID, c.purgedUntil = s, map[store.ID]*job{}, map[string]int64{}
 	c.latest, c.byKey, c.schedule.counted = map[store.ID]delivery{}, map[string][]*job{}, map[int64]bool{}
 	c.lostRequests, c.misdeliveredTo = map[wait]bool{}, map[*proc]int64{}
 }
 
-// delivery is a job as a client receives it.
+// delivery is a job that a node has delivered.
 type delivery struct {
-	id          store.ID
-	queue, body string
-	lease       int64
-	turn        uint8
-	token       int64 // 0: none
-	sentAt      int64 // when the node delivered it
-	by          *proc // nil: this is no delivery
-	boot        int   // of that process
-	number      int   // among the deliveries of the job
+	job       *job
+	id        store.ID
+	queue     string
+	token     int64 // 0: none
+	withToken bool  // the consumer has asked for it
+	popped    bool  // by LPOP or RPOP, so its reply acknowledges it
+	sentAt    int64 // when the node delivered it
+	by        *proc // nil: this is no delivery
+	boot      int   // of that process
+
+	to       *consumer // nil until it is received
+	returned bool      // a node has taken it back, because its consumer had gone
 }
 
-// newDelivery checks a job that a node is about to deliver. That can happen before the producer knows the job's ID. The
-// node holds a lock.
-func (c *clients) newDelivery(p *proc, v *store.Job) delivery {
-	c.deliveredAt[v.ID] = append(c.deliveredAt[v.ID], c.s.now)
-	d := delivery{id: v.ID, queue: v.Queue, body: string(v.Body), lease: v.NextQueue, turn: v.DeliverySeq, token: v.Token, sentAt: c.s.now, by: p, boot: p.boot}
-	j := cmp.Or(c.find(v.ID), c.newcomer)
-	if j == nil {
-		return d // checkDelivery fails
+// shownToken returns the token that the consumer knows, or 0.
+func (d *delivery) shownToken() int64 {
+	if d.withToken {
+		return d.token
 	}
-	c.writeHistory(j, "node %d delivers it, token %d, lease until %.3f s", p.num, d.token, float64(p.simTime(d.lease))/second)
-	d.number = j.lease.number + 1
-	j.holder(p)
-	c.checkOver(p, j, d.id, "delivers")
-	c.checkQueue(p, j, &d)
-	c.checkLease(j, &d)
-	c.checkToken(j, &d)
-	return d
-}
-
-// named returns how a command at a node names the delivery: by its token, or by the connection that got it.
-func (d *delivery) named(p *proc) node.Delivery {
-	return node.Delivery{Known: d.by == p && d.boot == p.boot, Turn: d.turn, Token: d.token}
+	return 0
 }
 
 func (c *clients) queueName(arg uint64) string {
@@ -122,7 +108,7 @@ func (s *sim) doStep(step *Step) {
 		case opRead:
 			c.read(p, step)
 		case opKick:
-			c.kick(p, c.queueName(step.Arg), 1+int(mix(step.Arg, 60)%5))
+			c.kick(p, c.queueName(step.Arg), []string{"COUNT", fmt.Sprint(1 + mix(step.Arg, 60)%5), "CLUSTER"}[:2+mix(step.Arg, 61)%2]...)
 		case opWait:
 			if j := c.randomJob(step.Arg); j != nil {
 				c.waitJob(p, j)
@@ -130,18 +116,45 @@ func (s *sim) doStep(step *Step) {
 		case opPurge:
 			c.purge(p, step)
 		default:
-			if j := c.randomJob(step.Arg); j != nil {
-				c.command(p, step.Op, j, delivery{id: j.id})
-			}
+			c.administer(p, step)
 		}
 	})
 }
 
+// administratorOps has the commands of the steps that name jobs.
+var administratorOps = map[Op]wire.Op{
+	opEnqueue: wire.OpEnqueue, opDequeue: wire.OpDequeue, opDelete: wire.OpDiscard, opBury: wire.OpBury, opPromote: wire.OpPromote, opKickJob: wire.OpKick,
+}
+
+// administer sends a command for up to three of the open jobs.
+func (c *clients) administer(p *proc, step *Step) {
+	op, count := administratorOps[step.Op], 1+mix(step.Arg, 4)%3
+	if op == wire.OpPromote || op == wire.OpDiscard {
+		count = 1
+	}
+	var named []*delivery
+	for k := range count {
+		j := c.randomJob(mix(step.Arg, 5, k))
+		if op == wire.OpKick {
+			j = c.randomDeadJob(mix(step.Arg, 5, k))
+		}
+		switch {
+		case j == nil || slices.ContainsFunc(named, func(d *delivery) bool { return d.job == j }):
+		case op == wire.OpDequeue && j.atMostOnce: // it would never come back
+		default:
+			named = append(named, j.named())
+		}
+	}
+	if len(named) > 0 {
+		c.command(p, op, named...)
+	}
+}
+
 // randomQueues draws one or two queues.
-func (c *clients) randomQueues(arg uint64) [][]byte {
-	names := [][]byte{[]byte(c.queueName(arg))}
+func (c *clients) randomQueues(arg uint64) []string {
+	names := []string{c.queueName(arg)}
 	if mix(arg, 2)%4 == 0 {
-		names = append(names, []byte(c.queueName(mix(arg, 3))))
+		names = append(names, c.queueName(mix(arg, 3)))
 	}
 	return names
 }

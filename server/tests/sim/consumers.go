@@ -2,214 +2,196 @@ package sim
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
-	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
-func (c *clients) getJob(p *proc, queues [][]byte, count int, timeout int64) {
-	var jobs []delivery
-	var pos node.LogPos
-	take := func(j *store.Job) bool {
-		jobs = append(jobs, c.newDelivery(p, j))
-		return true
-	}
-	from, side := queues, node.Side(mix(c.s.o.Seed, uint64(c.s.now))%3)
-	if c.s.profile.lists == 0 {
-		side = 0
-	}
-	if side > 0 {
-		from = queues[:1]
-	}
-	token := mix(c.s.o.Seed, uint64(c.s.now), 1)%2 == 0
-	tries := mix(c.s.o.Seed, uint64(c.s.now), 2)%4 == 0
-	_, err := p.node.Fetch(from, node.Taking{Side: side, Token: token, Tries: tries}, count, &pos, take)
-	switch {
-	case len(jobs) > 0:
-		c.reply(p, jobs, pos)
-	case err == nil && !p.leaving && timeout > 100:
-		w := &waiter{c: c, p: p, life: p.boot}
-		ticket, err := p.node.Block(queues, node.Taking{Token: token, Tries: tries}, w)
-		if err != nil {
-			return
-		}
-		w.ticket = ticket
-		p.waiters = append(slices.DeleteFunc(p.waiters, func(w *waiter) bool { return w.claimed }), w)
-		p.in(timeout, func() {
-			switch {
-			case w.leave(), w.left:
-			case !w.woken:
-				c.s.fail("wake", nil, "node %d has chosen a job for a client, but does not wake it", p.num)
-			}
-		})
-	}
+// consumer is a connection that has sent GETJOB or a pop. It stays open for the commands about its jobs.
+type consumer struct {
+	*conn
+	askedAt  int64
+	held     bool
+	got      []*delivery
+	handlers []func(reply string) // of the commands without a reply
 }
 
-// waiter is a client that is blocked in GETJOB.
-type waiter struct {
-	c          *clients
-	p          *proc
-	life       int
-	ticket     *node.Ticket
-	pos        node.LogPos
-	deliveries []delivery
-	claimed    bool
-	woken      bool
-	left       bool // it has stopped waiting
+// consumerTime is how long a consumer stays connected after it has got jobs.
+const consumerTime = 30 * second
+
+func (w *consumer) connected() bool { return !w.eof && !w.ended() }
+
+// ask sends a command, and calls then with its reply.
+func (w *consumer) ask(then func(reply string), words ...string) {
+	w.handlers = append(w.handlers, then)
+	w.sendWords(words...)
 }
 
-// Claim implements store.Waiter.
-func (w *waiter) Claim() bool {
-	won := !w.claimed
-	w.claimed = true
-	return won
-}
-
-// leave stops waiting. It reports false if a job has come first.
-func (w *waiter) leave() bool {
-	if !w.Claim() {
-		return false
-	}
-	w.left = true
-	w.p.node.Unblock(w.ticket)
-	return true
-}
-
-// Deliver implements store.Waiter.
-func (w *waiter) Deliver(j *store.Job) {
-	if w.deliveries = append(w.deliveries, w.c.newDelivery(w.p, j)); len(w.deliveries) > 1 || w.left {
-		w.c.s.failAfterEvent("hand-off", nil, "node %d delivers %v to a client that has stopped waiting", w.p.num, j.ID)
-	}
-}
-
-// Await implements node.Waiter.
-func (w *waiter) Await(m node.LogPos) { w.pos.Add(m) }
-
-// Wake implements store.Waiter.
-func (w *waiter) Wake() {
-	w.woken = true
-	w.c.s.in(0, func() {
-		w.p.on(w.life, func() {
-			w.p.node.Unblock(w.ticket)
-			if len(w.deliveries) > 0 {
-				w.c.reply(w.p, w.deliveries, w.pos)
-			}
-		})
-	})
-}
-
-// reply sends jobs to a client when the log is synced. One client in 50 has disconnected, so its node takes the jobs
-// back.
-func (c *clients) reply(p *proc, jobs []delivery, pos node.LogPos) {
+// getJob connects a consumer to a node. It does not wait for jobs if timeout is short.
+func (c *clients) getJob(p *proc, queues []string, count int, timeout int64) {
 	s := c.s
-	if mix(s.o.Seed, uint64(s.now), uint64(p.num))%50 == 0 {
-		for i := range jobs {
-			g := &jobs[i]
-			finish := func(bool) {}
-			if j := c.find(g.id); j != nil {
-				c.writeHistory(j, "node %d takes it back, because the client has disconnected", p.num)
-				finish = c.endLease(j, g)
-			}
-			all := c.deliveredAt[g.id]
-			i := slices.Index(all, g.sentAt)
-			c.deliveredAt[g.id] = slices.Delete(all, i, i+1)
-			p.node.Return(&g.id, g.lease, g.turn)
-			finish(true)
+	draw := func(k uint64) uint64 { return mix(s.o.Seed, uint64(s.now), uint64(p.num), k) }
+	w := &consumer{conn: p.connect(), askedAt: s.now}
+	w.onReply = func(reply string) {
+		if s.violates("hand-off", nil, len(w.handlers) == 0) {
+			s.failAfterEvent("hand-off", nil, "node %d sends %s to a client that has stopped waiting", p.num, reply)
 		}
+		if len(w.handlers) > 0 {
+			then := w.handlers[0]
+			w.handlers = w.handlers[1:]
+			then(reply)
+		}
+	}
+	words := []string{"GETJOB", "COUNT", strconv.Itoa(count), "NOHANG"}
+	if timeout > 100 {
+		words = append(words[:3], "TIMEOUT", strconv.FormatInt(timeout, 10))
+	}
+	if draw(1)%2 == 0 {
+		words = append(words, "WITHTOKEN")
+		if w.held = draw(3)%2 == 0; w.held {
+			words = append(words, "HELD")
+		}
+	}
+	if draw(2)%4 == 0 {
+		words = append(words, "WITHTRIES")
+	}
+	words = append(append(words, "FROM"), queues...)
+	if s.profile.lists > 0 && !c.loadOver && draw(4)%3 == 0 {
+		words, w.held = []string{[]string{"LPOP", "RPOP"}[draw(5)%2], queues[0], strconv.Itoa(count)}, false
+	}
+	w.ask(func(reply string) { c.receive(w, reply) }, words...)
+	if w.deaf = draw(6)%50 == 0; w.deaf { // the reply does not arrive, so the node must take the jobs back
+		s.in(int64(draw(7)%uint64(timeout+50)), w.hangUp)
+	}
+	s.in(timeout+consumerTime, func() { c.disconnect(w) })
+}
+
+// receivedJob is a job in a reply. A pop has only its body.
+type receivedJob struct {
+	queue, id, body string
+	token           int64
+}
+
+// jobsIn returns the jobs in the reply to GETJOB or to a pop with a count.
+func jobsIn(reply string) (jobs []receivedJob) {
+	if !strings.HasPrefix(reply, "[[") {
+		for _, body := range wordsIn(reply) {
+			jobs = append(jobs, receivedJob{body: body})
+		}
+		return jobs
+	}
+	for text := range strings.SplitSeq(reply, "] [") {
+		words := wordsIn(text)
+		got := receivedJob{queue: words[0], id: words[1], body: words[2]}
+		if i := slices.Index(words, "token"); i > 0 {
+			got.token, _ = strconv.ParseInt(words[i+1], 10, 64) // checkDelivery finds no delivery for a wrong one
+		}
+		jobs = append(jobs, got)
+	}
+	return jobs
+}
+
+// receive takes the reply to GETJOB or a pop.
+func (c *clients) receive(w *consumer, reply string) {
+	if isError(reply) || reply == "nil" {
+		w.hangUp()
 		return
 	}
-	p.whenSynced(pos, func() {
-		for i := range jobs {
-			c.consume(p, c.checkDelivery(p, &jobs[i]), jobs[i])
+	for _, got := range jobsIn(reply) {
+		if d := c.checkDelivery(w, got); d != nil {
+			w.got = append(w.got, d)
 		}
-	})
+	}
+	if len(w.got) == 0 || w.got[0].popped {
+		c.s.in(2*receiptTime, w.hangUp)
+		return
+	}
+	for rest := w.got; len(rest) > 0; {
+		n := 1
+		if first := rest[0].job; chance(25, c.s.o.Seed, uint64(first.number), uint64(first.delivered), 47) {
+			n = min(len(rest), 4)
+		}
+		c.consume(w, rest[:n])
+		rest = rest[n:]
+	}
 }
 
-// consume draws what a consumer does with a job.
-func (c *clients) consume(p *proc, j *job, d delivery) {
-	s, w := c.s, &c.s.profile
-	draw := func(k uint64) uint64 { return mix(s.o.Seed, uint64(j.number), uint64(j.delivered), k) }
-	if next := j.onNext; next != nil {
-		j.onNext = nil
-		next()
-	}
-	at := p
-	if draw(40)%5 == 0 {
+// consume draws what a consumer does with some jobs. Each command names them all, and goes to a random node half of the time.
+func (c *clients) consume(w *consumer, all []*delivery) {
+	s, j := c.s, all[0].job
+	turn := uint64(j.delivered)
+	draw := func(k uint64) uint64 { return mix(s.o.Seed, uint64(j.number), turn, k) }
+	at := w.p
+	if draw(40)%2 == 0 {
 		at = s.procs[draw(41)%uint64(len(s.procs))]
 	}
 	soon := int64(draw(42) % uint64(max(1, j.retry/2)))
-	later := func(ms int64, do func()) {
-		s.in(ms, func() {
-			if !at.stopping {
-				at.on(at.boot, do)
-			}
-		})
+	later := func(ms int64, op wire.Op) {
+		named := all
+		if op == wire.OpWorking {
+			named = all[:1]
+		}
+		s.in(ms, func() { c.command(at, op, named...) })
 	}
-	if s.clients.loadOver || !(int(draw(43)%100) < w.lateAcks) {
-		later(min(soon, 2*second), func() { c.ack(at, j, d) })
+	if c.loadOver || int(draw(43)%100) >= s.profile.lateAcks {
+		later(min(soon, 2*second), wire.OpAck)
 		return
 	}
-	switch draw(44) % 13 {
-	case 7:
-		at = p
-		later(soon, func() { c.disconnect(p, j, d) })
-	case 0: // the consumer crashes
-	case 1, 2:
-		later(soon, func() { c.command(at, opNack, j, d) })
+	switch draw(44) % 14 {
+	case 0: // the consumer hangs
+	case 1, 2, 13:
+		later(soon, wire.OpNack)
 	case 3:
-		later(soon, func() {
-			c.command(at, opWorking, j, d)
-			later(j.retry*9/10, func() { c.ack(at, j, d) })
-		})
+		later(soon, wire.OpWorking)
+		later(soon+j.retry*9/10, wire.OpAck)
 	case 4:
-		later(j.retry+soon, func() { c.ack(at, j, d) })
+		later(j.retry+soon, wire.OpAck)
 	case 5:
-		later(soon, func() { c.command(at, opFastAck, j, d) })
+		later(soon, wire.OpFastAck)
 	case 6:
-		later(soon, func() { c.ack(at, j, d); c.ack(p, j, d) })
+		later(soon, wire.OpAck)
+		s.in(soon, func() { c.command(w.p, wire.OpAck, all...) })
+	case 7:
+		s.in(soon, func() { c.disconnect(w) })
 	case 8:
-		later(soon, func() { c.command(at, opBury, j, d) })
+		later(soon, wire.OpBury)
 	case 9, 10, 11: // the consumer is frozen until about when another one has the job
-		wake := func() { c.ack(at, j, d) }
-		if op := draw(45) % 4; op < 3 {
-			wake = func() { c.command(at, []Op{opNack, opBury, opWorking}[op], j, d) }
-		}
+		op := []wire.Op{wire.OpNack, wire.OpBury, wire.OpWorking, wire.OpAck}[draw(45)%4]
 		if draw(46)%3 == 0 {
-			later(j.retry+3*soon, wake)
+			later(j.retry+3*soon, op)
 		} else {
-			j.onNext = func() { later(soon, wake) }
+			j.onNext = func() { later(soon, op) }
 		}
 	default:
-		later(j.retry*2+soon, func() { c.ack(at, j, d) })
+		later(j.retry*2+soon, wire.OpAck)
 	}
 }
 
-// ack acknowledges a delivery, and repeats that until it succeeds.
-func (c *clients) ack(p *proc, j *job, d delivery) {
-	var pos node.LogPos
-	checkStale, known, stale := c.expectRefusal(p, j, &d), p.hasLive(d.id), c.isStale(&d)
-	ok, err := p.node.Ack(&d.id, d.token, &pos)
-	if err != nil {
-		p.in(second, func() { c.ack(p, j, d) })
+// disconnect ends the connection of a consumer. The jobs that it has got with HELD must return at once.
+func (c *clients) disconnect(w *consumer) {
+	if !w.connected() {
 		return
 	}
-	if checkStale("ACKJOB", ok); !known {
-		j.holder(p)
-		j.orphanAck = true
-	}
-	// A node that does not know the job passes the token on. If that is stale, watchCopy sees whether a holder accepts it.
-	j.ackSent = j.ackSent || ok || !known && !stale
-	if d.token != 0 && !ok {
-		c.writeHistory(j, "node %d does not know the delivery that ACKJOB means, token %d", p.num, d.token)
-		return
-	}
-	c.writeHistory(j, "node %d runs ACKJOB", p.num)
-	p.whenSynced(pos, func() {
-		if j.acked <= j.movedAt && j.isCurrent(d.id) { // otherwise the job was moved after its lease had ended, and lives on
-			c.s.result.Acked++
-			j.acked = c.s.now
-			c.ackedJobs = append(c.ackedJobs, j)
-			c.writeHistory(j, "node %d replies to ACKJOB", p.num)
+	s, began := c.s, c.s.now
+	w.hangUp()
+	for _, d := range w.got {
+		j := d.job
+		if !w.held || !c.hasLease(j, d) || j.atMostOnce {
+			continue
 		}
-	})
+		c.writeHistory(j, "the connection of its consumer to node %d ends", w.p.num)
+		s.in(heldTime, func() {
+			keeps := !d.returned && c.hasLease(j, d) && d.by.alive && d.by.node.HasDelivery(&d.id, d.token)
+			if s.violates("held", j, keeps, s.faultAmong([]*proc{w.p, d.by}, anyFault|restarting|lowMemory, d.sentAt), c.lostEntry(d.by, began)) {
+				s.fail("held", j, "node %d does not take %v back when the connection of its consumer to node %d ends", d.by.num, j, w.p.num)
+			}
+		})
+	}
 }
+
+// heldTime is how long a node may take to notice that a connection has ended.
+const heldTime = 2 * second
+
+// waiter is no longer used.
+type waiter struct{}

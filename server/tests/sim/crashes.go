@@ -76,9 +76,6 @@ func (n *faultInjector) stop(p *proc, down int64, again func()) {
 	until := n.s.now + stopTimeout
 	p.stopping = true
 	p.faults.begin(restarting)
-	for _, w := range p.waiters {
-		w.leave()
-	}
 	var look func()
 	look = func() {
 		if n.s.now < until && !p.node.Resigned() {

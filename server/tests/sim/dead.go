@@ -4,12 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
-// This file has what clients do with jobs that fail, and three rules for dead jobs. A job does not die before its tries
-// are used. Without a fault, all holders agree that it is dead, and no buried job is delivered.
+// This file has what clients do with jobs that fail, and three rules for dead jobs. A job dies when its tries are used,
+// neither earlier nor later. Without a fault, all holders agree that it is dead, and no buried job is delivered.
 
 // drawAttributes draws the attributes of a job.
 func drawAttributes(arg uint64, once bool) *store.Attributes {
@@ -28,50 +27,81 @@ func drawAttributes(arg uint64, once bool) *store.Attributes {
 }
 
 // drawRefusal draws the options of a NACK.
-func drawRefusal(seed uint64, j *job) *store.Refusal {
+func drawRefusal(seed uint64, j *job) (words []string) {
 	draw := func(k uint64) uint64 { return mix(seed, uint64(j.number), uint64(j.delivered), k) }
-	how := &store.Refusal{Delay: -1}
-	switch draw(80) % 4 {
-	case 0:
-		return nil
-	case 1:
-		how.Delay = int64(draw(81) % 20)
-	case 2:
-		how.Reason = []byte(fmt.Sprint("delivery ", j.delivered))
-	default:
-		how.Delay, how.Reason = int64(draw(81)%20), []byte("both")
+	if draw(80)%2 == 0 {
+		words = append(words, "DELAY", fmt.Sprint(draw(81)%20))
 	}
-	how.Free = draw(82)%4 == 0
-	return how
+	if draw(83)%2 == 0 {
+		words = append(words, "REASON", fmt.Sprint("delivery ", j.delivered))
+	}
+	if draw(82)%5 == 0 {
+		words = append(words, "FREE")
+	}
+	return words
 }
 
-// kick runs KICK for a queue.
-func (c *clients) kick(p *proc, queue string, limit int) {
-	c.noteKick(p, queue)
-	var pos node.LogPos
-	_, _ = p.node.Kick([]byte(queue), limit, &pos) // a full log returns an error
-	p.whenSynced(pos, func() {})
+// kick sends KICK for a queue. It first checks the jobs that are dead at the node.
+func (c *clients) kick(p *proc, queue string, options ...string) {
+	for _, j := range c.deadAt(p) {
+		c.checkMayBeDead(p, j)
+	}
+	p.ask(nil, append([]string{"KICK", queue}, options...)...)
 }
 
-// noteKick notes that a node is about to put back the dead jobs of a queue, or some of them.
-func (c *clients) noteKick(p *proc, queue string) {
-	var dead []*job
+// deadAt returns the jobs of the producers that are dead at a node.
+func (c *clients) deadAt(p *proc) (dead []*job) {
 	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-		if v.State == store.Dead && v.Queue == queue {
-			dead = append(dead, c.find(v.ID))
+		if j := c.byID[v.ID]; v.State == store.Dead && j != nil {
+			dead = append(dead, j)
 		}
 		return true
 	})
-	for _, j := range dead {
-		c.writeHistory(j, "node %d runs KICK", p.num)
-		c.checkMayBeDead(p, j)
-		if j.buried > j.movedAt {
-			c.s.violates("dead", j, false) // it has stayed dead until now
-		}
-		j.kicks, j.buried = j.kicks+1, 0
-		j.kickedTTL = c.s.now + max(1, int64(j.id.TTLMinutes()))*minute
-		j.faults.note(kicked, c.s.now+newsTime)
+	return dead
+}
+
+// randomDeadJob draws a job that is dead at a random node. It may return nil.
+func (c *clients) randomDeadJob(arg uint64) *job {
+	p := c.s.procs[arg%uint64(len(c.s.procs))]
+	if !p.alive {
+		return nil
 	}
+	dead := c.deadAt(p)
+	if len(dead) == 0 {
+		return nil
+	}
+	j := dead[mix(arg)%uint64(len(dead))]
+	c.checkMayBeDead(p, j)
+	return j
+}
+
+// checkTriesLeft checks that a job is not delivered when MAXTRIES deliveries have failed since it was added or kicked. A delivery
+// has certainly failed if its consumer has received it, and it has ended by a NACK without FREE or with its lease.
+func (c *clients) checkTriesLeft(j *job, d *delivery) {
+	if j.maxTries == 0 || j.movedAt > 0 {
+		return
+	}
+	s, failed, first := c.s, 0, int64(0)
+	for i, before := range slices.Backward(j.deliveries) {
+		if before.sentAt < j.kickedAt || failed == j.maxTries {
+			break
+		}
+		end := s.now
+		if i+1 < len(j.deliveries) {
+			end = j.deliveries[i+1].sentAt
+		}
+		if before.to != nil && !before.returned && !before.popped && !j.wasForgiven(before.sentAt, end) {
+			failed, first = failed+1, before.sentAt
+		}
+	}
+	if failed > 0 && s.violates("tries", j, failed == j.maxTries, s.faultAtHolder(j, anyFault, first), disagreement.when(s.faultAtHolder(j, anyFault, j.agreedAt) != "")) {
+		s.failAfterEvent("tries", j, "node %d delivers %v, although %d deliveries have failed, which is its MAXTRIES", d.by.num, j, failed)
+	}
+}
+
+// wasForgiven reports whether a command has queued a job between two times without counting a try.
+func (j *job) wasForgiven(from, to int64) bool {
+	return slices.ContainsFunc(j.forgiven, func(at int64) bool { return at >= from && at <= to })
 }
 
 // checkMayBeDead checks that a job is dead at a node only if it was buried or has used its tries.
@@ -87,18 +117,17 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 	}
 	if c.s.violates("died", j, j.maxTries == 0 || tries < j.maxTries || c.failed(j) < j.maxTries) {
 		c.s.fail("died", j, "%v is dead at node %d after %d tries and %d deliveries, of which %d may have failed, but MAXTRIES is %d",
-			j, p.num, tries, len(c.deliveredAt[j.id]), c.failed(j), j.maxTries)
+			j, p.num, tries, len(j.deliveries), c.failed(j), j.maxTries)
 	}
 }
 
 // failed returns how many deliveries of a job may have failed by now: those whose lease has ended, and those before the
 // last NACK. A late NACK without a token also ends a delivery that another node makes before it hears of it.
 func (c *clients) failed(j *job) (n int) {
-	for _, id := range j.ids() {
-		for _, at := range c.deliveredAt[id] {
-			if at+j.retry <= c.s.now+second || at <= j.nacked || j.faults.since(lateNack, at) != "" {
-				n++
-			}
+	for _, d := range j.deliveries {
+		ended := d.sentAt+j.retry <= c.s.now+second || d.sentAt <= j.nacked || j.faults.since(lateNack, d.sentAt) != ""
+		if ended && (!d.returned || c.s.faultAtHolder(j, anyFault, d.sentAt) != "") {
+			n++
 		}
 	}
 	return n
@@ -137,7 +166,9 @@ func (c *clients) kickAll() {
 	for _, p := range c.s.procs {
 		p.on(p.boot, func() {
 			for _, name := range c.queues() {
-				c.kick(p, string(name), 1<<20)
+				if st, _ := p.node.QueueStat(name); st.Counts.Jobs[store.ClassDead] > 0 {
+					c.kick(p, string(name), "CLUSTER")
+				}
 			}
 		})
 	}

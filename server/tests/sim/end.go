@@ -1,13 +1,16 @@
 package sim
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 const (
@@ -116,11 +119,11 @@ func (s *sim) drain() {
 	for _, j := range c.jobs {
 		if j.atMostOnce && j.delivered > 0 && j.acked == 0 && !j.deleted {
 			p := s.procs[j.number%len(s.procs)]
-			p.on(p.boot, func() { c.ack(p, j, delivery{id: j.id}) })
+			c.command(p, wire.OpAck, j.named())
 		}
 	}
 	s.removeElements()
-	all, began := c.queues(), s.now
+	all, began := strings.Fields(string(bytes.Join(c.queues(), []byte(" ")))), s.now
 	for empty := s.now; s.now-empty < emptyTime; {
 		c.kickAll()
 		if s.remaining() > 0 {

@@ -96,7 +96,7 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	checkStale := func(string, bool) {}
 	ack, orphan := m.Message.(*wire.OrphanAck)
 	orphan = orphan && ack.Token != 0 && !j.ackSent
-	if orphan {
+	if orphan && had {
 		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: ack.Token})
 	}
 	_, keptAck := p.node.OrphanAck(&m.ID)
@@ -156,6 +156,7 @@ func (c *clients) copiesElsewhere(j *job, but *proc) (n int) {
 
 // countMissing counts the jobs that a process has lost, after its restart.
 func (c *clients) countMissing(p *proc) {
+	p.node.Observe(observer{c, p})
 	for _, j := range p.atRisk {
 		if !p.holds(j) {
 			c.countLoss(p, j)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/disqo/disqo/store"
 )
@@ -26,22 +28,26 @@ type job struct {
 	maxTries   int   // MAXTRIES; 0: unlimited
 
 	// What clients did and were told.
-	answered     bool   // its ADDJOB returned an ID
-	refused      bool   // its ADDJOB returned an error, so it was not added
-	delivered    int    // how often clients received it
-	lease        lease  // of its latest delivery
-	onNext       func() // is called when another consumer gets it; may be nil
-	nacked       int64  // when the last NACK was sent
-	buries       int    // BURYs that were sent
-	kicks        int    // KICKs at nodes where it was dead
-	buried       int64  // when a BURY got a reply; 0: never, or a KICK came later
-	ackSent      bool   // an ACKJOB was sent that a node has accepted or may accept
-	fastAcked    bool   // a FASTACK was sent
-	orphanAck    bool   // a node without a copy has kept its acknowledgement, which is not logged there
-	acked        int64  // when an ACKJOB first got a reply; 0: not yet
-	unknownSince int64  // since when no node was seen to know it after its acknowledgement; 0: a node knows it
-	forgottenAt  int64  // when it was certain that no node knows it any more; 0: not yet
-	deleted      bool   // by DELJOB, FASTACK, QPURGE or because its producer gave up
+	deliveries   []*delivery // in their order
+	requests     []*request  // the commands that name it
+	answered     bool        // its ADDJOB returned an ID
+	refused      bool        // its ADDJOB returned an error, so it was not added
+	delivered    int         // how often clients received it
+	lease        lease       // of its latest delivery
+	onNext       func()      // is called when another consumer gets it; may be nil
+	nacked       int64       // when a node last ran a NACK
+	forgiven     []int64     // when nodes have accepted ENQUEUE or NACK FREE
+	kickedAt     int64       // when one last put it back
+	buries       int         // BURYs that nodes have accepted
+	kicks        int         // KICKs at nodes where it was dead
+	buried       int64       // when a BURY got a reply; 0: never, or a KICK came later
+	ackSent      bool        // an ACKJOB was sent that a node has accepted or may accept
+	fastAcked    bool        // a FASTACK was sent
+	orphanAck    bool        // a node without a copy has kept its acknowledgement, which is not logged there
+	acked        int64       // when an ACKJOB first got a reply; 0: not yet
+	unknownSince int64       // since when no node was seen to know it after its acknowledgement; 0: a node knows it
+	forgottenAt  int64       // when it was certain that no node knows it any more; 0: not yet
+	deleted      bool        // by DELJOB, FASTACK, QPURGE or because its producer gave up
 
 	// Its copies and faults.
 	holders      []holder // the first one has added it
@@ -101,32 +107,82 @@ func (c *clients) eachOpenJob(yield func(j *job)) {
 	c.openJobs = kept
 }
 
-// checkDelivery checks a job that a client received: it must exist, be unchanged, and come in time.
-func (c *clients) checkDelivery(p *proc, d *delivery) *job {
-	s := c.s
+// named returns how an administrator names a job: by its id only.
+func (j *job) named() *delivery { return &delivery{job: j, id: j.id} }
+
+// checkDelivery checks a job that a client received: it must exist, be unchanged, and come in time. It returns nil if it does not exist.
+func (c *clients) checkDelivery(w *consumer, got receivedJob) *delivery {
+	s, p, j := c.s, w.p, c.jobWith(got.body)
 	s.result.Delivered++
-	s.hash.add(uint64(s.now), uint64(p.num))
-	s.hash.bytes(d.id[:])
-	j := c.find(d.id)
-	if s.violates("unexpected", j, j == nil || j.refused || j.body != d.body || j.queue != d.queue && !slices.Contains(j.formerly, d.queue)) {
-		s.fail("unexpected", j, "node %d delivers %v from %s with the body %.40q, which is not what was added: %v", p.num, d.id, d.queue, d.body, j)
+	d := j.deliveryOf(w, got)
+	if s.violates("unexpected", j, d == nil || j.refused || j.queue != d.queue && !slices.Contains(j.formerly, d.queue)) {
+		s.failAfterEvent("unexpected", j, "node %d delivers %s from %s with the body %.40q, which is not what was added: %v", p.num, got.id, got.queue, got.body, j)
 	}
-	c.writeHistory(j, "a client receives it from node %d", p.num)
+	if d == nil {
+		return nil
+	}
+	d.to = w
+	c.writeHistory(j, "a client of node %d receives it", p.num)
 	if j.atMostOnce && s.violates("twice", j, j.delivered > 0) {
-		s.fail("twice", j, "node %d delivers %v again, although its RETRY is 0", p.num, j)
+		s.failAfterEvent("twice", j, "node %d delivers %v again, although its RETRY is 0", p.num, j)
+	}
+	if late := s.now - d.sentAt; d.by == p && s.violates("wake", j, late > newsTime, p.faults.since(frozen|slowDisk|fullDisk, d.sentAt)) {
+		s.failAfterEvent("wake", j, "node %d has chosen %v for a client, and wakes it only after %d ms", p.num, j, late)
 	}
 	c.checkTime(j, d)
 	if j.forgottenAt != 0 {
 		c.checkRevived(j, true)
 	}
-	if d.token != 0 {
-		j.holder(p).last = *d
+	if d.token != 0 && d.boot == d.by.boot {
+		j.holder(d.by).last = *d
 	}
+	j.ackSent = j.ackSent || d.popped
 	j.rename(d.id, d.queue)
 	if j.delivered++; j.delivered > 1 {
 		s.result.Duplicates++
 	}
-	return j
+	if next := j.onNext; next != nil {
+		j.onNext = nil
+		next()
+	}
+	return d
+}
+
+// jobWith returns the job with a body, or nil. A body begins with the number of its job.
+func (c *clients) jobWith(body string) *job {
+	text, _, _ := strings.Cut(body, "-")
+	if n, _ := strconv.Atoi(text); n > 0 && n <= len(c.jobs) && c.jobs[n-1].body == body {
+		return c.jobs[n-1]
+	}
+	return nil
+}
+
+// deliveryOf returns the delivery that a consumer has received, or nil. Several without a token may be on their way. Then it takes
+// the earliest of the most likely ones. j may be nil.
+func (j *job) deliveryOf(w *consumer, got receivedJob) (found *delivery) {
+	if j == nil {
+		return nil
+	}
+	best := 0
+	for _, d := range j.deliveries {
+		same := d.popped
+		if got.id != "" {
+			same = !d.popped && got.id == d.id.String() && got.queue == d.queue && got.token == d.shownToken()
+		}
+		if !same || d.to != nil {
+			continue
+		}
+		likely := 1
+		for _, sign := range []bool{d.sentAt >= w.askedAt, !d.returned, d.by == w.p} {
+			if likely *= 2; sign {
+				likely++
+			}
+		}
+		if likely > best {
+			found, best = d, likely
+		}
+	}
+	return found
 }
 
 // lastsUntil returns the latest end of a job's TTL.
@@ -142,10 +198,10 @@ func (c *clients) checkTime(j *job, d *delivery) {
 	}
 	if early := j.notBefore - d.sentAt; j.spec.Delay > 0 &&
 		s.violates("early", j, early > slack, s.faultAtHolder(j, requeuing, j.added), excused(early)) {
-		s.fail("early", j, "node %d delivers %v %d ms before the end of its DELAY", d.by.num, j, early)
+		s.failAfterEvent("early", j, "node %d delivers %v %d ms before the end of its DELAY", d.by.num, j, early)
 	}
 	if late := d.sentAt - j.lastsUntil() - j.keyWait; s.violates("late", j, late > slack, excused(late)) {
-		s.fail("late", j, "node %d delivers %v %d ms after the end of its TTL", d.by.num, j, late)
+		s.failAfterEvent("late", j, "node %d delivers %v %d ms after the end of its TTL", d.by.num, j, late)
 	}
 }
 

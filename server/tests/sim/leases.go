@@ -10,8 +10,8 @@ import (
 
 // lease is what the consumer of the latest delivery of a job was promised.
 type lease struct {
-	delivery
-	until int64 // no other consumer gets the job before; 0: the consumer has given it back
+	*delivery       // nil: there was none
+	until     int64 // no other consumer gets the job before; 0: the consumer has given it back
 }
 
 // leaseSlack is how much too early a lease may end. It begins at each holder when the message about it arrives, and
@@ -21,12 +21,12 @@ const leaseSlack = 250
 // checkLease checks that the lease of the delivery before d has ended, and begins that of d.
 func (c *clients) checkLease(j *job, d *delivery) {
 	s, before := c.s, j.lease
-	j.lease = lease{*d, d.sentAt + j.retry}
+	j.lease = lease{d, d.sentAt + j.retry}
 	if j.atMostOnce {
 		return
 	}
 	var why excuse
-	if before.by != nil {
+	if before.delivery != nil {
 		const causes = anyFault | requeuing
 		why = cmp.Or(s.faultAtHolder(j, causes, before.sentAt), disagreement.when(s.faultAtHolder(j, causes, j.agreedAt) != ""))
 	}
@@ -61,7 +61,7 @@ func (c *clients) checkOneQueue(j *job) {
 }
 
 // isLatest reports whether no node has delivered a job since d.
-func (j *job) isLatest(d *delivery) bool { return d.by != nil && j.lease.number == d.number }
+func (j *job) isLatest(d *delivery) bool { return j.lease.delivery == d }
 
 // hasLease reports whether the consumer of a delivery has the job for long enough to tell all holders something.
 func (c *clients) hasLease(j *job, d *delivery) bool {

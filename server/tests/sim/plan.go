@@ -22,6 +22,7 @@ const (
 	opRead
 	opBury
 	opKick
+	opKickJob
 	opPromote
 	opPurge
 	opMove
@@ -53,21 +54,16 @@ const (
 	opWipeZone
 	opLowBandwidth
 
-	// Consumers run these commands too. They are not steps of a plan.
-	opNack
-	opWorking
-	opFastAck
-
 	numOps
 )
 
 var opNames = [numOps]string{
-	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
+	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "KICKJOB", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
 	"limited worker",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
-	"leave", "forget", "join", "wiped zone", "low bandwidth", "NACK", "WORKING", "FASTACK",
+	"leave", "forget", "join", "wiped zone", "low bandwidth",
 }
 
 // faultWeights has the relative frequency of each fault.
@@ -213,7 +209,8 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 	every(1, opDelete, 1)
 	every(10, opRead, 1)
 	every(3, opBury, 1)
-	every(4, opKick, 1)
+	every(3, opKick, 1)
+	every(2, opKickJob, 1)
 	every(2, opPromote, 1)
 	every(10, opWait, 1)
 	if w.moves > 0 {

@@ -43,7 +43,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 		j.keyWait = step.For // until its ADDJOB gets a reply
 	}
 	j.deleted = s.now <= c.purgedUntil[queue]
-	j.body = fmt.Sprintf("%d %s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
+	j.body = fmt.Sprintf("%d-%s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
 	j.notBefore, j.expires = s.now+int64(spec.Delay)*second, s.now+int64(spec.TTL)*second
 	spec.Body = []byte(j.body)
 	add := &pendingAdd{c: c, p: p, j: j, life: p.boot}

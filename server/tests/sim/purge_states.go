@@ -91,7 +91,7 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 		return true
 	}
 	mayBeDead := j.buries > 0 || j.maxTries > 0
-	waitsForDelay := until+second < j.notBefore && j.buries == 0 && j.faults.since(requeuing, j.added) == "" && len(s.clients.deliveredAt[j.id]) == 0
+	waitsForDelay := until+second < j.notBefore && j.buries == 0 && j.faults.since(requeuing, j.added) == "" && len(j.deliveries) == 0
 	return slices.ContainsFunc(j.holders, func(h holder) bool {
 		switch {
 		case h.p.alive:

@@ -64,7 +64,7 @@ func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
 		return c.probeRun(add[1]), nil
 	}
 	j := c.add(&job{queue: string(add[0]), retry: 5 * second, notBefore: p.s.now, expires: p.s.now + scheduleTTL*second})
-	j.body, j.deleted = fmt.Sprint(j.number, " scheduled"), j.added <= c.purgedUntil[j.queue]
+	j.body, j.deleted = fmt.Sprint(j.number, "-scheduled"), j.added <= c.purgedUntil[j.queue]
 	j.holder(p)
 	a := &attempt{add: pendingAdd{c: c, p: p, j: j, life: p.boot}, began: p.clock()}
 	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: scheduleTTL, Retry: uint32(j.retry / second), Adder: a}

@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -59,10 +58,10 @@ func (c *clients) checkToken(j *job, d *delivery) {
 // isStale reports whether a delivery has a token, and there was a later one.
 func (c *clients) isStale(d *delivery) bool { return d.token != 0 && d.token < c.latest[d.id].token }
 
-// expectRefusal is called before a node gets the command of a consumer. The function that it returns checks that the node
+// expectRefusal is called before a node with a live copy runs the command of a consumer. The function that it returns checks that the node
 // has refused the command, if another consumer had got the job before.
 func (c *clients) expectRefusal(p *proc, j *job, d *delivery) func(command string, accepted bool) {
-	if !c.isStale(d) || !p.hasLive(d.id) {
+	if !c.isStale(d) {
 		return func(string, bool) {}
 	}
 	later, why := c.laterDelivery(p, j, d.id, d.token+1)
@@ -72,24 +71,8 @@ func (c *clients) expectRefusal(p *proc, j *job, d *delivery) func(command strin
 	}
 	return func(command string, accepted bool) {
 		if c.s.violates(check, j, accepted, why) {
-			c.s.fail(check, j, "node %d accepts %s for %v from a consumer that has lost it %d ms before, to one at node %d",
+			c.s.failAfterEvent(check, j, "node %d accepts %s for %v from a consumer that has lost it %d ms before, to one at node %d",
 				p.num, command, j, c.s.now-later.sentAt, later.by.num)
 		}
-	}
-}
-
-// disconnect ends the connection of a consumer that holds a job. The job returns at once.
-func (c *clients) disconnect(p *proc, j *job, d delivery) {
-	if d.token == 0 || !p.node.HasDelivery(&d.id, d.token) {
-		return
-	}
-	c.writeHistory(j, "the connection of a consumer to node %d ends", p.num)
-	finish := c.endLease(j, &d)
-	ok, err := p.node.Nack(&d.id, node.Delivery{Token: d.token}, &store.Refusal{Delay: -1, Free: true}, &node.LogPos{})
-	if finish(ok); err != nil || j.atMostOnce {
-		return
-	}
-	if c.s.violates("held", j, !ok && p.node.HasDelivery(&d.id, d.token)) {
-		c.s.fail("held", j, "node %d does not take %v back when the connection of its consumer ends", p.num, j)
 	}
 }

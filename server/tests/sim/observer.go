@@ -1,0 +1,170 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// observer notes what the commands of clients do at a node. It implements store.Observer, so it runs under a lock of the node, and
+// must not look into it.
+type observer struct {
+	*clients
+	p *proc
+}
+
+// Adds implements store.Observer.
+func (o observer) Adds(spec store.Spec) {}
+
+// Delivers implements store.Observer. A node can deliver a job before its producer knows the id.
+func (o observer) Delivers(v *store.Job, how store.Taking) {
+	s, p, j := o.s, o.p, cmp.Or(o.find(v.ID), o.newcomer)
+	if j == nil {
+		return // it is the job of a probe, or checkDelivery fails
+	}
+	d := &delivery{job: j, id: v.ID, queue: v.Queue, token: v.Token, withToken: how.Token, popped: how.Side != 0, sentAt: s.now, by: p, boot: p.boot}
+	o.writeHistory(j, "node %d delivers it, token %d, lease until %.3f s", p.num, d.token, float64(p.simTime(v.NextQueue))/second)
+	j.holder(p)
+	o.checkOver(p, j, d.id, "delivers")
+	o.checkQueue(p, j, d)
+	o.checkTriesLeft(j, d)
+	o.checkLease(j, d)
+	o.checkToken(j, d)
+	j.deliveries = append(j.deliveries, d)
+}
+
+// Returns implements store.Observer.
+func (o observer) Returns(id store.ID) {
+	j := o.find(id)
+	if j == nil || len(j.deliveries) == 0 {
+		return
+	}
+	o.writeHistory(j, "node %d takes a delivery back", o.p.num)
+	d := j.deliveries[len(j.deliveries)-1]
+	for _, own := range j.deliveries {
+		if own.by == o.p && own.boot == o.p.boot {
+			d = own
+		}
+	}
+	o.takeBack(j, d, d.to == nil)
+}
+
+// takeBack notes that a node ends a delivery, because it believes that the consumer has gone. That is no reason for a duplicate,
+// unless it is true, or a fault has come between the two.
+func (o observer) takeBack(j *job, d *delivery, gone bool) (finish func(accepted bool)) {
+	if !gone && o.s.faultAmong([]*proc{d.to.p, d.by, o.p}, anyFault|restarting, d.sentAt) == "" {
+		return func(bool) {}
+	}
+	returned, undo := d.returned, o.endLease(j, d)
+	d.returned = true
+	return func(accepted bool) {
+		if undo(accepted); !accepted {
+			d.returned = returned
+		}
+	}
+}
+
+// Kicks implements store.Observer.
+func (o observer) Kicks(id store.ID) {
+	j := o.find(id)
+	if j == nil {
+		return
+	}
+	o.writeHistory(j, "node %d kicks it", o.p.num)
+	if j.buried > j.movedAt {
+		o.s.violates("dead", j, false) // it has stayed dead until now
+	}
+	j.kicks, j.buried, j.kickedAt = j.kicks+1, 0, o.s.now
+	j.kickedTTL = o.s.now + max(1, int64(j.id.TTLMinutes()))*minute
+	j.faults.note(kicked, o.s.now+newsTime)
+}
+
+// Runs implements store.Observer.
+func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(value uint32)) {
+	j := o.find(t.ID)
+	if j == nil || c.Op == wire.OpLook {
+		return func(uint32) {}
+	}
+	o.writeHistory(j, "node %d runs %s, token %d", o.p.num, commandNames[c.Op], t.Token)
+	finish, checkStale := func(bool) {}, func(string, bool) {}
+	r := j.requestFor(c.Op, t.ID, t.Token)
+	if r != nil {
+		finish = o.begin(r, c, live)
+	} else if i := slices.IndexFunc(j.deliveries, func(d *delivery) bool { return d.token == t.Token }); i >= 0 && t.Token != 0 {
+		d := j.deliveries[i] // the connection that got it with HELD has ended
+		finish = o.takeBack(j, d, d.to == nil || !d.to.connected())
+	}
+	if live {
+		checkStale = o.expectRefusal(o.p, j, &delivery{id: t.ID, token: t.Token})
+	}
+	return func(value uint32) {
+		finish(value > 0)
+		checkStale(commandNames[c.Op], value > 0)
+		if r != nil && value > 0 {
+			o.checkOnce(r)
+		}
+	}
+}
+
+// begin notes what a command allows from now on, because the node may deliver the job at once. The caller must call finish with
+// the outcome.
+func (o observer) begin(r *request, c wire.Command, live bool) (finish func(changed bool)) {
+	s, j := o.s, r.j
+	switch c.Op {
+	case wire.OpNack, wire.OpEnqueue:
+		lease, faults, forgiven := j.lease, j.faults, j.forgiven
+		if c.Op == wire.OpEnqueue {
+			j.faults.note(enqueued, s.now+newsTime)
+		} else {
+			j.nacked = s.now
+			o.endLease(j, r.d)
+		}
+		if c.Op == wire.OpEnqueue || c.Free {
+			j.forgiven = append(j.forgiven, s.now)
+		}
+		return func(changed bool) {
+			if !changed {
+				j.lease, j.faults, j.forgiven = lease, faults, forgiven
+			}
+		}
+	case wire.OpFastAck:
+		j.fastAcked = true
+		o.noteDeletion(j)
+	case wire.OpAck:
+		if !live {
+			j.holder(o.p)
+			j.orphanAck = true
+			// The node passes the token on. If that is stale, watchCopy sees whether a holder accepts it.
+			j.ackSent = j.ackSent || !o.isStale(&delivery{id: r.d.id, token: r.token})
+		}
+	}
+	return func(changed bool) {
+		switch {
+		case !changed:
+		case c.Op == wire.OpAck:
+			j.ackSent = true
+		case c.Op == wire.OpBury:
+			j.buries++
+		case c.Op == wire.OpDiscard:
+			o.noteDeletion(j)
+		case c.Op == wire.OpWorking && o.hasLease(j, r.d):
+			j.lease.until = s.now + j.retry
+		}
+	}
+}
+
+// checkOnce is called when a command has changed a job. A command that goes to several nodes must not do that at two, unless
+// both own the job after a fault. An acknowledgement may, because the job ends anyway.
+func (o observer) checkOnce(r *request) {
+	s, j := o.s, r.j
+	r.effects, r.kicks = r.effects+1, j.kicks
+	if r.op == wire.OpAck || r.op == wire.OpFastAck || r.op == wire.OpDiscard {
+		return
+	}
+	if s.violates("once", j, r.effects > 1, s.mayFail(r), s.faultAtHolder(j, anyFault, j.agreedAt), concurrent.when(r.hasRival())) {
+		s.failAfterEvent("once", j, "node %d runs %s for %v again, %d ms after it was sent to node %d",
+			o.p.num, commandNames[r.op], j, s.now-r.sentAt, r.at.num)
+	}
+}

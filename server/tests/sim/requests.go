@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// This file sends the commands that change jobs, and checks their replies. They go to any node, which must find the owners.
+// observer.go notes where and when they take effect.
+
+// request is the part of a command that is about one job.
+type request struct {
+	op     wire.Op
+	j      *job
+	d      *delivery // that the client means; for an administrator it has only the id
+	token  int64     // that the client names; 0: none
+	at     *proc     // of the client
+	sentAt int64
+
+	due      bool  // the consumer had the lease, and no other command for the job was under way
+	until    int64 // the end of that lease
+	answered bool
+	effects  int // how often it has changed the job
+	kicks    int // of the job, when it last did
+}
+
+var commandNames = map[wire.Op]string{
+	wire.OpAck: "ACKJOB", wire.OpFastAck: "FASTACK", wire.OpNack: "NACK", wire.OpBury: "BURY", wire.OpWorking: "WORKING", wire.OpKick: "KICKJOB",
+	wire.OpEnqueue: "ENQUEUE", wire.OpDequeue: "DEQUEUE", wire.OpPromote: "PROMOTE", wire.OpDiscard: "DELJOB",
+}
+
+// ask sends a command over a new connection, and closes that after the reply. then may be nil. It is not called if no reply comes.
+func (p *proc) ask(then func(reply string), words ...string) {
+	cn := p.connect()
+	cn.onReply = func(reply string) {
+		if cn.hangUp(); then != nil {
+			then(reply)
+		}
+	}
+	cn.sendWords(words...)
+	p.s.in(patience, cn.hangUp)
+}
+
+// accepts reports whether a client can connect to a process. One that is frozen answers later.
+func (p *proc) accepts() bool { return p.alive && !p.stopping }
+
+// command sends a command for the jobs of some deliveries to a node. A consumer uses its own connection if that leads there.
+func (c *clients) command(p *proc, op wire.Op, deliveries ...*delivery) {
+	p.on(p.boot, func() {
+		if !p.accepts() {
+			return
+		}
+		words := []string{commandNames[op]}
+		var requests []*request
+		for _, d := range deliveries {
+			r := c.newRequest(p, op, d)
+			word := d.id.String()
+			if r.token != 0 {
+				word += ":" + strconv.FormatInt(r.token, 10)
+			}
+			words, requests = append(words, word), append(requests, r)
+		}
+		words = append(words, c.drawOptions(op, requests[0].j)...)
+		then := func(reply string) { c.checkReply(requests, reply) }
+		if w := deliveries[0].to; w != nil && w.p == p && w.connected() {
+			w.ask(then, words...)
+		} else {
+			p.ask(then, words...)
+		}
+	})
+}
+
+// newRequest records a command that is about to be sent.
+func (c *clients) newRequest(p *proc, op wire.Op, d *delivery) *request {
+	j := d.job
+	r := &request{op: op, j: j, d: d, at: p, sentAt: c.s.now, until: j.lease.until}
+	if op != wire.OpFastAck {
+		r.token = d.shownToken()
+	}
+	r.due = c.hasLease(j, d) && !j.atMostOnce && !j.over() && !slices.ContainsFunc(j.requests, func(o *request) bool {
+		return !o.answered || o.sentAt >= d.sentAt && o.op != wire.OpWorking
+	})
+	j.requests = append(j.requests, r)
+	if op == wire.OpDiscard && p.holds(j) { // it may delete only this copy, which the observer does not see
+		c.noteDeletion(j)
+	}
+	c.writeHistory(j, "a client sends %s to node %d, token %d", commandNames[op], p.num, r.token)
+	return r
+}
+
+// drawOptions draws the words that follow the ids in a command.
+func (c *clients) drawOptions(op wire.Op, j *job) []string {
+	switch op {
+	case wire.OpNack:
+		return drawRefusal(c.s.o.Seed, j)
+	case wire.OpBury:
+		return []string{"REASON", "at " + strconv.FormatInt(c.s.now, 10)}
+	case wire.OpPromote:
+		return []string{"PRIORITY", strconv.FormatUint(mix(c.s.o.Seed, uint64(j.number), 61)%2000, 10)}
+	}
+	return nil
+}
+
+// checkReply notes what a reply promises, and checks it against what the nodes have done.
+func (c *clients) checkReply(requests []*request, reply string) {
+	s, changed := c.s, 0
+	var why excuse
+	for _, r := range requests {
+		c.writeHistory(r.j, "node %d replies to %s: %s", r.at.num, commandNames[r.op], reply)
+		r.answered, changed = true, changed+min(1, r.effects)
+		why = cmp.Or(why, s.mayFail(r), concurrent.when(r.hasRival()))
+		if !strings.HasPrefix(reply, "-TOOLATE") {
+			c.checkObeyed(r, reply)
+		}
+		c.noteReply(r, reply)
+	}
+	r := requests[0]
+	if r.op == wire.OpWorking || r.op == wire.OpDiscard || isError(reply) {
+		return
+	}
+	if s.violates("count", r.j, reply != strconv.Itoa(changed), why) {
+		s.failAfterEvent("count", r.j, "node %d replies %s to %s for %v, but it has changed %d jobs", r.at.num, reply, commandNames[r.op], r.j, changed)
+	}
+}
+
+// The observer cannot tell two commands apart that are alike and under way at the same time.
+const concurrent excuse = "same command twice"
+
+// hasRival reports whether a command like this one was sent at about the same time.
+func (r *request) hasRival() bool {
+	return slices.ContainsFunc(r.j.requests, func(o *request) bool {
+		return o != r && o.op == r.op && o.token == r.token && (!o.answered || o.sentAt > r.sentAt-second)
+	})
+}
+
+// noteReply notes what a client may rely on after a reply.
+func (c *clients) noteReply(r *request, reply string) {
+	s, j := c.s, r.j
+	switch {
+	case r.op == wire.OpAck && isError(reply):
+		s.in(second, func() { c.command(r.at, wire.OpAck, r.d) })
+	case r.op == wire.OpDiscard && reply == "1":
+		c.noteDeletion(j)
+	case isError(reply) || !j.isCurrent(r.d.id): // a job that was moved after its lease had ended lives on
+	case r.op == wire.OpAck && j.acked <= j.movedAt && (r.token == 0 || r.effects > 0):
+		s.result.Acked++
+		j.acked = s.now
+		c.ackedJobs = append(c.ackedJobs, j)
+	case r.op == wire.OpBury && r.effects > 0 && r.kicks == j.kicks && reply != "0":
+		j.buried = s.now
+	}
+}
+
+// checkObeyed checks that the command of a consumer has changed its job, if the consumer has had the lease all the time.
+func (c *clients) checkObeyed(r *request, reply string) {
+	s, j := c.s, r.j
+	alone := j.requests[len(j.requests)-1] == r && !j.deleted && j.isCurrent(r.d.id)
+	if !r.due || !alone || s.now+leaseSlack >= min(r.until, j.expires-second) || r.d.returned {
+		return
+	}
+	check := "obeyed"
+	if r.op == wire.OpNack {
+		check = "nack"
+	}
+	if s.violates(check, j, r.effects == 0, s.mayFail(r), s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
+		s.failAfterEvent(check, j, "node %d replies %s to %s for %v, whose consumer has it from node %d: %s",
+			r.at.num, reply, commandNames[r.op], j, r.d.by.num, s.describeCopies(j))
+	}
+}
+
+// mayFail returns why a command may not have reached the owner of its job in time, or could not run there.
+func (s *sim) mayFail(r *request) excuse {
+	return cmp.Or(
+		s.faultAmong(append(nodesOf(r.j), r.at), anyFault|lowMemory, r.sentAt),
+		r.j.faults.since(anyFault, r.sentAt),
+		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
+	)
+}
+
+// requestFor returns the command that a node is about to run for a job, or nil if no client has sent one.
+func (j *job) requestFor(op wire.Op, id store.ID, token int64) (found *request) {
+	for _, r := range j.requests {
+		if r.op != op || r.token != token || r.d.id != id {
+			continue
+		}
+		if found = r; !r.answered && r.effects == 0 && r.at.s.now < r.sentAt+patience {
+			break
+		}
+	}
+	return found
+}
+
+func (c *clients) noteDeletion(j *job) {
+	j.deleted = true
+	j.faults.note(deletion, c.s.now+newsTime)
+}

@@ -1,0 +1,23 @@
+package store
+
+import "github.com/disqo/disqo/store/wire"
+
+// Observer is told where and when the commands of clients take effect, which their replies do not say. Only the simulator has one.
+// Its methods are called under the lock of the shard, before the change, and must not use the shard. They get values, so that
+// nothing moves to the heap for their sake.
+type Observer interface {
+	// Adds is called for a new job. The shard may still refuse it.
+	Adds(spec Spec)
+	// Delivers is called when the lease of a job has begun. j is valid during the call.
+	Delivers(j *Job, how Taking)
+	// Returns is called when a delivery is taken back, because it has not reached its consumer.
+	Returns(id ID)
+	// Kicks is called when a dead job is put back.
+	Kicks(id ID)
+	// Runs is called when the node runs a command as the owner of a job, or in its place. live is false if it has no copy, or
+	// knows that the job has ended. The shard calls done with Receipt.Value.
+	Runs(c wire.Command, t wire.Target, live bool) (done func(value uint32))
+}
+
+// Observe gives the shard an observer.
+func (s *Shard) Observe(o Observer) { s.observer = o }
