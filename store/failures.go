@@ -13,8 +13,8 @@ import (
 // The generation of a job says whether it is dead: each death and each return raises it by one, and odd means dead.
 // What nodes say about a job counts only within its generation. The node that raises it tells the other holders.
 //
-// Only the node that made a delivery counts its failure, or the holder that takes its place. The highest count is valid for all. So a
-// count may be too low, but never too high.
+// Only the node that made a delivery counts its failure, or the holder that takes its place. The highest count is valid for all.
+// That holder cannot know if the consumer has given the job back for free in the meantime.
 
 // Refusal is how a consumer gives a job back.
 type Refusal struct {
@@ -111,10 +111,10 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.dieOrBackOff(now, h, wait, false, fx)
 }
 
-// inheritsLease reports whether a job was delivered by a node that has handed its copy over. That node cannot count the failure any more.
+// inheritsLease reports whether the lease that has ended is that of another node, which has stopped or failed before it could count it.
 func (s *protocol) inheritsLease(h uint32) bool {
 	c := s.slots.copies(h)
-	return c != nil && c.location == locationLeased && c.node != Self && !s.holders(h).Has(c.node)
+	return c != nil && c.node != Self && c.mayBeLeased(s.slots.get(h))
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.

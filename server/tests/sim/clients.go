@@ -18,7 +18,8 @@ type clients struct {
 	forgottenJobs []*job // acknowledged, and known to no node
 	newcomer      *job   // is about to get an id, which nodes may use before the command returns it
 	byID          map[store.ID]*job
-	loadOver      bool // the plan is over: consumers only acknowledge
+	kickSentAt    int64 // when the last KICK was sent
+	loadOver      bool  // the plan is over: consumers only acknowledge
 
 	waitsSince     map[wait]int64        // since when each wait has lasted
 	lostRequests   map[wait]bool         // the network has lost the job that was sent for this wait
@@ -85,7 +86,7 @@ func (s *sim) doStep(step *Step) {
 		s.faults.do(step, p)
 		return
 	}
-	if step.Op == opMove || step.Op == opAdd && chance(s.profile.lists, step.Arg, 36) {
+	if step.Op == opMove {
 		p = s.leaderOf(p)
 	}
 	p.on(p.boot, func() {

@@ -11,19 +11,18 @@ import (
 // neither earlier nor later. Without a fault, all holders agree that it is dead, and no buried job is delivered.
 
 // drawAttributes draws the attributes of a job.
-func drawAttributes(arg uint64, once bool) *store.Attributes {
-	t := &store.Attributes{Priority: uint32(mix(arg, 70) % 2000)}
+func drawAttributes(arg uint64, once bool) (words []string) {
 	if chance(50, arg, 71) {
-		t.Priority = store.DefaultPriority
+		words = append(words, "PRIORITY", fmt.Sprint(mix(arg, 70)%2000))
 	}
 	if !once && chance(70, arg, 72) {
-		t.MaxTries = uint16(1 + mix(arg, 73)%4)
+		words = append(words, "MAXTRIES", fmt.Sprint(1+mix(arg, 73)%4))
 	}
 	if !once && chance(50, arg, 74) {
-		t.BackoffFirst = uint32(1 + mix(arg, 75)%5)
-		t.BackoffMax = t.BackoffFirst + uint32(mix(arg, 76)%25)
+		first := 1 + mix(arg, 75)%5
+		words = append(words, "BACKOFF", fmt.Sprint(first), fmt.Sprint(first+mix(arg, 76)%25))
 	}
-	return t
+	return words
 }
 
 // drawRefusal draws the options of a NACK.
@@ -46,6 +45,7 @@ func (c *clients) kick(p *proc, queue string, options ...string) {
 	for _, j := range c.deadAt(p) {
 		c.checkMayBeDead(p, j)
 	}
+	c.kickSentAt = c.s.now
 	p.ask(nil, append([]string{"KICK", queue}, options...)...)
 }
 
@@ -126,7 +126,7 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 func (c *clients) failed(j *job) (n int) {
 	for _, d := range j.deliveries {
 		ended := d.sentAt+j.retry <= c.s.now+second || d.sentAt <= j.nacked || j.faults.since(lateNack, d.sentAt) != ""
-		if ended && (!d.returned || c.s.faultAtHolder(j, anyFault, d.sentAt) != "") {
+		if ended && (!d.returned || c.s.faultAtHolder(j, anyFault|restarting, d.sentAt) != "") {
 			n++
 		}
 	}

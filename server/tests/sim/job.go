@@ -13,13 +13,14 @@ import (
 // job is what the clients know about a job, and what the simulation knows about its copies.
 type job struct {
 	number     int         // counted from 1
-	spec       *store.Spec // as it was added
+	spec       *store.Spec // as it was added; nil until a node does that
 	id         store.ID
 	queue      string
 	body       string
 	atMostOnce bool
+	scheduled  bool  // a run of the schedule has added it
 	retry      int64 // milliseconds
-	added      int64 // when its ADDJOB was sent
+	added      int64 // when a node ran its ADDJOB
 	notBefore  int64 // end of its DELAY
 	expires    int64 // end of its TTL
 	kickedTTL  int64 // the end of the TTL that a KICK may have given it; 0: there was none
@@ -90,7 +91,6 @@ func (c *clients) add(j *job) *job {
 	j.number = len(c.jobs) + 1
 	j.added, j.agreedAt = c.s.now, c.s.now
 	c.jobs = append(c.jobs, j)
-	c.openJobs = append(c.openJobs, j)
 	return j
 }
 

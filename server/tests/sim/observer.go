@@ -16,7 +16,11 @@ type observer struct {
 }
 
 // Adds implements store.Observer.
-func (o observer) Adds(spec store.Spec) {}
+func (o observer) Adds(spec store.Spec) {
+	if j := o.jobWith(string(spec.Body)); j != nil && !j.scheduled {
+		o.noteAdd(o.p, j, &spec)
+	}
+}
 
 // Delivers implements store.Observer. A node can deliver a job before its producer knows the id.
 func (o observer) Delivers(v *store.Job, how store.Taking) {

@@ -8,120 +8,113 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
+// addJob sends ADDJOB, or a push.
 func (c *clients) addJob(p *proc, step *Step) {
-	s, w, a := c.s, &c.s.profile, step.Arg
-	queue := c.queueName(mix(a, 20))
-	spec := &store.Spec{
-		Queue: []byte(queue), TTL: uint32(1800 + mix(a, 21)%1800), Retry: uint32(1 + mix(a, 22)%uint64(w.retry)),
-		Repl: uint16(mix(a, 23) % uint64(w.copies+1)),
+	w, a := &c.s.profile, step.Arg
+	j := c.add(&job{queue: c.queueName(mix(a, 20))})
+	j.body = fmt.Sprintf("%d-%s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
+	j.atMostOnce, j.keyWait = chance(w.atMostOnce, a, 24), patience // until its ADDJOB gets a reply
+	words := []string{[]string{"LPUSH", "RPUSH"}[mix(a, 37)%2], j.queue, j.body}
+	if j.atMostOnce || !chance(w.lists, a, 36) {
+		words = append([]string{"ADDJOB", j.queue, j.body, fmt.Sprint(step.For)}, c.drawAddOptions(j, a)...)
 	}
-	if chance(w.atMostOnce, a, 24) {
-		spec.Retry, spec.Repl, spec.TTL = 0, uint16(mix(a, 23)%2), uint32(30+mix(a, 25)%60)
+	c.writeHistory(j, "a client sends %.80q to node %d", words, p.num)
+	p.ask(func(reply string) { c.checkAdded(p, j, reply) }, words...)
+}
+
+// drawAddOptions draws the options of ADDJOB.
+func (c *clients) drawAddOptions(j *job, a uint64) (words []string) {
+	w := &c.s.profile
+	option := func(name string, value uint64) {
+		if value > 0 || name == "RETRY" {
+			words = append(words, name, fmt.Sprint(value))
+		}
 	}
+	ttl, retry, repl, delay := 1800+mix(a, 21)%1800, 1+mix(a, 22)%uint64(w.retry), mix(a, 23)%uint64(w.copies+1), uint64(0)
 	if chance(w.delays, a, 26) {
-		spec.Delay = uint32(1 + mix(a, 27)%10)
+		delay = 1 + mix(a, 27)%10
 	}
-	if chance(w.ttls, a, 28) && spec.Retry > 0 {
-		spec.TTL = spec.Delay + uint32(1+mix(a, 29)%60)
+	if j.atMostOnce {
+		retry, repl, ttl = 0, 1, 30+mix(a, 25)%60
+	} else if chance(w.ttls, a, 28) {
+		ttl = delay + 1 + mix(a, 29)%60
 	}
-	if spec.Repl > 1 && chance(50, a, 30) {
-		spec.Sync = uint16(1 + mix(a, 31)%uint64(spec.Repl))
-	}
-	if chance(w.lists, a, 36) && spec.Retry > 0 && p.servesLists() {
-		spec.Side, spec.TTL, spec.Delay = store.Side(1+mix(a, 37)%2), store.Forever, 0
+	option("TTL", ttl)
+	option("RETRY", retry)
+	option("REPLICATE", repl)
+	option("DELAY", delay)
+	if chance(w.asyncs, a, 34) {
+		words = append(words, "ASYNC")
+	} else if repl > 1 && chance(50, a, 30) {
+		option("SYNC", 1+mix(a, 31)%repl)
 	}
 	if chance(5, a, 32) {
-		spec.MaxLen = 50
+		option("MAXLEN", 50)
 	}
-	j := c.add(&job{spec: spec, queue: queue, atMostOnce: spec.Retry == 0, retry: int64(spec.Retry) * second})
 	if chance(w.attributes, a, 35) {
-		spec.Attributes = drawAttributes(a, j.atMostOnce)
+		words = append(words, drawAttributes(a, j.atMostOnce)...)
+	}
+	if chance(w.uniques, a, 39) {
+		key := drawKey(a)
+		c.forgetGone(j.queue, key[1])
+		words = append(words, key...)
+	}
+	return words
+}
+
+// noteAdd is called when a node is about to add the job of a producer.
+func (c *clients) noteAdd(p *proc, j *job, spec *store.Spec) {
+	s := c.s
+	if s.violates("added once", j, j.spec != nil) {
+		s.failAfterEvent("added once", j, "node %d adds %v again, as %v", p.num, j, spec.ID)
+	}
+	j.spec = &store.Spec{Delay: spec.Delay, Side: spec.Side, External: spec.External}
+	j.id, j.repl, j.sync, j.retry = spec.ID, int(spec.Repl), int(spec.Sync), int64(spec.Retry)*second
+	j.notBefore, j.expires = s.now+int64(spec.Delay)*second, s.now+int64(spec.TTL)*second
+	j.added, j.deleted = s.now, j.deleted || s.now <= c.purgedUntil[j.queue]
+	if spec.Attributes != nil {
 		j.maxTries = int(spec.Attributes.MaxTries)
 	}
-	if chance(w.uniques, a, 39) && spec.Side == 0 {
-		c.drawKey(j, spec, a)
-		j.keyWait = step.For // until its ADDJOB gets a reply
+	if len(spec.Unique) > 0 {
+		c.noteKey(j, spec)
+	} else {
+		j.keyWait = 0
 	}
-	j.deleted = s.now <= c.purgedUntil[queue]
-	j.body = fmt.Sprintf("%d-%s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
-	j.notBefore, j.expires = s.now+int64(spec.Delay)*second, s.now+int64(spec.TTL)*second
-	spec.Body = []byte(j.body)
-	add := &pendingAdd{c: c, p: p, j: j, life: p.boot}
-	spec.Adder = add
 	j.holder(p)
-	c.newcomer = j
-	id, waits, err := addOrPush(p.node, spec, chance(w.asyncs, a, 34), &add.pos)
-	c.newcomer = nil
-	spec.Adder = nil // it would keep the node in memory after its process has ended
-	if err != nil {
+	c.byID[j.id], c.openJobs = j, append(c.openJobs, j)
+	c.writeHistory(j, "node %d adds it as %v: RETRY %d REPLICATE %d SYNC %d, external %t", p.num, j.id, spec.Retry, spec.Repl, spec.Sync, spec.External)
+}
+
+// checkAdded takes the reply to ADDJOB or a push.
+func (c *clients) checkAdded(p *proc, j *job, reply string) {
+	s := c.s
+	c.writeHistory(j, "node %d replies %s", p.num, reply)
+	id, isID, _ := node.ParseID([]byte(reply))
+	switch {
+	case isID && c.byID[id] != j:
 		j.refused = true
 		s.result.Refused++
-		c.checkTaken(j, err)
-		c.writeHistory(j, "node %d refuses it: %v", p.num, err)
-		return
+		c.checkTaken(j, id)
+	case strings.HasPrefix(reply, "-MAXLEN"), strings.HasPrefix(reply, "-PAUSED"), strings.HasPrefix(reply, "-OOM"):
+		j.refused = true
+		s.result.Refused++
+	case isError(reply):
+		j.deleted = true
+		s.result.Unknown++
+	case j.spec == nil:
+		s.fail("lost", j, "node %d replies %s for %v, which no node has added", p.num, reply, j)
+	default:
+		c.noteAnswered(j)
 	}
-	j.id, j.repl, j.sync = id, int(spec.Repl), int(spec.Sync)
-	c.byID[id] = j
-	c.writeHistory(j, "node %d adds it to %s as %v: DELAY %d TTL %d RETRY %d REPLICATE %d SYNC %d, external %t",
-		p.num, queue, id, spec.Delay, spec.TTL, spec.Retry, spec.Repl, spec.Sync, spec.External)
-	if !waits {
-		add.Added(nil)
-		return
-	}
-	p.in(step.For, add.giveUp)
 }
 
-// addOrPush is ADDJOB, or LPUSH or RPUSH if the job has a side.
-func addOrPush(n *node.Node, spec *store.Spec, async bool, pos *node.LogPos) (id store.ID, waits bool, err error) {
-	if spec.Side == 0 {
-		return n.Add(spec, async, pos)
-	}
-	push := &node.Push{Spec: *spec, Bodies: [][]byte{spec.Body}}
-	_, waiting, err := n.Push(push, pos)
-	*spec = push.Spec
-	return spec.ID, waiting > 0, err
-}
-
-// pendingAdd is an ADDJOB without a reply yet.
-type pendingAdd struct {
-	c        *clients
-	p        *proc
-	j        *job
-	life     int
-	pos      node.LogPos
-	answered bool
-}
-
-// Added implements store.Adder.
-func (a *pendingAdd) Added(err error) {
-	if a.answered {
-		return
-	}
-	a.answered = true
-	if err != nil {
-		a.j.deleted = true
-		a.c.s.result.Unknown++
-		a.c.checkTaken(a.j, err)
-		a.c.writeHistory(a.j, "ADDJOB fails: %v", err)
-		return
-	}
-	if a.j.key != "" { // its record may be newer than its ADDJOB
-		a.pos.Add(a.p.node.Logged())
-	}
-	a.c.s.in(0, func() { a.p.on(a.life, a.answer) })
-}
-
-// answer sends the reply when the log is synced.
-func (a *pendingAdd) answer() {
-	a.p.whenSynced(a.pos, func() {
-		j := a.j
-		j.answered = true
-		a.c.checkOnlyOne(j)
-		a.c.s.result.Added++
-		a.c.writeHistory(j, "node %d replies to ADDJOB", a.p.num)
-		a.c.checkCopies(j)
-		a.c.s.faults.jobAnswered()
-	})
+// noteAnswered is called when a producer has heard that its job is added.
+func (c *clients) noteAnswered(j *job) {
+	j.answered = true
+	c.checkOnlyOne(j)
+	c.s.result.Added++
+	c.checkCopies(j)
+	c.s.faults.jobAnswered()
 }
 
 // checkCopies checks that enough nodes have a job when its ADDJOB gets a reply.
@@ -143,19 +136,3 @@ func (c *clients) checkCopies(j *job) {
 }
 
 const copyLost excuse = "copy lost"
-
-func (a *pendingAdd) giveUp() {
-	if a.answered {
-		return
-	}
-	_, _, ok, err := a.p.node.GiveUp(&a.j.id, &a.pos)
-	switch {
-	case err != nil:
-		a.p.in(second, a.giveUp)
-	case ok:
-		a.answered = true
-		a.j.deleted = true
-		a.c.s.result.Unknown++
-		a.c.writeHistory(a.j, "ADDJOB times out at node %d", a.p.num)
-	}
-}

@@ -133,6 +133,9 @@ const concurrent excuse = "same command twice"
 
 // hasRival reports whether a command like this one was sent at about the same time.
 func (r *request) hasRival() bool {
+	if r.op == wire.OpKick && r.at.s.clients.kickSentAt > r.sentAt-second { // KICK CLUSTER consists of such commands
+		return true
+	}
 	return slices.ContainsFunc(r.j.requests, func(o *request) bool {
 		return o != r && o.op == r.op && o.token == r.token && (!o.answered || o.sentAt > r.sentAt-second)
 	})

@@ -37,7 +37,8 @@ type scheduleLog struct {
 
 // attempt is the ADDJOB of a run at one node. It implements store.Adder.
 type attempt struct {
-	add     pendingAdd
+	j       *job
+	p       *proc
 	began   int64 // by the clock of its node
 	run     int64 // the time of the run, by that clock; 0 until the ADDJOB has ended
 	hasJob  bool  // it has added the job, or found that of another node
@@ -63,10 +64,11 @@ func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
 	if string(add[0]) == probeQueue {
 		return c.probeRun(add[1]), nil
 	}
-	j := c.add(&job{queue: string(add[0]), retry: 5 * second, notBefore: p.s.now, expires: p.s.now + scheduleTTL*second})
+	j := c.add(&job{queue: string(add[0]), scheduled: true, retry: 5 * second, notBefore: p.s.now, expires: p.s.now + scheduleTTL*second})
 	j.body, j.deleted = fmt.Sprint(j.number, "-scheduled"), j.added <= c.purgedUntil[j.queue]
 	j.holder(p)
-	a := &attempt{add: pendingAdd{c: c, p: p, j: j, life: p.boot}, began: p.clock()}
+	c.openJobs = append(c.openJobs, j)
+	a := &attempt{j: j, p: p, began: p.clock()}
 	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: scheduleTTL, Retry: uint32(j.retry / second), Adder: a}
 	c.schedule.attempts = append(c.schedule.attempts, a)
 	return j.spec, nil
@@ -78,7 +80,7 @@ func (c *clients) find(id store.ID) *job {
 		return j
 	}
 	for _, a := range slices.Backward(c.schedule.attempts) {
-		if j := a.add.j; j.spec.ID == id {
+		if j := a.j; j.spec.ID == id {
 			c.byID[id], j.id = j, id
 			return j
 		}
@@ -88,14 +90,14 @@ func (c *clients) find(id store.ID) *job {
 
 // Added implements store.Adder.
 func (a *attempt) Added(err error) {
-	c, j := a.add.c, a.add.j
+	c, j := &a.p.s.clients, a.j
 	if a.run != 0 {
 		return
 	}
 	key := string(j.spec.Unique)
 	at, _ := time.Parse(time.RFC3339, key[strings.LastIndexByte(key, ' ')+1:])
-	a.run, j.spec.Adder = max(1, at.UnixMilli()), nil // see addJob
-	c.writeEvent("node %d runs %q: %v", a.add.p.num, key, err)
+	a.run, j.spec.Adder = max(1, at.UnixMilli()), nil // it would keep the node in memory after its process has ended
+	c.writeEvent("node %d runs %q: %v", a.p.num, key, err)
 	if err != nil {
 		a.hasJob, j.deleted = errors.As(err, new(*store.Taken)), true
 		if errors.Is(err, store.ErrPaused) || errors.Is(err, store.ErrRefused) {
@@ -106,15 +108,15 @@ func (a *attempt) Added(err error) {
 	c.find(j.spec.ID)
 	a.hasJob, a.addedAt = true, c.s.now
 	j.repl, j.sync, j.keyWait = int(j.spec.Repl), int(j.spec.Sync), c.s.now-j.added
-	c.writeHistory(j, "node %d adds it for %q", a.add.p.num, key)
+	c.writeHistory(j, "node %d adds it for %q", a.p.num, key)
 	c.checkRun(a)
-	a.add.pos.Add(a.add.p.node.Logged())
-	a.add.Added(nil)
+	logged := a.p.node.Logged()
+	a.p.in(0, func() { a.p.whenSynced(logged, func() { c.noteAnswered(j) }) })
 }
 
 // checkRun checks that a run which has added its job follows the one before: none is repeated, and none is left out.
 func (c *clients) checkRun(a *attempt) {
-	s, last, j := c.s, c.schedule.latest, a.add.j
+	s, last, j := c.s, c.schedule.latest, a.j
 	if last == nil || a.run > last.run {
 		c.schedule.latest = a
 	}
@@ -122,12 +124,12 @@ func (c *clients) checkRun(a *attempt) {
 		return
 	}
 	gap, since := a.run-last.run, min(a.run, last.run)-startTime-s.clockSkew()-scheduleEvery
-	fault := cmp.Or(s.faultAmong(s.procs, scheduleFaults, since), s.faultAtHolder(last.add.j, anyFault, since), s.faultAtHolder(j, anyFault, since))
+	fault := cmp.Or(s.faultAmong(s.procs, scheduleFaults, since), s.faultAtHolder(last.j, anyFault, since), s.faultAtHolder(j, anyFault, since))
 	if s.violates("run once", j, gap < scheduleEvery, fault) {
-		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
+		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.j)
 	}
 	if s.violates("each run", j, gap > scheduleEvery, fault, excuse("queue paused").when(c.schedule.refusedAt >= since)) {
-		s.failAfterEvent("each run", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.add.j)
+		s.failAfterEvent("each run", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.j)
 	}
 }
 

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -17,35 +16,41 @@ const separating = anyFault&^(slowDisk|fullDisk|lateMessages|deletion) | restart
 
 const keysPerQueue = 8
 
-// drawKey gives a job that is about to be added a key.
-func (c *clients) drawKey(j *job, spec *store.Spec, a uint64) {
-	spec.Unique = fmt.Append(nil, mix(a, 40)%keysPerQueue)
+// drawKey draws the options of an ADDJOB with a key.
+func drawKey(a uint64) []string {
+	words := []string{"UNIQUE", fmt.Sprint(mix(a, 40) % keysPerQueue)}
 	if chance(30, a, 41) {
-		spec.For = uint32(1 + mix(a, 42)%30)
+		words = append(words, "FOR", fmt.Sprint(1+mix(a, 42)%30))
+	}
+	return words
+}
+
+// noteKey is called when a node is about to add a job with a key.
+func (c *clients) noteKey(j *job, spec *store.Spec) {
+	if spec.For > 0 {
 		j.reserved = c.s.now + int64(spec.For)*second
 	}
-	if j.atMostOnce {
-		spec.Repl = 1 // ADDJOB refuses copies of these
-	}
 	j.key = j.queue + " " + string(spec.Unique)
-	c.byKey[j.key] = append(slices.DeleteFunc(c.byKey[j.key], func(o *job) bool {
+	c.byKey[j.key] = append(c.byKey[j.key], j)
+}
+
+// forgetGone is called before an ADDJOB with a key is sent. It notes which jobs with that key no node has any more.
+func (c *clients) forgetGone(queue, key string) {
+	key = queue + " " + key
+	c.byKey[key] = slices.DeleteFunc(c.byKey[key], func(o *job) bool {
 		if o.answered && !c.lives(o) && !slices.ContainsFunc(o.holders, func(h holder) bool { return !h.p.alive }) {
 			o.goneAt = c.s.now
 		}
 		return o.goneAt != 0 || o.key == ""
-	}), j)
+	})
 }
 
 // checkTaken checks the answer that another job has the key: there must be one that was not done before.
-func (c *clients) checkTaken(j *job, err error) {
-	var taken *store.Taken
-	if !errors.As(err, &taken) {
-		return
-	}
+func (c *clients) checkTaken(j *job, by store.ID) {
 	j.key = ""
-	other := c.byID[taken.ID]
+	other := c.byID[by]
 	if other == nil {
-		c.s.fail("unique", j, "%v is not added because of %v, which nobody added", j, taken.ID)
+		c.s.fail("unique", j, "%v is not added because of %v, which nobody added", j, by)
 	}
 	s, ended := c.s, int64(never)
 	if other.acked > other.movedAt {
