@@ -297,6 +297,8 @@ func (s *jobTable) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum 
 			s.reschedule(h, func() { j.qtime = min(j.qtime, logged.qtime) })
 		}
 		sum.Queued++
+	case s.slots.attributes(h) != nil && s.leased(h, j, s.slots.copies(h)): // a delivery does not log the attributes
+		s.slots.attributes(h).flags |= attrDelivered
 	}
 }
 

@@ -31,6 +31,7 @@ type clients struct {
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
 	elements   []*element      // of the clients of lists
+	byBody map[string]*element // these, and the jobs of queues with limits
 	limited    *limitedQueue   // the queue with limits that is in use; may be nil
 	directives []rules.Setting // of all nodes
 	probeRuns  map[string]int  // how many jobs each schedule of a probe has added
@@ -39,7 +40,7 @@ type clients struct {
 func (c *clients) init(s *sim) {
 	c.s, c.byID, c.purgedUntil = s, map[store.ID]*job{}, map[string]int64{}
 	c.latest, c.byKey, c.schedule.counted = map[store.ID]delivery{}, map[string][]*job{}, map[int64]bool{}
-	c.lostRequests, c.misdeliveredTo = map[wait]bool{}, map[*proc]int64{}
+	c.lostRequests, c.misdeliveredTo, c.byBody = map[wait]bool{}, map[*proc]int64{}, map[string]*element{}
 }
 
 // delivery is a job that a node has delivered.

@@ -15,6 +15,7 @@ type holder struct {
 	p      *proc
 	since  int64
 	copyAt int64    // when it got its present copy
+	passedAt int64 // when it last passed the job to another node, or ran a command for it
 	last   delivery // the latest one with a token that a client has received from this copy
 }
 
@@ -61,6 +62,12 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	if err != nil {
 		return
 	}
+	switch m := m.Message.(type) {
+	case *wire.ReplJob:
+		c.noteReached(to, m.Job.Body)
+	case *wire.YourJob:
+		c.noteReached(to, m.Job.Body)
+	}
 	j := cmp.Or(c.find(m.ID), c.newcomer)
 	if j == nil {
 		return
@@ -69,7 +76,9 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 		delete(c.lostRequests, w)
 		delete(c.waitsSince, w) // the wait so far was for the lost job
 	}
-	j.holder(from)
+	if h := j.holder(from); kind == wire.KindYourJob {
+		h.passedAt = c.s.now
+	}
 	if _, orphan := m.Message.(*wire.OrphanAck); orphan {
 		j.orphanAck = true
 	}

@@ -27,13 +27,24 @@ func (c *clients) checkLease(j *job, d *delivery) {
 	}
 	var why excuse
 	if before.delivery != nil {
-		const causes = anyFault | requeuing
-		why = cmp.Or(s.faultAtHolder(j, causes, before.sentAt), disagreement.when(s.faultAtHolder(j, causes, j.agreedAt) != ""))
+		why = cmp.Or(s.mayMissLease(j, before.by, d.by, before.sentAt), disagreement.when(s.mayMissLease(j, before.by, d.by, j.agreedAt) != ""))
 	}
 	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
 		s.failAfterEvent("duplicate", j, "node %d delivers %v %d ms after node %d, whose consumer has it for another %d ms",
 			d.by.num, j, d.sentAt-before.sentAt, before.by.num, before.until-d.sentAt)
 	}
+}
+
+// mayMissLease returns a fault since a time that may have kept a node from knowing of the lease of another one. It must have touched one of
+// the two, or a node that has had the job in between. The fault of a node that only holds a copy is no excuse.
+func (s *sim) mayMissLease(j *job, leased, delivers *proc, since int64) excuse {
+	way := []*proc{leased, delivers}
+	for _, h := range j.holders {
+		if h.passedAt >= min(since, j.agreedAt) {
+			way = append(way, h.p)
+		}
+	}
+	return cmp.Or(j.faults.since(anyFault|requeuing, since), s.faultAmong(way, anyFault, since))
 }
 
 // checkOneQueue checks that a job which nodes have queued on both sides of a partition has left all queues but one.

@@ -97,7 +97,7 @@ func (q *limitedQueue) add(c *caller, count int, arg uint64, next func()) {
 func (q *limitedQueue) addTo(c *caller, group string, next func()) {
 	s := q.s
 	j := &limitedJob{element: element{pushedAt: s.now}, body: fmt.Sprint(q.name, "-", len(q.jobs)), group: group}
-	q.jobs = append(q.jobs, j)
+	q.jobs, s.clients.byBody[j.body] = append(q.jobs, j), &j.element
 	before := s.leaderOf(c.p).tenure()
 	c.ask(fmt.Sprintf("ADDJOB %s %s 0 RETRY %d GROUP %s", q.name, j.body, limitRetry/second, group), func(reply string) {
 		if !isError(reply) {

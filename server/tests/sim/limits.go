@@ -65,6 +65,7 @@ type limitedDelivery struct {
 // seenDeliveries says which deliveries of a process are in the log.
 type seenDeliveries struct {
 	boot           int
+	ledAt int64 // when the process was last seen as the leader
 	count, created int64 // of the queue
 	jobs           map[store.ID]seenJob
 }
@@ -103,9 +104,15 @@ func (q *limitedQueue) jobOf(body string) *limitedJob {
 // watch is called after each event of a process. It checks the deliveries that the event has begun.
 func (q *limitedQueue) watch(p *proc) {
 	seen := q.seen[p]
-	if seen == nil || seen.boot != p.boot {
-		seen = &seenDeliveries{boot: p.boot, jobs: map[store.ID]seenJob{}}
+	if seen == nil {
+		seen = &seenDeliveries{}
 		q.seen[p] = seen
+	}
+	if seen.boot != p.boot {
+		*seen = seenDeliveries{boot: p.boot, ledAt: seen.ledAt, jobs: map[store.ID]seenJob{}}
+	}
+	if p.node.Leads() {
+		seen.ledAt = q.s.now
 	}
 	st, _ := p.node.QueueStat([]byte(q.name))
 	count := int64(st.Counts.Events[store.EventDelivered])
@@ -148,7 +155,14 @@ func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse
 	case by == d.by:
 		return p.faults.since(dataLoss, at)
 	}
-	return cmp.Or(faultNames[misdelivery.index()].when(q.misdelivered), s.faultAmong(s.procs, anyFault, at))
+	return cmp.Or(faultNames[misdelivery.index()].when(q.misdelivered), s.faultAmong(q.leadersSince(at, by.p, p), anyFault, at))
+}
+
+// leadersSince returns the nodes that have led since a time, together with some others, of which any may be nil.
+func (q *limitedQueue) leadersSince(at int64, others ...*proc) []*proc {
+	return slices.DeleteFunc(slices.Clone(q.s.procs), func(p *proc) bool {
+		return !slices.Contains(others, p) && (q.seen[p] == nil || q.seen[p].ledAt < at)
+	})
 }
 
 // checkRate checks that no window that ends with a delivery has too many.

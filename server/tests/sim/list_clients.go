@@ -22,6 +22,7 @@ type element struct {
 	body     string
 	pushedAt int64
 	holders  []*proc // when its push was confirmed
+	reached  []*proc // all nodes that have added it, or were sent a copy
 	received bool
 	next     []*element // that an EXEC may have put in its place
 }
@@ -76,7 +77,7 @@ func (c *clients) useList(p *proc, step *Step) {
 
 func (c *clients) newElement() (body string, e *element) {
 	e = &element{body: fmt.Sprint("n", len(c.elements)), pushedAt: c.s.now}
-	c.elements = append(c.elements, e)
+	c.elements, c.byBody[e.body] = append(c.elements, e), e
 	return e.body, e
 }
 
@@ -164,8 +165,26 @@ func (s *sim) mayLose(e *element) excuse {
 	keeps := func(p *proc) bool {
 		return intact(p) && p.emptiedAt < e.pushedAt && p.faults.since(leaving, e.pushedAt) == ""
 	}
-	damaged := slices.DeleteFunc(slices.Clone(s.procs), intact)
-	return copiesLost.when(len(damaged) >= sync || !slices.ContainsFunc(e.holders, keeps) && s.faultAmong(s.procs, anyFault, e.pushedAt) != "")
+	reached := e.withSuccessors()
+	damaged := slices.DeleteFunc(slices.Clone(reached), intact)
+	onlyLeftBehind := !slices.ContainsFunc(e.holders, keeps) && s.faultAmong(reached, anyFault, e.pushedAt) != ""
+	return copiesLost.when(len(damaged) >= min(sync, len(e.holders)) || onlyLeftBehind)
+}
+
+// withSuccessors returns the nodes that an element has reached, or one that has replaced it.
+func (e *element) withSuccessors() []*proc {
+	all := slices.Clone(e.reached)
+	for _, next := range e.next {
+		all = append(all, slices.DeleteFunc(next.withSuccessors(), func(p *proc) bool { return slices.Contains(all, p) })...)
+	}
+	return all
+}
+
+// noteReached is called when a node adds a job with a body, or is sent one.
+func (c *clients) noteReached(p *proc, body []byte) {
+	if e := c.byBody[string(body)]; e != nil && !slices.Contains(e.reached, p) {
+		e.reached = append(e.reached, p)
+	}
 }
 
 // removeElements acknowledges the elements at each node, also those of pops whose leases last.

@@ -17,6 +17,7 @@ type observer struct {
 
 // Adds implements store.Observer.
 func (o observer) Adds(spec store.Spec) {
+	o.noteReached(o.p, spec.Body)
 	if j := o.jobWith(string(spec.Body)); j != nil && !j.scheduled {
 		o.noteAdd(o.p, j, &spec)
 	}
@@ -101,6 +102,7 @@ func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(valu
 		finish = o.takeBack(j, d, d.to == nil || !d.to.connected())
 	}
 	if live {
+		j.holder(o.p).passedAt = o.s.now
 		checkStale = o.expectRefusal(o.p, j, &delivery{id: t.ID, token: t.Token})
 	}
 	return func(value uint32) {

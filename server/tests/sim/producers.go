@@ -104,6 +104,9 @@ func (c *clients) checkAdded(p *proc, j *job, reply string) {
 	case j.spec == nil:
 		s.fail("lost", j, "node %d replies %s for %v, which no node has added", p.num, reply, j)
 	default:
+		if j.spec.Side != 0 && j.droppedAt >= j.added { // an element is in its list already when other nodes refuse a copy, so its push succeeds
+			j.sync = 1
+		}
 		c.noteAnswered(j)
 	}
 }

@@ -178,11 +178,16 @@ func (c *clients) checkObeyed(r *request, reply string) {
 
 // mayFail returns why a command may not have reached the owner of its job in time, or could not run there.
 func (s *sim) mayFail(r *request) excuse {
-	return cmp.Or(
-		s.faultAmong(append(nodesOf(r.j), r.at), anyFault|lowMemory, r.sentAt),
+	nodes := append(nodesOf(r.j), r.at)
+	why := cmp.Or(
+		s.faultAmong(nodes, anyFault|lowMemory, r.sentAt),
 		r.j.faults.since(anyFault, r.sentAt),
 		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
 	)
+	for _, p := range nodes {
+		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt))
+	}
+	return why
 }
 
 // requestFor returns the command that a node is about to run for a job, or nil if no client has sent one.
