@@ -86,13 +86,10 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 			return
 		}
 	}
-	a := s.slots.attributes(h)
-	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 {
+	a, inherited := s.slots.attributes(h), s.inheritLease(h)
+	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 && !inherited {
 		s.enqueue(now, h, j, byTakeover, fx)
 		return
-	}
-	if a != nil && a.flags&attrsOfBackOff == 0 && s.inheritsLease(h) {
-		a.flags |= attrDelivered
 	}
 	if a == nil || !j.returns() || !a.countFailure() {
 		s.enqueue(now, h, j, byTimer, fx)
@@ -111,10 +108,15 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.dieOrBackOff(now, h, wait, false, fx)
 }
 
-// inheritsLease reports whether the lease that has ended is that of another node, which has stopped or failed before it could count it.
-func (s *protocol) inheritsLease(h uint32) bool {
-	c := s.slots.copies(h)
-	return c != nil && c.node != Self && c.mayBeLeased(s.slots.get(h))
+// inheritLease is called when a job is due. If a consumer of another node had it last, this node counts that try if it queues the job,
+// because the other one has stopped, failed, or waits for the end of a pause. It reports whether that is so.
+func (s *protocol) inheritLease(h uint32) bool {
+	a, c := s.slots.attributes(h), s.slots.copies(h)
+	if a == nil || a.flags&attrsOfBackOff != 0 || c == nil || c.node == Self || !c.mayBeLeased(s.slots.get(h)) {
+		return false
+	}
+	a.flags |= attrDelivered
+	return true
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.

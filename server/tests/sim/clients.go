@@ -30,11 +30,11 @@ type clients struct {
 
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
-	elements   []*element      // of the clients of lists
-	byBody map[string]*element // these, and the jobs of queues with limits
-	limited    *limitedQueue   // the queue with limits that is in use; may be nil
-	directives []rules.Setting // of all nodes
-	probeRuns  map[string]int  // how many jobs each schedule of a probe has added
+	elements   []*element          // of the clients of lists
+	byBody     map[string]*element // these, and the jobs of queues with limits
+	limited    *limitedQueue       // the queue with limits that is in use; may be nil
+	directives []rules.Setting     // of all nodes
+	probeRuns  map[string]int      // how many jobs each schedule of a probe has added
 }
 
 func (c *clients) init(s *sim) {

@@ -12,11 +12,11 @@ import (
 
 // holder is a node that has had a job, was sent a copy, or has kept its acknowledgement for the others.
 type holder struct {
-	p      *proc
-	since  int64
-	copyAt int64    // when it got its present copy
-	passedAt int64 // when it last passed the job to another node, or ran a command for it
-	last   delivery // the latest one with a token that a client has received from this copy
+	p        *proc
+	since    int64
+	copyAt   int64    // when it got its present copy
+	passedAt int64    // when it last passed the job to another node, or ran a command for it
+	last     delivery // the latest one with a token that a client has received from this copy
 }
 
 // holder returns the entry of a node among the holders of a job, which it adds if it is missing.

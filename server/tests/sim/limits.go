@@ -65,7 +65,7 @@ type limitedDelivery struct {
 // seenDeliveries says which deliveries of a process are in the log.
 type seenDeliveries struct {
 	boot           int
-	ledAt int64 // when the process was last seen as the leader
+	ledAt          int64 // when the process was last seen as the leader
 	count, created int64 // of the queue
 	jobs           map[store.ID]seenJob
 }

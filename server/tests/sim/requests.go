@@ -185,7 +185,8 @@ func (s *sim) mayFail(r *request) excuse {
 		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
 	)
 	for _, p := range nodes {
-		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt))
+		unlinked := faultNames[restarting.index()].when(r.sentAt < p.since+catchUpTime) // an answer needs the link back
+		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt), unlinked)
 	}
 	return why
 }
