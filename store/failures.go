@@ -109,7 +109,7 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 }
 
 // inheritLease is called when a job is due. If a consumer of another node had it last, this node counts that try if it queues the job,
-// because the other one has stopped, failed, or waits for the end of a pause. It reports whether that is so.
+// because the other one has stopped or failed. It reports whether that is so.
 func (s *protocol) inheritLease(h uint32) bool {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	if a == nil || a.flags&attrsOfBackOff != 0 || c == nil || c.node == Self || !c.mayBeLeased(s.slots.get(h)) {

@@ -76,7 +76,8 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 		delete(c.lostRequests, w)
 		delete(c.waitsSince, w) // the wait so far was for the lost job
 	}
-	if h := j.holder(from); kind == wire.KindYourJob {
+	copiesAgain := bringsCopy(kind) && len(j.deliveries) > 0 // the receiver may have forgotten that delivery
+	if h := j.holder(from); kind == wire.KindYourJob || copiesAgain {
 		h.passedAt = c.s.now
 	}
 	if _, orphan := m.Message.(*wire.OrphanAck); orphan {
