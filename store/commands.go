@@ -233,12 +233,13 @@ func (s *Shard) AckWithResult(now int64, id *ID, token int64, result []byte, fx 
 }
 
 // FastAck deletes a job, and tells its holders once to do the same, or all nodes if it is not known here. A node that
-// does not get the message keeps the job. FastAck reports whether the job was known.
+// does not get the message keeps the job. FastAck reports whether the job was known, and not acknowledged.
 func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	h := s.index.Find(id)
+	live := h != 0 && s.slots.get(h).state != Acked
 	if fx.Replacement != nil || s.isWithheld(id) { // a message that is sent only once cannot be withheld
 		s.Ack(now, id, fx)
-		return h != 0
+		return live
 	}
 	if h == 0 {
 		s.dropOrphanAck(id)
@@ -256,7 +257,7 @@ func (s *Shard) FastAck(now int64, id *ID, fx *Effects) bool {
 	}
 	s.sendAfterLog(to, &wire.DelJob{ID: *id}, fx)
 	s.drop(now, h, fx)
-	return true
+	return live
 }
 
 // Delete removes a job from this node, in whatever state, and reports whether it was known. If that ends a job with
