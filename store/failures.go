@@ -91,7 +91,7 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 		s.enqueue(now, h, j, byTakeover, fx)
 		return
 	}
-	if a == nil || !j.returns() || !a.countFailure() {
+	if a == nil || !j.returns() || planted.Is(planted.UncountedTry) || !a.countFailure() {
 		s.enqueue(now, h, j, byTimer, fx)
 		return
 	}
@@ -117,6 +117,15 @@ func (s *protocol) inheritLease(h uint32) bool {
 	}
 	a.flags |= attrDelivered
 	return true
+}
+
+// leaseCounted is called when a node has counted a failed try. If a consumer of that node had the job, the lease is over, and
+// inheritLease must not count it again.
+func (s *protocol) leaseCounted(h uint32, by uint16) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if c != nil && c.node == by && c.mayBeLeased(j) && s.slots.attributes(h).flags&attrsOfBackOff == 0 {
+		s.reschedule(h, func() { c.location, c.flags = locationUnknown, c.flags&^flagMayBeLeased })
+	}
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.

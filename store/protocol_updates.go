@@ -90,10 +90,14 @@ func (s *protocol) updateOf(h uint32) wire.Update {
 //
 // Invariant: holders that this node knows and the sender does not are told by this node.
 func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects) {
-	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
+	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}
+	if !s.mergeReport(now, from, r, fx) {
 		return
 	}
 	h := s.index.Find(&m.ID)
+	if h != 0 && r.newFailures {
+		s.leaseCounted(h, from)
+	}
 	switch {
 	case h == 0:
 		s.send(SetOf(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)

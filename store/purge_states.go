@@ -1,5 +1,7 @@
 package store
 
+import "github.com/disqo/disqo/store/planted"
+
 // A purge with STATE deletes only jobs that had one of those states when the command was given, and still have one. Only the node
 // that has a job can tell: its copies look alike in most states. It may run the purge much later, so it also asks since when the job
 // has its state. If it cannot tell, the job stays.
@@ -34,7 +36,7 @@ func (s *jobTable) ownsInClass(now int64, h uint32, which Classes) bool {
 		return which&inheritedClass(s.slots.get(h), s.slots.copies(h)).Of() != 0
 	}
 	_, own := s.stateInCluster(now, h)
-	return own && which&s.class(h).Of() != 0
+	return (own || planted.Is(planted.PurgedCopies)) && which&s.class(h).Of() != 0
 }
 
 func (s *jobTable) isInherited(h uint32) bool {
@@ -94,7 +96,7 @@ func (s *jobTable) hadState(now int64, h uint32, p *Purging) bool {
 	if !s.ownsInClass(now, h, p.Classes&Purgeable) {
 		return false
 	}
-	if p.undated.has(h) {
+	if p.undated.has(h) || planted.Is(planted.PurgeOnArrival) || planted.Is(planted.PurgedCopies) {
 		return true
 	}
 	if since, known := s.inStateSince(now, h); !known || since > p.statesAt {

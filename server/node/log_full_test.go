@@ -14,6 +14,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The disk is full, the log has only live records, and the node restarts several times. All jobs can still be
@@ -57,7 +58,7 @@ func fillAndEmpty(t *testing.T, seed uint64) {
 	rnd.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	for i, id := range ids {
 		var logged LogPos
-		ok, err := n.Ack(&id, 0, &logged)
+		ok, err := n.runHere(wire.OpAck, &id, &logged)
 		require.NoError(t, err, "%d of %d acknowledged: %+v", i, len(ids), n.LogInfo())
 		require.True(t, ok)
 		require.NoError(t, logged.Wait())

@@ -15,6 +15,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 const logDir = "/data/appendonlydir"
@@ -127,7 +128,7 @@ func (l *ledger) work(ctx context.Context, t *testing.T, n *Node, rnd *rand.Rand
 		delete(l.added, id)
 		l.mu.Unlock()
 		var logged LogPos
-		if _, err := n.Ack(&id, 0, &logged); err == nil && logged.Wait() == nil {
+		if _, err := n.runHere(wire.OpAck, &id, &logged); err == nil && logged.Wait() == nil {
 			l.mu.Lock()
 			l.gone[id] = true
 			l.mu.Unlock()

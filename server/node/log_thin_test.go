@@ -12,6 +12,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // passage is a node whose jobs pass a backlog. Its log does its work only in RunLog.
@@ -56,7 +57,7 @@ func (p *passage) add(queue string) (ids []store.ID) {
 func (p *passage) ack(ids []store.ID) {
 	var logged LogPos
 	for _, id := range ids {
-		ok, err := p.n.Ack(&id, 0, &logged)
+		ok, err := p.n.runHere(wire.OpAck, &id, &logged)
 		require.True(p.t, ok && err == nil, "%v", err)
 	}
 	require.NoError(p.t, logged.Wait())

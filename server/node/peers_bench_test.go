@@ -80,7 +80,7 @@ func replicatedCycle(t testing.TB) (life func()) {
 	return func() {
 		add()
 		_, _ = first.Fetch(queues, store.Taking{}, 1, &logged, take)
-		_, _ = first.Ack(&id, 0, &logged)
+		_, _ = first.AckAll([]Delivered{{ID: id}}, &logged)
 		network.deliver()
 	}
 }

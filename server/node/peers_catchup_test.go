@@ -45,7 +45,7 @@ func TestPurgeFreesKeysEverywhere(t *testing.T) {
 	}
 	c.run(time.Second)
 	for _, id := range a.fetch("q", 3*purgeBatch) {
-		_, err := a.Ack(&id, 0, &LogPos{})
+		_, err := a.runHere(wire.OpAck, &id, &LogPos{})
 		require.NoError(t, err)
 	}
 	c.run(time.Second)

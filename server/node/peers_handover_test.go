@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // addBacklog adds jobs to the queue q, with so many copies. retry 0 makes them at-most-once jobs.
@@ -104,7 +105,7 @@ func TestEvictedJobsAreAcknowledged(t *testing.T) {
 	ids := full.fetch("q", count)
 	full.EvictDelivered()
 	for _, id := range ids {
-		_, err := full.Ack(&id, 0, &LogPos{})
+		_, err := full.runHere(wire.OpAck, &id, &LogPos{})
 		require.NoError(t, err)
 	}
 }

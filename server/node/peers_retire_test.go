@@ -83,7 +83,7 @@ func TestScaleDownLeavesCopies(t *testing.T) {
 			m.addBacklog(30, 1, 2, 300)
 			taken := m.fetch("q", 20)
 			for _, id := range taken[10:] {
-				_, err := m.Bury(&id, Delivery{}, nil, &LogPos{})
+				_, err := m.buryHere(&id, "")
 				require.NoError(t, err)
 			}
 			kept, dead = append(kept, taken[:10]...), append(dead, taken[10:]...)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 var (
@@ -64,7 +65,7 @@ func TestPurgeGoesByTheStateAtTheOwner(t *testing.T) {
 		active, queued, delayed, dead := owner.addTo(3, 0, 300), owner.addTo(3, 0, 300), owner.addTo(3, 100, 300), owner.addTo(3, 0, 300)
 		c.run(time.Second)
 		owner.fetch("q", 1)
-		_, err := owner.Bury(&dead, Delivery{}, nil, &LogPos{})
+		_, err := owner.buryHere(&dead, "")
 		require.NoError(t, err)
 		c.run(time.Second)
 		require.Zero(t, standby.purge(classes&^stateDead|store.ClassWaiting.Of(), false))
@@ -88,7 +89,7 @@ func TestLatePurgeSparesJobsThatHadAnotherState(t *testing.T) {
 		away.cut = true
 		c.nodes[0].purge(stateQueued, true)
 		c.run(3 * time.Second)
-		_, err := away.Nack(&leased, Delivery{}, nil, &LogPos{})
+		_, err := away.runHere(wire.OpNack, &leased, &LogPos{})
 		require.NoError(t, err)
 		away.relink()
 		require.Equal(t, []int{int(copies), 0, int(copies), 0, 1}, c.live(leased, queued, delayed, once, delayedOnce))
@@ -105,11 +106,11 @@ func TestLatePurgeDoesNotGoByOldNews(t *testing.T) {
 		id := away.addTo(3, 0, 300)
 		c.run(time.Second)
 		away.cut = classes == stateQueued
-		_, err := a.Bury(&id, Delivery{}, nil, &LogPos{})
+		_, err := a.buryHere(&id, "")
 		require.NoError(t, err)
 		c.run(time.Second)
 		if away.cut = true; classes == stateDead {
-			_, err = a.KickJob(&id, &LogPos{})
+			_, err = a.runHere(wire.OpKick, &id, &LogPos{})
 			require.NoError(t, err)
 		}
 		c.run(time.Second)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 func declare(t *testing.T, n *Node, name, when string, add ...string) {
@@ -186,7 +187,7 @@ func TestLateNodeDoesNotRepeatARun(t *testing.T) {
 		late = append(late, func() { receive(from, session, typ, payload) })
 	}
 	c.run(time.Second)
-	_, err := order[0].Ack(&order[0].fetch("q", 1)[0], 0, &LogPos{})
+	_, err := order[0].runHere(wire.OpAck, &order[0].fetch("q", 1)[0], &LogPos{})
 	require.NoError(t, err)
 	c.run(1500 * time.Millisecond)
 	requireFirstRunInFlight(t, order[1])

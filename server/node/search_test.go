@@ -59,7 +59,7 @@ func TestFindJobs(t *testing.T) {
 				rare = append(rare, id)
 			}
 			if i%1000 == 7 {
-				_, err := n.Bury(&id, Delivery{}, []byte("bounced"), &LogPos{})
+				_, err := n.buryHere(&id, "bounced")
 				require.NoError(t, err)
 				dead = append(dead, id)
 			}

@@ -55,7 +55,7 @@ func TestStatsOfCluster(t *testing.T) {
 	c.run(time.Second)
 	ids := a.fetch("q", 9)
 	for _, id := range ids[:7] {
-		ok, err := a.Bury(&id, Delivery{}, []byte("no"), &LogPos{})
+		ok, err := a.buryHere(&id, "no")
 		require.True(t, ok)
 		require.NoError(t, err)
 	}
@@ -95,7 +95,7 @@ func TestStatsAfterRestart(t *testing.T) {
 	for range 20 {
 		id := c.nodes[0].add("q", 0)
 		c.run(time.Second)
-		ok, err := c.nodes[0].Bury(&id, Delivery{}, nil, &LogPos{})
+		ok, err := c.nodes[0].buryHere(&id, "")
 		require.True(t, ok)
 		require.NoError(t, err)
 	}

@@ -85,6 +85,9 @@ const (
 	GreedyGroup          // a group keeps its turn as long as it has jobs
 	Overtaking           // a job that backs off does not block its ordered group
 	Resend               // a copy is sent again whenever its answer is late
+	UncountedTry         // a lease that runs out is not counted as a try
+	PurgeOnArrival       // a late QPURGE STATE goes by the states that jobs have when it arrives
+	PurgedCopies         // QPURGE STATE takes the copy of another node's job for an active job
 	numBugs
 )
 
@@ -101,6 +104,7 @@ var names = [numBugs]string{
 	"no last copy", "unsent key",
 	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move", "no strays",
 	"unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking", "resend",
+	"uncounted try", "purge on arrival", "purged copies",
 }
 
 // String returns the fault in a few words.

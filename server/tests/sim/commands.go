@@ -7,6 +7,8 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
+// This file has the commands for whole queues.
+
 // pause pauses a queue for some time.
 func (c *clients) pause(p *proc, step *Step) {
 	queue := c.queueName(step.Arg)

@@ -204,6 +204,21 @@ func (s *sim) checkLost() {
 	}
 }
 
+// checkExists checks that a job is not lost, just before a purge or its TTL would excuse that.
+func (c *clients) checkExists(j *job) {
+	s := c.s
+	hidden := slices.ContainsFunc(j.holders, func(h holder) bool { return !h.p.alive })
+	if !j.answered || j.atMostOnce || j.settled() || j.ackSent || hidden || s.now >= s.earliestExpiry(j) {
+		return
+	}
+	if gone := !c.lives(j); s.violates("lost", j, gone, j.mayBeLost().when(gone)) {
+		s.fail("lost", j, "%v is lost %d ms before the end of its TTL; %d nodes lost their copy", j, j.expires-s.now, j.lost)
+	}
+}
+
+// earliestExpiry returns when the first node may take the TTL of a job to be over.
+func (s *sim) earliestExpiry(j *job) int64 { return j.expires - second - s.clockSkew() }
+
 // checkPause pauses a queue for all nodes. One node is down meanwhile, and another joins later. Both must hear of it.
 func (s *sim) checkPause() {
 	queue, down := []byte("paused"), s.procs[len(s.procs)-1]

@@ -217,6 +217,9 @@ const repairCheckTime = second
 func (s *sim) watchRepairs() {
 	c := &s.clients
 	c.eachOpenJob(func(j *job) {
+		if s.now+repairCheckTime >= s.earliestExpiry(j) {
+			c.checkExists(j)
+		}
 		if j.lost > 0 && j.answered && c.safeCopies(j) >= j.sync {
 			j.lost = 0
 			c.writeHistory(j, "its lost copies are replaced")

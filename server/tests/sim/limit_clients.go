@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
 )
@@ -230,9 +229,7 @@ func (q *limitedQueue) finish() {
 			}
 		})
 		p.on(p.boot, func() {
-			for i := range dead {
-				_, _ = p.node.Ack(&dead[i], 0, &node.LogPos{})
-			}
+			p.ack(dead...)
 		})
 	}
 	s.advance(s.now + newsTime)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -198,9 +197,7 @@ func (s *sim) removeElements() {
 			return true
 		})
 		p.on(p.boot, func() {
-			for i := range ids {
-				_, _ = p.node.Ack(&ids[i], 0, &node.LogPos{})
-			}
+			p.ack(ids...)
 		})
 	}
 }

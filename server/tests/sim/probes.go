@@ -90,7 +90,7 @@ func (s *sim) probeTransaction(p *proc) {
 	_, _ = n.RemoveEqual(queue, []byte("removed"), store.Left, 1)
 	hold.End(&node.LogPos{})
 	p.node.Unblock(ticket)
-	_, _ = p.node.Ack(&w.id, 0, &node.LogPos{})
+	p.ack(w.id)
 	if s.violates("transaction", nil, w.got != "stays") {
 		s.fail("transaction", nil, "a consumer that waits at node %d gets %q", p.num, w.got)
 	}

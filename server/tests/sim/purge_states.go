@@ -11,17 +11,17 @@ import (
 
 const latePurgeQueue = "late"
 
-// purgedState is a STATE of QPURGE: its classes in the store, and the states that a Sighting has for it.
+// purgedState is a STATE of QPURGE: its name, and the states that a Sighting has for it.
 type purgedState struct {
-	classes store.Classes
-	states  []store.State
+	name   string
+	states []store.State
 }
 
 var purgedStates = []purgedState{
-	{store.ClassQueued.Of(), []store.State{store.Queued}},
-	{store.ClassActive.Of() | store.ClassDelayed.Of(), []store.State{store.Active, store.Delayed}},
-	{store.ClassDelayed.Of(), []store.State{store.Delayed}},
-	{store.ClassDead.Of(), []store.State{store.Dead}},
+	{"queued", []store.State{store.Queued}},
+	{"active", []store.State{store.Active, store.Delayed}},
+	{"delayed", []store.State{store.Delayed}},
+	{"dead", []store.State{store.Dead}},
 }
 
 // purgeState runs QPURGE STATE for a queue, on one node or on all.
@@ -34,6 +34,7 @@ func (c *clients) purgeState(p *proc, queue string, which purgedState, bcast boo
 			continue
 		}
 		c.writeHistory(j, "node %d runs QPURGE STATE %v, bcast %t", p.num, which.states[0], bcast)
+		c.checkExists(j)
 		seen, known := p.sight(j)
 		switch {
 		case known && seen.Own && seen.State == which.states[0] && seen.State != store.Delayed && len(j.formerly) == 0:
@@ -48,9 +49,9 @@ func (c *clients) purgeState(p *proc, queue string, which purgedState, bcast boo
 		c.purgedUntil[queue] = s.now + s.clockSkew()
 	}
 	before := s.liveCopies(spared)
-	_, err := p.node.Purge([]byte(queue), which.classes, bcast, &node.LogPos{})
+	done := c.sendPurge(p, queue, which.name, bcast, nil)
 	for _, j := range doomed {
-		if err == nil && s.violates("purged", j, p.hasLive(j.id)) {
+		if done && s.violates("purged", j, p.hasLive(j.id)) {
 			s.fail("purged", j, "node %d still has %v after its QPURGE STATE %v", p.num, j, which.states[0])
 		}
 	}
@@ -122,7 +123,7 @@ func (s *sim) probeLatePurge(away *proc) {
 	queued, delayed := add(0), add(2*margin+second)
 	s.advance(s.now + margin)
 	s.faults.kill(away, 2*margin)
-	by.on(by.boot, func() { _, _ = by.node.Purge([]byte(latePurgeQueue), store.ClassQueued.Of(), true, &node.LogPos{}) })
+	by.on(by.boot, func() { s.clients.sendPurge(by, latePurgeQueue, "queued", true, nil) })
 	s.advance(s.now + 2*margin)
 	s.waitForLinks()
 	s.advance(s.now + catchUpTime + purgeTime)
@@ -132,5 +133,5 @@ func (s *sim) probeLatePurge(away *proc) {
 	if s.violates("purged", nil, away.hasLive(queued)) {
 		s.fail("purged", nil, "node %d was down during QPURGE STATE queued, and still has a job that was queued then", away.num)
 	}
-	away.on(away.boot, func() { _, _ = away.node.Purge([]byte(latePurgeQueue), store.Purgeable, false, &node.LogPos{}) })
+	away.on(away.boot, func() { s.clients.sendPurge(away, latePurgeQueue, "", false, nil) })
 }

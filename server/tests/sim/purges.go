@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -27,7 +26,18 @@ func (s *sim) clockSkew() int64 { return 2*s.profile.clockJump + 2*s.profile.dri
 
 // purge runs QPURGE for a queue, on one node or on all.
 func (c *clients) purge(p *proc, step *Step) {
-	s, queue, bcast := c.s, c.queueName(step.Arg), chance(50, step.Arg, 62)
+	queue := c.queueName(step.Arg)
+	if p.node.IsList([]byte(queue)) { // the command would go there, and the checks need the moment at which it runs
+		p = c.s.leaderOf(p)
+	}
+	p.on(p.boot, func() { c.purgeAt(p, step, queue, chance(50, step.Arg, 62)) })
+}
+
+func (c *clients) purgeAt(p *proc, step *Step, queue string, bcast bool) {
+	s := c.s
+	if waitsForLeader := p.node.IsList([]byte(queue)) && !p.servesLists(); waitsForLeader || !p.accepts() {
+		return
+	}
 	if chance(70, step.Arg, 63) {
 		c.purgeState(p, queue, purgedStates[mix(step.Arg, 64)%uint64(len(purgedStates))], bcast)
 		return
@@ -37,6 +47,7 @@ func (c *clients) purge(p *proc, step *Step) {
 		if j.queue != queue && !slices.Contains(j.formerly, queue) || !bcast && !p.holds(j) {
 			continue
 		}
+		c.checkExists(j)
 		j.deleted = true
 		c.writeHistory(j, "node %d runs QPURGE, bcast %t", p.num, bcast)
 		if j.queue == queue && j.answered {
@@ -46,12 +57,28 @@ func (c *clients) purge(p *proc, step *Step) {
 	if bcast {
 		c.purgedUntil[queue] = s.now + s.clockSkew()
 	}
-	var pos node.LogPos
-	if _, err := p.node.Purge([]byte(queue), store.Purgeable, bcast, &pos); err != nil {
-		return // the log is full
-	}
 	began := s.now
-	p.whenSynced(pos, func() { s.in(purgeTime, func() { c.checkPurged(p, began, doomed) }) })
+	c.sendPurge(p, queue, "", bcast, func(reply string) {
+		if !isError(reply) {
+			s.in(purgeTime, func() { c.checkPurged(p, began, doomed) })
+		}
+	})
+}
+
+// sendPurge runs QPURGE, with a STATE unless that is "". It reports whether the node has done it.
+func (c *clients) sendPurge(p *proc, queue, state string, bcast bool, then func(reply string)) bool {
+	words := []string{"QPURGE", queue}
+	if state != "" {
+		words = append(words, "STATE", state)
+	}
+	if bcast {
+		words = append(words, "bcast")
+	}
+	reply := p.askNow(then, words...)
+	if reply == "" {
+		c.s.fail("purged", nil, "node %d does not run %q at once", p.num, words)
+	}
+	return !isError(reply)
 }
 
 // copiesToPurge returns the copies of a job that a purge at a node must delete.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -35,7 +36,7 @@ var commandNames = map[wire.Op]string{
 }
 
 // ask sends a command over a new connection, and closes that after the reply. then may be nil. It is not called if no reply comes.
-func (p *proc) ask(then func(reply string), words ...string) {
+func (p *proc) ask(then func(reply string), words ...string) *conn {
 	cn := p.connect()
 	cn.onReply = func(reply string) {
 		if cn.hangUp(); then != nil {
@@ -44,6 +45,34 @@ func (p *proc) ask(then func(reply string), words ...string) {
 	}
 	cn.sendWords(words...)
 	p.s.in(patience, cn.hangUp)
+	return cn
+}
+
+// askNow is ask for a check that looks at the node just before and after the command. It returns the reply, which is not sent yet,
+// or "" if the command has to wait.
+func (p *proc) askNow(then func(reply string), words ...string) (reply string) {
+	cn := p.ask(then, words...)
+	cn.input = nil
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	p.spawn(func() { cn.s.Execute(args) })
+	if b := cn.s.Reply.B; resp.ReplySize(b) > 0 {
+		reply, _ = replyText(b)
+	}
+	return reply
+}
+
+// ack acknowledges jobs of a probe.
+func (p *proc) ack(ids ...store.ID) {
+	words := []string{"ACKJOB"}
+	for _, id := range ids {
+		words = append(words, id.String())
+	}
+	if len(ids) > 0 {
+		p.ask(nil, words...)
+	}
 }
 
 // accepts reports whether a client can connect to a process. One that is frozen answers later.

@@ -126,7 +126,7 @@ func (m *measurement) localJobs() {
 	m.count("its GETJOB and ACKJOB", scaleJobs, func() int64 {
 		for i, p := range at {
 			_, err := p.node.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, node.Taking{}, 1, &node.LogPos{}, func(*store.Job) bool { return true })
-			if ok, _ := p.node.Ack(&ids[i], 0, &node.LogPos{}); !ok || err != nil {
+			if acked, _ := p.node.AckAll([]node.Delivered{{ID: ids[i]}}, &node.LogPos{}); acked == 0 || err != nil {
 				s.fail("scale", nil, "a job is gone: %v", err)
 			}
 			p.scheduleTimers()

@@ -86,7 +86,7 @@ func (w *starvation) take(p *proc) {
 			return true
 		})
 		if got > 0 {
-			_, _ = p.node.Ack(&id, 0, &node.LogPos{})
+			p.ack(id)
 		}
 	})
 }

@@ -56,7 +56,7 @@ func (s *sim) probeKeptKeys(at *proc) {
 	var first [probeJobs]store.ID
 	for i := range first {
 		first[i], _ = s.addWithKey(at, i)
-		at.on(at.boot, func() { _, _ = at.node.Ack(&first[i], 0, &node.LogPos{}) })
+		at.on(at.boot, func() { at.ack(first[i]) })
 	}
 	s.advance(s.now + second)
 	for _, p := range s.procs {

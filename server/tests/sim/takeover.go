@@ -67,7 +67,7 @@ func (s *sim) checkTakeover() {
 	s.advance(s.now + recoveryTime)
 	f.checkPlaces(s.procs, true)
 	for _, id := range slices.Concat(f.waiting, f.leased, []store.ID{f.delayed}) {
-		f.others[0].on(f.others[0].boot, func() { _, _ = f.others[0].node.Ack(&id, 0, &node.LogPos{}) })
+		f.others[0].on(f.others[0].boot, func() { f.others[0].ack(id) })
 	}
 	s.advance(s.now + recoveryTime)
 }

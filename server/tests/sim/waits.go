@@ -126,6 +126,6 @@ func (s *sim) probeLongWait(p *proc) {
 	}
 	p.on(p.boot, func() {
 		unblock()
-		_, _ = p.node.Ack(&w.id, 0, &node.LogPos{})
+		p.ack(w.id)
 	})
 }

@@ -1,0 +1,36 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A job does not get an extra try because the node that has delivered it is away when the lease ends.
+func TestHolderCountsTheLeaseOfAFailedNode(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	spec := m.spec("q", "job", 3, 3, 2)
+	spec.Attributes = &Attributes{Priority: DefaultPriority, MaxTries: 1}
+	id, _ := m.nodes[0].add(spec)
+	m.pass(10)
+	require.Len(t, m.nodes[0].fetch("q", 1), 1)
+	m.pass(500)
+	m.kill(0)
+	m.pass(10_000)
+	require.Equal(t, []string{"dead", "dead"}, m.states(id)[1:])
+}
+
+// A delivery does not log the job's attributes, and still counts after a restart.
+func TestLeaseCountsAfterARestart(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 1)
+	n, spec := m.nodes[0], m.spec("q", "job", 1, 1, 2)
+	spec.Attributes = &Attributes{Priority: DefaultPriority, MaxTries: 1}
+	id, _ := n.add(spec)
+	require.Len(t, n.fetch("q", 1), 1)
+	n.s.slots.attributes(n.s.index.Find(&id)).flags &^= attrDelivered // as they were logged
+	restartFromLog(n, Trust{Complete: true}, logSnapshot(n)...)
+	m.pass(10_000)
+	require.Equal(t, []string{"dead"}, m.states(id))
+}
