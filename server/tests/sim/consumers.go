@@ -192,6 +192,3 @@ func (c *clients) disconnect(w *consumer) {
 
 // heldTime is how long a node may take to notice that a connection has ended.
 const heldTime = 2 * second
-
-// waiter is no longer used.
-type waiter struct{}

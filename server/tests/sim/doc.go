@@ -30,9 +30,11 @@
 //	checks.go     counts the checks and their excuses
 //	excuses.go    which faults have touched a job, and when they were repaired
 //	holders.go    which nodes have a job, and which have lost it
-//	producers.go  ADDJOB
-//	consumers.go  GETJOB and ACKJOB
-//	commands.go   the other commands
+//	producers.go  ADDJOB and pushes
+//	consumers.go  GETJOB and pops, and what consumers do with their jobs
+//	requests.go   sends the commands that name jobs to any node, and checks their replies
+//	observer.go   notes where and when commands take effect
+//	commands.go   PAUSE and reads
 //	leases.go     the check that no job is delivered while a consumer has it
 //	tokens.go     the checks of tokens
 //	unique.go     jobs with a key

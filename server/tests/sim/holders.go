@@ -166,7 +166,6 @@ func (c *clients) copiesElsewhere(j *job, but *proc) (n int) {
 
 // countMissing counts the jobs that a process has lost, after its restart.
 func (c *clients) countMissing(p *proc) {
-	p.node.Observe(observer{c, p})
 	for _, j := range p.atRisk {
 		if !p.holds(j) {
 			c.countLoss(p, j)

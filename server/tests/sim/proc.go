@@ -42,7 +42,6 @@ type proc struct {
 	leaving         bool
 	stopping        bool          // it is about to end in good order
 	retiring        bool          // it has left the lead to another node, and closes its connections
-	waiters         []*waiter     // blocked clients, and some that are no longer blocked
 	postponed       []func()      // what a frozen process does when it continues
 	timersAt        int64         // when it looks at its timers next
 	timersNotBefore int64         // the timers are not looked at before
@@ -102,7 +101,7 @@ func (p *proc) start() {
 	s := p.s
 	p.boot++
 	p.alive, p.frozen, p.logFailed, p.stopping, p.since = true, false, false, false, s.now
-	p.waiters, p.blocked, p.retiring = nil, nil, false
+	p.blocked, p.retiring = nil, false
 	p.postponed, p.timersAt, p.timersNotBefore, p.slowDiskLag = nil, never, 0, 0
 	p.startedAt, p.clockBase = s.now, startTime+s.now+p.clockOffset
 	life := p.boot
@@ -132,6 +131,7 @@ func (p *proc) start() {
 		s.fail("start", nil, "node %d: %v", p.num, err)
 	}
 	p.node = n
+	n.Observe(observer{&s.clients, p})
 	p.serveSessions()
 	n.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk
 	if p.logged && !p.openLog() {
