@@ -157,3 +157,25 @@ func TestHoldersGetNoSecondBody(t *testing.T) {
 		}
 	}
 }
+
+// A node that stops makes no last copy with a body for a node that has just got the job from it.
+func TestLastCopyAfterHandoverHasNoBody(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	giver, taker := m.nodes[0], m.nodes[1]
+	giver.slowLinks(0)
+	id, _ := giver.add(m.spec("q", "body", 2, 2, 300))
+	m.pass(10)
+	sent := m.bodies
+	giver.s.view.Leaving, giver.s.view.Ending = true, true
+	m.updateViews()
+	giver.apply(func(s *Shard) {
+		h := s.index.Find(&id)
+		s.handOver(m.now, h, 1, &giver.fx)
+		s.setPending(h, SetOf(1)) // its confirmation is still to come
+		require.True(t, s.leaveCopy(m.now, h, SetOf(1), &LastCopies{}, &giver.fx))
+	})
+	m.pass(100)
+	require.Equal(t, []string{"body"}, taker.fetch("q", 1))
+	require.Equal(t, sent, m.bodies)
+}

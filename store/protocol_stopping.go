@@ -79,12 +79,12 @@ func (s *protocol) leaveCopy(now int64, h uint32, stay Set, last *LastCopies, fx
 	}
 	last.unconfirmed[j.id] = lastCopy{tried: asked.tried.With(chosen), node: chosen, at: now}
 
-	c, to := s.addCopies(h), SetOf(chosen)
+	c, to, likely := s.addCopies(h), SetOf(chosen), s.probableHolders(h) // it may just have got the job in a handover
 	s.addHolders(h, to, fx)
 	s.setPending(h, s.pending(h).With(chosen))
 	c.noteGiven(chosen)
 	s.send(s.others(h).Without(chosen), &wire.Holders{ID: j.id, Holders: s.holders(h)}, fx)
-	s.sendCopy(now, h, to, fx)
+	s.offerCopy(now, h, to, likely, fx)
 	s.informAgain(now, h, to)
 	switch {
 	case c.leased(j, now):
