@@ -52,7 +52,7 @@ export function schedules() {
     const r = row(columns)
     r.name = r.cells.name.appendChild(h('span', { class: 'clip' }))
     r.when = r.cells.when.appendChild(h('span', { class: 'clip mono' }))
-    r.warning = h('small', { class: 'warning' })
+    r.warning = h('small', { class: 'clip warning' })
     r.cells.when.append(r.warning)
     r.link = h('a')
     r.body = h('code')
@@ -67,7 +67,7 @@ export function schedules() {
     cut(r.name, s.name)
     cut(r.when, s.when)
     r.warning.hidden = !s.warning
-    text(r.warning, s.warning ? `Warning: ${s.warning}` : '')
+    cut(r.warning, s.warning ? `Warning: ${s.warning}` : '')
     cut(r.link, s.queue)
     attr(r.link, 'href', `#/queue/${queueKey(s)}`)
     cut(r.body, s.body === '' ? '""' : s.body)
