@@ -55,14 +55,15 @@ func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
 }
 
 // expectKept returns a check to call after a node has got a message about a job. If the job was moved and is not finished, the
-// node must still have a copy, unless the others have enough.
+// node must still have a copy, unless the others have enough: two, or as many as SYNC says. A holder that was silent during the move
+// gives up the old id then, and the remaining copies are made later.
 func (c *clients) expectKept(p *proc, j *job) (check func()) {
 	hasCopy := func() bool { return slices.ContainsFunc(j.ids(), p.hasLive) }
 	if j.movedAt == 0 || j.atMostOnce || j.orphanAck || j.ackSent || j.settled() || c.s.now+longestFault >= j.expires || !hasCopy() {
 		return func() {}
 	}
 	return func() {
-		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p) < j.repl) {
+		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p) < min(j.repl, max(2, j.sync))) {
 			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
 		}
 	}

@@ -112,7 +112,7 @@ func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
 
 // probeLatePurge purges the queued jobs while a node is down. When it returns, the DELAY of another of its jobs has ended.
 func (s *sim) probeLatePurge(away *proc) {
-	by, margin := s.procs[(away.num+1)%len(s.procs)], s.clockSkew()+2*second
+	by, margin := s.procs[(slices.Index(s.procs, away)+1)%len(s.procs)], s.clockSkew()+2*second
 	add := func(delay int64) (id store.ID) {
 		spec := probeSpec("late purge")
 		spec.Queue, spec.Delay, spec.TTL = []byte(latePurgeQueue), uint32(delay/second), 600

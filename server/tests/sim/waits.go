@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -91,7 +92,7 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 // nodes matter only while a leader is elected, or waits for their elements.
 func (s *sim) wayOf(w wait) []*proc {
 	way := []*proc{w.waits, w.has}
-	if !w.has.node.IsList([]byte(w.queue)) {
+	if !w.has.keepsForLeader(w.queue) {
 		return way
 	}
 	way = append(way, s.leaderOf(w.waits), s.leaderOf(w.has))
@@ -99,6 +100,22 @@ func (s *sim) wayOf(w wait) []*proc {
 		return s.procs
 	}
 	return way
+}
+
+// keepsForLeader reports whether a node takes a queue for one of the leader's. It may know that only from a mark on the queue.
+func (p *proc) keepsForLeader(queue string) bool {
+	var job *store.ID
+	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		if id := v.ID; v.Queue == queue {
+			job = &id
+		}
+		return true
+	})
+	if job == nil {
+		return false
+	}
+	_, listed := p.node.InList(job)
+	return listed || p.node.IsList([]byte(queue))
 }
 
 // probeLongWait checks that a consumer that has waited since before a link was reset gets a job from the other end of that
