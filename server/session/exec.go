@@ -86,7 +86,7 @@ type recentCommand struct {
 	cmd  *Command
 }
 
-// find is Commands.Find. It remembers two commands, because producers and consumers repeat one or two.
+// find is Commands.Find. It remembers some commands, because a worker repeats few: GETJOB, WORKING, ACKJOB and perhaps ADDJOB.
 func (s *Session) find(name []byte) *Command {
 	for i := range s.recent {
 		if r := &s.recent[i]; string(r.name) == string(name) {
@@ -98,7 +98,9 @@ func (s *Session) find(name []byte) *Command {
 		cmd = s.Commands.original[string(name)]
 	}
 	if cmd != nil {
-		s.recent[0], s.recent[1] = recentCommand{append(s.recent[1].name[:0], name...), cmd}, s.recent[0]
+		oldest := s.recent[len(s.recent)-1].name
+		copy(s.recent[1:], s.recent[:])
+		s.recent[0] = recentCommand{append(oldest[:0], name...), cmd}
 	}
 	return cmd
 }

@@ -87,7 +87,7 @@ type Session struct {
 	errandJobs       map[node.ID]struct{} // the jobs of the commands that wait for their owners; nil: none does
 	inPart           bool                 // it runs a Part, which changes only the jobs of this node
 	leaderDeliveries *node.Deliveries     // as Deliveries, for the jobs that came over link; nil: none did
-	recent           [2]recentCommand     // see find
+	recent           [4]recentCommand     // see find
 	head             resp.Reply           // reused by insertHead
 	stripe           uint32               // where it counts commands; see Command
 	lastTick         int64                // the value of Ticks() when the last command ended
