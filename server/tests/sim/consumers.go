@@ -138,8 +138,10 @@ func (c *clients) consume(w *consumer, all []*delivery) {
 		later(min(soon, 2*second), wire.OpAck)
 		return
 	}
-	switch draw(44) % 14 {
+	switch draw(44) % 16 {
 	case 0: // the consumer hangs
+	case 14, 15: // it does so after a renewal
+		later(soon, wire.OpWorking)
 	case 1, 2, 13:
 		later(soon, wire.OpNack)
 	case 3:

@@ -158,7 +158,7 @@ func (c *clients) jobWith(body string) *job {
 }
 
 // deliveryOf returns the delivery that a consumer has received, or nil. Several without a token may be on their way. Then it takes
-// the earliest of the most likely ones. j may be nil.
+// the most likely one: the latest of the consumer's own node, which replies at once, or else the earliest. j may be nil.
 func (j *job) deliveryOf(w *consumer, got receivedJob) (found *delivery) {
 	if j == nil {
 		return nil
@@ -178,7 +178,7 @@ func (j *job) deliveryOf(w *consumer, got receivedJob) (found *delivery) {
 				likely++
 			}
 		}
-		if likely > best {
+		if laterHere := likely == best && d.by == w.p; likely > best || laterHere {
 			found, best = d, likely
 		}
 	}
