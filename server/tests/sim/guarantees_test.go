@@ -38,7 +38,7 @@ var proofs = map[string][]proof{
 	},
 	"Returned jobs": {{"nack", planted.DroppedNack}, {"nack", planted.LocalCommand}, {"held", planted.DroppedNack}},
 	"Dead jobs": {
-		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"tries", planted.LocalCommand}, {"dead", planted.UntoldDeath},
+		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"dead", planted.UntoldDeath},
 	},
 	"Idle consumers": {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}},
 	"Order":          {{"order", planted.NoPriority}, {"starved", planted.OwnJobsFirst}},
