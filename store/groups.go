@@ -394,7 +394,7 @@ func (s *jobTable) whyGroupWaits(now int64, grp *group, ofQueue Obstacle) Obstac
 
 // CheckRefusal returns an error if NACK GROUP cannot work for a job.
 func (s *jobTable) CheckRefusal(id *ID, how *Refusal) error {
-	if h := s.index.Find(id); h != 0 && how != nil && how.Group {
+	if h := s.index.Find(id); how != nil && how.Group && s.lives(id) {
 		if r := s.queues[s.slots.get(h).queue].rules(); r == nil || !r.Groups.Fair {
 			return refusal("the groups of this queue do not take turns, so none can rest: leave out GROUP, or say QSET queue FAIR")
 		}

@@ -17,7 +17,7 @@ func (s *jobTable) leased(h uint32, j *slot, c *copies) bool {
 func (s *jobTable) forgetLease(h uint32, j *slot) {
 	if c := s.slots.copies(h); c != nil {
 		c.forgetLocation()
-	} else if j.retry > 0 && s.queues[j.queue].gate != nil {
+	} else if j.retry > 0 {
 		j.flags &^= flagDelivered
 	}
 }
@@ -51,7 +51,7 @@ func (s *jobTable) extendLease(now int64, h uint32, j *slot, c *copies) bool {
 // What the first consumer says comes too late then.
 func (s *jobTable) Superseded(id *ID, seq uint8) bool {
 	h := s.index.Find(id)
-	if h == 0 {
+	if h == 0 || s.slots.get(h).state == Dead { // each holder of a dead job gives the same answer
 		return false
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)

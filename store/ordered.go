@@ -89,7 +89,7 @@ func (q *queue) checkPop(side Side) error {
 
 // CheckPriority returns an error if a job cannot get another priority.
 func (s *jobTable) CheckPriority(id *ID) error {
-	if h := s.index.Find(id); h != 0 && s.queues[s.slots.get(h).queue].rules().Ordered() {
+	if h := s.index.Find(id); s.lives(id) && s.queues[s.slots.get(h).queue].rules().Ordered() {
 		return errPriorityInOrder
 	}
 	return nil

@@ -51,6 +51,15 @@ func (s *Shard) onPause(now int64, m *wire.Pause, fx *Effects) error {
 	return nil
 }
 
+// refusesImports reports whether the pause of a queue keeps the jobs of other nodes out. A pause of the input at all nodes does not:
+// a job that moves adds nothing to the cluster's queue, and consumers at any node must be able to drain it.
+func (s *jobTable) refusesImports(q *queue) bool {
+	if q.pause != PauseIn {
+		return q.pause != 0
+	}
+	return Pause(s.settings.QueueOf(q.name).Pause) != PauseIn
+}
+
 // queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
 func (s *jobTable) queueToPause(name []byte, p Pause) (*queue, error) {
 	if p == 0 && s.PauseState(name) == 0 {
@@ -97,19 +106,43 @@ func (s *Shard) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Effect
 	return nil
 }
 
+// fallDueInPause is timeIsUp while the input of the job's queue is paused. If a lease has ended, the try counts now, because any holder
+// may be the one that queues the job after the pause.
+func (s *protocol) fallDueInPause(now int64, h uint32, j *slot, fx *Effects) {
+	a := s.slots.attributes(h)
+	if a == nil || a.flags&attrDelivered == 0 || !s.leased(h, j, s.slots.copies(h)) {
+		s.waitForPause(h, j, fx)
+		return
+	}
+	failed := *a
+	if failed.countFailure(); failed.exhausted() || s.backoffTime(&failed, failed.tries) > 0 {
+		s.timeIsUp(now, h, j, fx) // it dies or backs off, so it enters no queue
+		return
+	}
+	s.noteOutcome(now, h, false)
+	a.countFailure()
+	j.redeliveries = saturate(j.redeliveries)
+	s.countJobEvent(j, EventRetried)
+	s.backOff(now, h, 1, false, fx) // this tells the other holders that the try has counted
+}
+
 // waitForPause stops the timer of a job that is due while its queue is paused in. The job stays due, so after a restart it
 // comes here again.
-func (s *protocol) waitForPause(h uint32, j *slot) {
+func (s *protocol) waitForPause(h uint32, j *slot, fx *Effects) {
 	if s.slots.paused == nil {
 		s.slots.paused = map[uint32]map[uint32]int64{}
 	}
 	if s.slots.paused[j.queue] == nil {
 		s.slots.paused[j.queue] = map[uint32]int64{}
 	}
+	flags := j.flags
 	s.reschedule(h, func() {
 		s.slots.paused[j.queue][h] = j.qtime
 		s.forgetLease(h, j)
 	})
+	if j.flags != flags {
+		s.logState(h, false, fx)
+	}
 }
 
 // waitsForPause reports whether waitForPause has stopped the timer of a job, and the job has got no other time since.

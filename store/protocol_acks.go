@@ -140,15 +140,18 @@ func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
 // Invariant: GOTACK leaves only when the log has the acknowledgement, and when the sender knows all holders that this node
 // knows. Otherwise this node tells them itself, so none is left out.
 func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID, fx *Effects) {
-	if m.FreeKey {
-		s.freeKey(&m.ID, fx)
-	}
+	h := s.index.Find(&m.ID)
 	if m.End != nil {
 		s.mergeEnd(now, &m.ID, m.End, fx)
 		s.beginEnding(&m.ID, m.End)
 		defer s.stopEnding()
+		if m.FreeKey && h != 0 && s.slots.get(h).state != Acked {
+			s.finish(now, h, m.End, fx) // while the job still has its key
+		}
 	}
-	h := s.index.Find(&m.ID)
+	if m.FreeKey {
+		s.freeKey(&m.ID, fx)
+	}
 	if h == 0 {
 		if !s.view.Ending { // otherwise it may have handed the job to a node that the sender does not know yet
 			s.dropOrphanAck(&m.ID)

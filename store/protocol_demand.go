@@ -58,7 +58,7 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 			im.patience = min(2*(now-im.needed), patienceMax)
 		}
 	}
-	if s.view.Linked.Empty() || s.view.Leaving || q.pause != 0 || s.needsNoRequest(now, q) {
+	if s.view.Linked.Empty() || s.view.Leaving || s.refusesImports(q) || s.needsNoRequest(now, q) {
 		return
 	}
 	rate := q.imports.rate(now)
@@ -188,7 +188,7 @@ func (s *protocol) endRequestTo(name string, node uint16) {
 func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effects) {
 	s.dropDemand(from, demandKey(string(m.Queue)))
 	q := s.lookup(m.Queue)
-	canGive := q != nil && q.live && s.canServe(q) && s.view.Linked.Has(from)
+	canGive := q != nil && q.live && s.canServe(now, q) && s.view.Linked.Has(from)
 	if !canGive || m.Polls && (q.keepsLast(now) || s.isList(q)) {
 		s.noteDemand(from, m)
 		return
@@ -207,8 +207,8 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
 // Retire, which waits for the answers. After that, its messages are not sent.
-func (s *protocol) canServe(q *queue) bool {
-	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.gate != nil)
+func (s *protocol) canServe(now int64, q *queue) bool {
+	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.gate != nil || q.list.mark.isAsked(now))
 	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList
 }
 
@@ -279,7 +279,7 @@ func (s *protocol) dropDemandOf(node uint16) {
 func (s *protocol) serveDemand(now int64, q *queue, fx *Effects) {
 	key, own := demandKey(q.name), q.hasIdleConsumer(now)
 	for _, n := range slices.Clone(s.demand[key]) {
-		if !s.canServe(q) {
+		if !s.canServe(now, q) {
 			return
 		}
 		answers := s.view.Linked.Has(n.node) && !s.view.Unheard.Has(n.node)

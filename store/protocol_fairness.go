@@ -130,7 +130,7 @@ func (s *protocol) requestEarlier(now int64, q *queue, to Set, fx *Effects) int 
 		}
 		to = to.Minus(im.told) // they have no job, or they would have answered the NEEDJOBS
 	}
-	if to.Empty() || !q.live || q.pause != 0 || s.view.Leaving || planted.Is(planted.OwnJobsFirst) {
+	if to.Empty() || !q.live || s.refusesImports(q) || s.view.Leaving || planted.Is(planted.OwnJobsFirst) {
 		return 0
 	}
 	c := q.consumption
@@ -222,7 +222,7 @@ func (s *Shard) GiveEarlier(now int64, hasRoom func(node uint16) bool, fx *Effec
 // nextEarlier returns the job that a request gets next, or 0 if it is served. So many jobs at the front stay here.
 func (s *protocol) nextEarlier(now int64, r *earlierRequest, kept int) uint32 {
 	q := r.queue
-	if r.left == 0 || now > r.until || !q.live || !s.canServe(q) || s.isList(q) || !s.view.Linked.Has(r.node) {
+	if r.left == 0 || now > r.until || !q.live || !s.canServe(now, q) || s.isList(q) || !s.view.Linked.Has(r.node) {
 		return 0
 	}
 	if h, ok := q.jobs.GetAt(kept); ok && s.rankOf(h).before(r.horizon) {

@@ -173,7 +173,7 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 	}
 	return s.walk(pos, n, func(h uint32) {
 		switch j := s.slots.get(h); {
-		case !j.isElement() || !s.isStandby(h):
+		case !j.isElement() || !s.isStandby(h) || s.slots.copies(h).isSetAside():
 		case !s.isGathered(h) || s.slots.copies(h).mayBeLeased(j):
 			s.strandIfGone(now, h)
 		case s.dropIfExpired(now, h, fx):

@@ -135,7 +135,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 	q := s.lookup([]byte(m.Job.Queue))
 	switch {
 	case m.ForLeader && s.view.Role.leads():
-	case q != nil && q.pause != 0:
+	case q != nil && s.refusesImports(q):
 		return ErrPaused
 	case !m.Stopping && !s.needs(now, q):
 		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node

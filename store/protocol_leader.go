@@ -114,6 +114,14 @@ func (m *mark) holds(now int64, firstRound uint64) bool {
 	return m != nil && m.round != 0 && m.round >= firstRound && now-m.askedAt < markTrusted
 }
 
+// askedLasts is how long the leader keeps the jobs of a list from other nodes while it waits for its followers, in milliseconds.
+const askedLasts = 500
+
+// isAsked reports whether the leader has just asked for the jobs of a queue, and a command waits for all of them. m may be nil.
+func (m *mark) isAsked(now int64) bool {
+	return m != nil && m.round == 0 && now < m.until-markLasts+askedLasts
+}
+
 // Gathered reports whether the leader has all queued jobs of a list. renew says that it should ask its followers again.
 // firstRound is that of the latest view.
 func (s *jobTable) Gathered(now int64, firstRound uint64, name []byte) (ok, renew bool) {
@@ -167,8 +175,8 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 	switch {
 	case planted.Is(planted.NoYield):
 		return true
-	case s.view.Role.leads():
-	case keep:
+	case s.view.Role.leads() && (!keep || s.markOf(name) != nil):
+	case keep: // also at the leader, which must not give away the jobs that arrive
 		s.setMark(name, &mark{until: now + markLasts})
 	case q != nil:
 		q.list.mark = &mark{until: now + markLasts}

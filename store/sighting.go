@@ -67,6 +67,12 @@ func (s *jobTable) Sight(now int64, id *ID) (*Job, Sighting, bool) {
 	return j, seen, true
 }
 
+// isSetAside reports whether this node has an active job that is with no consumer: DEQUEUE has taken it out of its queue, or it
+// waits for the end of a pause.
+func (c *copies) isSetAside() bool {
+	return c.node == Self && c.location == locationUnknown && c.flags&flagUnlocated == 0
+}
+
 // stateInCluster returns State and Own of a Sighting. A stranded job has the state in which the statistics count it.
 func (s *jobTable) stateInCluster(now int64, h uint32) (state State, own bool) {
 	j := s.slots.get(h)
@@ -86,6 +92,8 @@ func (s *jobTable) stateInCluster(now int64, h uint32) (state State, own bool) {
 		return Active, false
 	case s.delayedUntil(now, h) != 0:
 		return Delayed, false
+	case c.isSetAside():
+		return Delayed, true
 	}
 	return Queued, false
 }

@@ -71,7 +71,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		return
 	}
 	if s.isHeldByPause(h) {
-		s.waitForPause(h, j)
+		s.fallDueInPause(now, h, j, fx)
 		return
 	}
 	s.timeIsUp(now, h, j, fx)

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"math"
-	"slices"
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/session"
@@ -11,16 +10,11 @@ import (
 
 // GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]
 func getJob(s *session.Session, args [][]byte) {
-	var shares []int
-	if len(args) > 3 && s.Client.OfOtherNode() && session.Is(args[2], session.SharesOption) {
-		for word := range bytes.FieldsSeq(args[3]) {
-			n, _ := session.ParseInt(word)
-			shares = append(shares, int(n))
-		}
-		args = slices.Concat(args[:2], args[4:])
-	}
 	req, err := parseGetJob(args, s.Config.Get())
-	if req.Shares = shares; err != nil {
+	if req.Shares != nil && !s.Client.OfOtherNode() {
+		err = session.UsageError(session.ErrSyntax, "GETJOB", args, 2)
+	}
+	if err != nil {
 		s.Fail(err)
 		return
 	}
@@ -55,6 +49,13 @@ func parseGetJob(args [][]byte, cfg *config.Config) (req session.GetJob, err err
 				return req, session.Fault("ERR COUNT must be a number greater than zero")
 			}
 			req.Count = int(min(n, math.MaxInt32))
+		case session.Is(word, session.SharesOption) && i == 2 && more: // only followers send it
+			i++
+			req.Shares = []int{}
+			for share := range bytes.FieldsSeq(args[i]) {
+				n, _ := session.ParseInt(share)
+				req.Shares = append(req.Shares, int(n))
+			}
 		case session.Is(word, "FROM") && more:
 			req.Queues = args[i+1:]
 			for _, q := range req.Queues {

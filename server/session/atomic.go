@@ -249,7 +249,8 @@ func (s *Session) postpone(span *listSpan, cmd *Command, args [][]byte) {
 // endListSpan ends the hold, and executes the postponed commands. Their replies are put in their places: the replies after
 // the first such place are taken out, and come back piece by piece.
 func (s *Session) endListSpan(span *listSpan, limit int) {
-	if s.endHold(); len(span.postponed) == 0 {
+	s.endHold()
+	if s.finishErrands(); len(span.postponed) == 0 {
 		return
 	}
 	base, end, database := span.postponed[0].at, s.mark(), int(s.Client.Database.Load())

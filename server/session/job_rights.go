@@ -80,7 +80,7 @@ func (s *Session) deferJob(c wire.Command, j wire.Target) error {
 // checkJobs asks the cluster for the queues of jobs. It returns an error if one is in a queue that the user may not
 // access. See node.FindQueues for keep.
 func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
-	found, err := s.Node.FindQueues(ids, keep)
+	found, err := s.findQueues(ids, keep)
 	if err != nil {
 		return nil, lookupFault(err)
 	}
@@ -90,6 +90,52 @@ func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
 		}
 	}
 	return found, nil
+}
+
+// findQueues is node.FindQueues, and also works in the hold of an EXEC.
+func (s *Session) findQueues(ids []node.ID, keep bool) ([]node.Found, error) {
+	found, err := s.Node.FindQueues(ids, keep)
+	for i := 0; i < len(found) && s.holds(); i++ {
+		if earlier, ok := s.foundInExec[ids[i]]; ok && found[i].Open {
+			found[i] = earlier
+		}
+	}
+	return found, err
+}
+
+// findJobsOfExec looks up the jobs that a transaction changes, because its hold cannot wait for other nodes.
+func (s *Session) findJobsOfExec(t *transaction) {
+	var ids []node.ID
+	for _, args := range t.commands() {
+		ids = append(ids, changedJobs(s.find(args[0]), args)...)
+	}
+	found, _ := s.Node.FindQueues(ids, false) // the commands get the same error
+	s.foundInExec = make(map[node.ID]node.Found, len(found))
+	for i := range found {
+		s.foundInExec[ids[i]] = found[i]
+	}
+}
+
+// checkJobsToQueue is checkJobs for a command in MULTI. So a job of another queue aborts the transaction, whichever node holds it.
+func (s *Session) checkJobsToQueue(cmd *Command, args [][]byte) (err error) {
+	if !s.User().Every() {
+		_, err = s.checkJobs(changedJobs(cmd, args), false)
+	}
+	return err
+}
+
+// changedJobs returns the jobs that a command changes at their owners.
+func changedJobs(cmd *Command, args [][]byte) (ids []node.ID) {
+	for i := 1; i < len(args) && cmd.AtOwner; i++ {
+		id, _, valid, err := ParseDelivery(args[i])
+		if err != nil {
+			break // this is an option
+		}
+		if valid {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // RefuseJob logs that a job is in a queue that the user may not access, and returns the error.

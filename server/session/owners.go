@@ -69,11 +69,21 @@ func (s *Session) parseTargets(words [][]byte, tokens bool) error {
 		}
 		t := wire.Target{ID: id, Token: token}
 		if token == 0 && isAboutDelivery(s.order.Op) {
-			t.Seq, t.HasSeq = s.Deliveries.Latest(&id)
+			t.Seq, t.HasSeq = onlyIn(s.Deliveries, s.leaderDeliveries, &id)
 		}
 		s.order.Jobs = append(s.order.Jobs, t)
 	}
 	return nil
+}
+
+// onlyIn returns the latest delivery of a job by one node. If the client also got the job from the other one, which may be nil, it is not
+// known which came last, and the command must not be taken for that of a former consumer.
+func onlyIn(one, other *node.Deliveries, id *node.ID) (seq uint8, ok bool) {
+	if seq, ok = one.Latest(id); ok && other != nil {
+		_, both := other.Latest(id)
+		ok = !both
+	}
+	return seq, ok
 }
 
 // runOrder is Change after the checks. done is how many jobs the command has changed already.
@@ -94,7 +104,7 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 		return
 	}
 	if e.Sum += done; s.leaderDeliveries != nil && isAboutDelivery(o.Op) {
-		e.Delivered(s.leaderDeliveries.Latest)
+		e.Delivered(func(id *node.ID) (uint8, bool) { return onlyIn(s.leaderDeliveries, s.Deliveries, id) })
 	}
 	w := &errand{Errand: e, op: o.Op, cluster: cluster, ids: make([]node.ID, len(o.Jobs))}
 	for i := range o.Jobs {
@@ -103,7 +113,7 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 	if s.mustFinish(o.Op) {
 		e.Finish(&s.Logged)
 	}
-	if !e.Step(&s.Logged) {
+	if s.holds() || !e.Step(&s.Logged) { // a step would wait for the shards that the hold has
 		s.awaitErrand(w, len(o.Text))
 		return
 	}
@@ -122,13 +132,24 @@ func (s *Session) mustFinish(op wire.Op) bool {
 	return !s.holds() && (s.InExec || s.replyMode >= skipping || asksOldNodes)
 }
 
+// finishErrands runs the errands that have begun in a hold, so that the rest of the EXEC sees their changes.
+func (s *Session) finishErrands() {
+	for _, a := range s.pendingAdds {
+		if a.errand != nil {
+			a.errand.Finish(&s.Logged)
+			s.wake() // Settle writes its reply
+		}
+	}
+}
+
 // removeAndLook is runOrder for a removal in an EXEC that also adds jobs. The owners must not remove a job before those are safe. So
 // this node takes the removal and withholds it. The owners are only asked about the jobs that it does not know, for the reply.
 func (s *Session) removeAndLook(o *wire.Order, done int) {
-	look := &wire.Order{Command: wire.Command{Op: wire.OpLook}}
+	look, named := &wire.Order{Command: wire.Command{Op: wire.OpLook}}, map[node.ID]bool{}
 	for _, t := range o.Jobs {
-		if known, _ := s.Node.InList(&t.ID); !known {
-			look.Jobs = append(look.Jobs, t)
+		known, _ := s.Node.InList(&t.ID)
+		if _, removed := s.Node.OrphanAck(&t.ID); !known && !removed && !named[t.ID] {
+			look.Jobs, named[t.ID] = append(look.Jobs, t), true
 		}
 	}
 	o.TakeOver = true

@@ -70,27 +70,28 @@ type Session struct {
 
 	database         string // what the full names of queues in the client's database begin with; see databases.go
 	replyMode        replyMode
-	replyStart       int                  // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
-	keepUntil        int                  // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
-	tx               *transaction         // the open transaction; nil if there is none
-	hold             *node.Hold           // see atomic.go; nil until it is needed
-	listRefused      bool                 // the node has refused a list command of the current EXEC
-	hitLimit         bool                 // the last error of Fail was a LimitFault
-	sent             []Delivery           // jobs in replies that may not have arrived completely
-	pops             int                  // how many of them were popped from lists
-	worker           *broker.Worker       // nil until the client asks for jobs
-	held             []heldJob            // see held.go
-	heldMost         int                  // when to look which of them are done
-	fetchedBytes     int                  // the size of the last reply to a GETJOB that found jobs
-	ids              []node.Delivered     // reused by endPops
-	order            wire.Order           // reused by Change
-	errandJobs       map[node.ID]struct{} // the jobs of the commands that wait for their owners; nil: none does
-	inPart           bool                 // it runs a Part, which changes only the jobs of this node
-	leaderDeliveries *node.Deliveries     // as Deliveries, for the jobs that came over link; nil: none did
-	recent           [2]recentCommand     // see find
-	head             resp.Reply           // reused by insertHead
-	stripe           uint32               // where it counts commands; see Command
-	lastTick         int64                // the value of Ticks() when the last command ended
+	replyStart       int                    // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
+	keepUntil        int                    // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
+	tx               *transaction           // the open transaction; nil if there is none
+	hold             *node.Hold             // see atomic.go; nil until it is needed
+	foundInExec      map[node.ID]node.Found // the queues of the jobs that the current EXEC names; see findJobsOfExec
+	listRefused      bool                   // the node has refused a list command of the current EXEC
+	hitLimit         bool                   // the last error of Fail was a LimitFault
+	sent             []Delivery             // jobs in replies that may not have arrived completely
+	pops             int                    // how many of them were popped from lists
+	worker           *broker.Worker         // nil until the client asks for jobs
+	held             []heldJob              // see held.go
+	heldMost         int                    // when to look which of them are done
+	fetchedBytes     int                    // the size of the last reply to a GETJOB that found jobs
+	ids              []node.Delivered       // reused by endPops
+	order            wire.Order             // reused by Change
+	errandJobs       map[node.ID]struct{}   // the jobs of the commands that wait for their owners; nil: none does
+	inPart           bool                   // it runs a Part, which changes only the jobs of this node
+	leaderDeliveries *node.Deliveries       // as Deliveries, for the jobs that came over link; nil: none did
+	recent           [2]recentCommand       // see find
+	head             resp.Reply             // reused by insertHead
+	stripe           uint32                 // where it counts commands; see Command
+	lastTick         int64                  // the value of Ticks() when the last command ended
 }
 
 // Init prepares a session. wake is called from any goroutine when a wait ends, or when there is something for the

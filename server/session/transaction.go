@@ -42,6 +42,11 @@ func (t *transaction) commands() iter.Seq2[int, [][]byte] {
 // queue stores a command for EXEC.
 func (s *Session) queue(cmd *Command, args [][]byte) {
 	t, cfg := s.tx, s.Config.Get()
+	if err := s.checkJobsToQueue(cmd, args); err != nil {
+		t.abort()
+		s.Fail(err)
+		return
+	}
 	if t.aborted {
 		s.Reply.Status("QUEUED")
 		return
@@ -118,6 +123,10 @@ func Exec(s *Session, _ [][]byte) {
 	if !s.hasMemoryFor(&lists) {
 		s.Reply.Error("EXECABORT Transaction discarded because of: " + string(errOOM))
 		return
+	}
+	if lists.first >= 0 && !s.User().Every() {
+		s.findJobsOfExec(t)
+		defer func() { s.foundInExec = nil }()
 	}
 	s.InExec, s.listRefused = true, false
 	defer func() { s.InExec = false }()

@@ -25,20 +25,38 @@ func (s *Session) shareOf(name []byte) int {
 	return s.Node.QueueLen(name)
 }
 
+// sharesOf is shareOf for the queues of a GETJOB. A queue that is named again has further turns, but no further jobs.
+func (s *Session) sharesOf(queues [][]byte) []int {
+	shares := make([]int, len(queues))
+	for _, places := range placesOf(queues) {
+		jobs := s.shareOf(queues[places[0]])
+		for k, i := range places {
+			shares[i] = (jobs + len(places) - 1 - k) / len(places)
+		}
+	}
+	return shares
+}
+
+// placesOf returns where each name is in a list.
+func placesOf(queues [][]byte) map[string][]int {
+	places := make(map[string][]int, len(queues))
+	for i, name := range queues {
+		places[string(name)] = append(places[string(name)], i)
+	}
+	return places
+}
+
 // getsFromLeader reports whether the turn of one of the leader's queues may come in a GETJOB.
 func (s *Session) getsFromLeader(cmd *Command, args [][]byte) bool {
 	get, _ := cmd.Gets(args, s.Config.Get()) // the command itself reports an error
-	for _, name := range get.Queues {
-		if s.Node.IsList(name) {
-			return true
-		}
-		if len(get.Queues) > 1 && s.shareOf(name) > 0 {
-			if get.Count--; get.Count == 0 {
-				break
-			}
-		}
+	first := slices.IndexFunc(get.Queues, s.Node.IsList)
+	if first <= 0 || first < get.Count {
+		return first >= 0
 	}
-	return false
+	for _, share := range s.sharesOf(get.Queues)[:first] {
+		get.Count -= min(share, 1)
+	}
+	return get.Count > 0
 }
 
 // getOf returns the options of a request that is a GETJOB.
@@ -57,10 +75,7 @@ func (s *Session) leadersPart(r *request) []byte {
 		return r.words
 	}
 	get := s.getOf(r)
-	shares := make([]int, len(get.Queues))
-	for i, name := range get.Queues {
-		shares[i] = s.shareOf(name)
-	}
+	shares := s.sharesOf(get.Queues)
 	if r.split = get.NoHang || slices.Max(shares) > 0; !r.split {
 		return r.words
 	}
@@ -128,12 +143,14 @@ func (s *Session) sortTurns(queues [][]byte, from, first int) {
 		round, queue int
 	}
 	old, turns, taken := slices.Clone(s.Reply.B[from:]), []turn(nil), map[int]int{}
+	places := placesOf(queues)
 	for _, d := range s.sent[first:] {
 		text := old[int(d.start-s.sentBytes)-from : int(d.end-s.sentBytes)-from]
 		_, _, fields, _ := resp.CutHead(text)
 		_, size, name, _ := resp.CutHead(fields)
 		queue := slices.IndexFunc(queues, func(q []byte) bool { return s.ShownName(string(q)) == string(name[:size]) })
-		turns = append(turns, turn{d, text, taken[queue], queue})
+		own, n := places[string(queues[queue])], taken[queue]
+		turns = append(turns, turn{d, text, n / len(own), own[n%len(own)]})
 		taken[queue]++
 	}
 	slices.SortStableFunc(turns, func(a, b turn) int { return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.queue, b.queue)) })
