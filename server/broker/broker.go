@@ -136,7 +136,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node, err = node.New(node.Options{
 		ID: b.Identity.ID(), MaxMemory: cfg.MaxMemory, MaxQueues: int64(cfg.MaxQueues),
 		NoEviction: cfg.MaxMemoryPolicy == "noeviction", OnFail: b.logFailed, Bus: b.bus(cfg), Clock: b.clock,
-		OnEnd: b.jobEnded, Watched: b.jobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest, OnQuestion: b.onQuestion,
+		OnEnd: b.JobEnded, Watched: b.JobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest, OnQuestion: b.onQuestion,
 		ErrorText:    b.errorText,
 		ScheduledJob: func(add [][]byte) (*node.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {

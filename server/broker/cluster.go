@@ -98,7 +98,7 @@ func (b *Broker) bus(cfg *config.Config) *node.Bus {
 		Joins:            len(cfg.Join)+len(b.Identity.Peers()) > 0,
 		Dial:             b.dialPeer,
 		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
-		Published:        func(channel, message []byte) { b.publishHere(channel, message) },
+		Published:        func(channel, message []byte) { b.PublishHere(channel, message) },
 		EachSubscription: b.eachSubscription,
 		Address:          b.busAddress,
 		Timeout:          b.nodeTimeout,

@@ -52,8 +52,8 @@ func OutcomeText(o node.Outcome, reason string) string {
 	return "gone"
 }
 
-// jobEnded implements node.Options.OnEnd.
-func (b *Broker) jobEnded(e *node.Ended) {
+// JobEnded implements node.Options.OnEnd.
+func (b *Broker) JobEnded(e *node.Ended) {
 	if e.Watched {
 		b.publishEnd(e)
 	}
@@ -97,7 +97,7 @@ func withQueue(queue string) pubsub.Audience {
 
 // Publish sends a message to the subscribers of a channel at all nodes. It returns how many get it.
 func (b *Broker) Publish(channel, message []byte) (receivers int) {
-	receivers = b.publishHere(channel, message)
+	receivers = b.PublishHere(channel, message)
 	b.Node.Publish(channel, message)
 	return receivers + b.Node.SubscribersElsewhere(channel)
 }
@@ -121,13 +121,13 @@ func (b *Broker) eachSubscription(begin func(), yield func(pattern bool, name st
 	})
 }
 
-// publishHere sends a message to the subscribers of this node, and returns how many get it.
-func (b *Broker) publishHere(channel, message []byte) (receivers int) {
+// PublishHere sends a message to the subscribers of this node, and returns how many get it.
+func (b *Broker) PublishHere(channel, message []byte) (receivers int) {
 	if queue, ok := QueueOfChannel(channel); ok {
 		return b.PubSub.PublishTo(channel, message, withQueue(string(queue)))
 	}
 	return b.PubSub.Publish(channel, message)
 }
 
-// jobWatched implements node.Options.Watched.
-func (b *Broker) jobWatched(id *node.ID) bool { return b.PubSub.Subscribers(JobChannel(id)) > 0 }
+// JobWatched implements node.Options.Watched.
+func (b *Broker) JobWatched(id *node.ID) bool { return b.PubSub.Subscribers(JobChannel(id)) > 0 }

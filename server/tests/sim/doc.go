@@ -74,6 +74,9 @@
 //	starvation.go the check that busy consumers get the older and more urgent jobs of another node
 //	revived.go    the check that acknowledged jobs stay away
 //	statistics.go the check that all nodes agree on the statistics
+//	model.go      compares a cluster without faults with a single node
+//	model_commands.go draws its commands from the catalog
+//	model_replies.go  removes from replies what may differ
 //	history.go    writes the history of one job
 //	shrink.go     the report of a failure
 //	events.go     the queue of future events

@@ -105,7 +105,7 @@ func (p *proc) start() {
 	p.postponed, p.timersAt, p.timersNotBefore, p.slowDiskLag = nil, never, 0, 0
 	p.startedAt, p.clockBase = s.now, startTime+s.now+p.clockOffset
 	life := p.boot
-	n, err := node.New(node.Options{
+	o := node.Options{
 		ID: hex.EncodeToString(p.id[:]), Shards: shards, MaxMemory: p.maxMemory, Clock: node.Clock{Now: p.clock}, Rand: s.rng.Uint64, Manual: true,
 		OnFail: func(error) {
 			if p.boot == life {
@@ -126,7 +126,11 @@ func (p *proc) start() {
 				return p.links
 			},
 		},
-	})
+	}
+	if s.wholeBrokers {
+		p.useBroker(&o)
+	}
+	n, err := node.New(o)
 	if err != nil {
 		s.fail("start", nil, "node %d: %v", p.num, err)
 	}
@@ -143,8 +147,10 @@ func (p *proc) start() {
 	for _, f := range []fault{nodeDown, frozen, restarting} {
 		p.faults.end(f, s.now)
 	}
-	s.clients.checkPromises(p)
-	s.clients.countMissing(p)
+	if !s.wholeBrokers {
+		s.clients.checkPromises(p)
+		s.clients.countMissing(p)
+	}
 	n.SetLeaving(p.leaving)
 	n.SetPeers(s.net.peersOf(p))
 	p.links.dial()

@@ -14,6 +14,7 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
 )
 
 // Clients talk to real sessions. This file replaces package conn, which runs each session on a goroutine.
@@ -50,6 +51,14 @@ func (s *sim) addUser(name string, rules ...string) {
 // serveSessions is called when a process has its node.
 func (p *proc) serveSessions() {
 	p.broker, p.conns, p.guests = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+}
+
+// useBroker lets the broker take the node's callbacks, as in a real process.
+func (p *proc) useBroker(o *node.Options) {
+	o.ScheduledJob = func(add [][]byte) (*store.Spec, error) { return command.ScheduledJob(p.broker, add) }
+	o.OnEnd = func(e *store.Ended) { p.broker.JobEnded(e) }
+	o.Watched = func(id *store.ID) bool { return p.broker.JobWatched(id) }
+	o.Bus.Published = func(channel, message []byte) { p.broker.PublishHere(channel, message) }
 }
 
 // acceptQuestion answers another node's request for its part of a command.
@@ -163,6 +172,7 @@ type conn struct {
 	partial []byte             // the beginning of the next reply
 	replies []string           // that have arrived, as replyText writes them
 	onReply func(reply string) // may be nil
+	onBytes func(reply []byte) // the same for the reply in RESP
 }
 
 // connect returns a new connection. The process must run.
@@ -259,6 +269,9 @@ const receiptTime = 5
 // receive gives bytes to the client.
 func (c *conn) receive(b []byte) {
 	for c.partial = append(c.partial, b...); resp.ReplySize(c.partial) > 0; {
+		if c.onBytes != nil {
+			c.onBytes(c.partial)
+		}
 		var text string
 		text, c.partial = replyText(c.partial)
 		c.p.s.writeAll("node %d replies %s", c.p.num, text)

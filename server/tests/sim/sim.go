@@ -99,6 +99,8 @@ type sim struct {
 	config     *config.Set       // of all sessions
 	coroutines coroutines
 
+	wholeBrokers bool // the brokers get all callbacks of the nodes, and clients does not follow the jobs
+
 	verify  bool // check the invariants of the nodes
 	checks  int
 	failure *Failure
@@ -169,6 +171,10 @@ func (s *sim) failAfterEvent(kind string, j *job, format string, a ...any) {
 
 // run runs the whole simulation: the plan, then the checks that need a cluster without faults.
 func (s *sim) run() {
+	if s.o.Check == modelCheck {
+		s.compareWithOneNode()
+		return
+	}
 	for range s.o.Nodes {
 		s.addNode()
 	}

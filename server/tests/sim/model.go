@@ -1,0 +1,282 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/disqo/disqo/server/node"
+)
+
+// One node is the model. A single node and a cluster without faults get the same random commands, the cluster each at a random node.
+// Their replies must be the same, apart from the differences that docs/cluster.md lists.
+//
+// A timer of the cluster begins a few milliseconds after that of the model. So commands come in short rounds, and all times in
+// model_commands.go are chosen to end between two rounds.
+
+const (
+	modelCheck = "one node"
+
+	modelRounds   = 10
+	roundPeriod   = 20 * second
+	roundCommands = 60
+	roundLength   = 1200        // no further command begins after it
+	firstRound    = 10 * second // so that full minutes, when schedules run, are between two rounds
+	answerTime    = 3 * second  // for any command
+	peerPurgeTime = 130         // until the upkeep of each node has run a purge
+	resumeTime    = 1000        // until the holders of jobs that fell due during a pause have agreed who queues them
+	expiryTime    = 3900        // lists expire in the second before it, when no timer with jitter does
+	spreadTime    = 15          // until all nodes have what one has sent them
+)
+
+// comparison has the two systems and their clients.
+type comparison struct {
+	s             *sim // counts the checks
+	rng           *rand.Rand
+	one, cluster  *side
+	clients       []*twin
+	jobs, values  []string         // that commands have added, the latest last
+	delivered     []string         // jobs, the latest last
+	wasDelivered  map[string]bool  // WORKING for another job begins a lease that no consumer has
+	withTries     bool             // all consumers use WITHTRIES, or none: a plain job counts its tries at the nodes where one has
+	consumers     map[string]*twin // of the latest delivery of each job
+	words         int              // bodies and values so far
+	heldReturns   int              // connections that have ended after GETJOB HELD
+	totalsAreLate bool             // a command of this round may have changed the statistics
+	log           []string         // the commands and their replies
+}
+
+// twin is a client of both systems.
+type twin struct {
+	one, cluster *conn
+	user         string
+	held         bool           // it has used HELD
+	got          map[string]int // how often it has got each job
+}
+
+// compareWithOneNode runs the comparison of the seed. It has its own nodes.
+func (s *sim) compareWithOneNode() {
+	m := newComparison(s, rand.New(rand.NewPCG(s.o.Seed, 11)))
+	defer m.end()
+	m.start()
+	for round := range int64(modelRounds) {
+		m.runRound(firstRound + round*roundPeriod)
+	}
+}
+
+func newComparison(s *sim, rng *rand.Rand) *comparison {
+	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, wasDelivered: map[string]bool{}, consumers: map[string]*twin{}}
+	m.one, m.cluster = m.newSide(1), m.newSide(2+rng.IntN(6))
+	return m
+}
+
+func (m *comparison) start() {
+	for _, side := range []*side{m.one, m.cluster} {
+		for range side.o.Nodes {
+			side.addNode()
+		}
+		side.gossip()
+	}
+}
+
+// end passes a failure of either system on.
+func (m *comparison) end() {
+	for _, side := range []*side{m.one, m.cluster} {
+		side.endCoroutines()
+		m.s.hash.add(side.hash.sum)
+		m.s.failure = cmp.Or(m.s.failure, side.failure)
+	}
+}
+
+// newSide returns a system without faults, whose clocks agree.
+func (m *comparison) newSide(nodes int) *side {
+	o := m.s.o
+	s := newSim(Options{Seed: o.Seed, Nodes: nodes, Time: time.Millisecond, Check: o.Check, Job: min(o.Job, 0), History: o.History})
+	s.profile = profile{latency: 1 + m.rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: m.rng.IntN(2)}
+	s.plan, s.clients.limited, s.clients.directives, s.wholeBrokers = nil, nil, nil, true
+	s.addUser(tenant, "+@all", "~a:*", "~db1:a:*")
+	return &side{sim: s, names: map[string]string{}, ids: map[string]string{}, tokens: map[string][]string{}}
+}
+
+// tenant is a user who may access half of the queues.
+const tenant = "tenant"
+
+func (m *comparison) runRound(at int64) {
+	m.advance(at)
+	for len(m.clients) < 2*len(m.cluster.procs) {
+		m.clients = append(m.clients, m.connect(len(m.clients) > 0 && m.rng.IntN(4) == 0))
+	}
+	if at == firstRound {
+		for _, queue := range limitedQueues {
+			m.compare(m.clients[0], m.fill(m.clients[0], "QSET", queue+" $limits"))
+		}
+	}
+	if slices.ContainsFunc(allQueues, func(queue string) bool { return m.pausedIn(queue) || m.pausedIn("db1:"+queue) }) {
+		clear(m.wasDelivered) // the pause has ended their leases
+		m.one.resumed, m.cluster.resumed = true, true
+	}
+	m.totalsAreLate = at == firstRound
+	m.compareAllJobs()
+	m.totalsAreLate = true
+	for i := 0; i < roundCommands && m.cluster.now < at+roundLength; i++ {
+		m.step()
+	}
+	m.compareAllJobs()
+}
+
+func (m *comparison) advance(to int64) {
+	m.one.advance(to)
+	m.cluster.advance(to)
+}
+
+func (m *comparison) connect(limited bool) *twin {
+	one, p := m.one.procs[0], m.cluster.procs[m.rng.IntN(len(m.cluster.procs))]
+	if limited {
+		return &twin{one: one.connectAs(tenant), cluster: p.connectAs(tenant), user: tenant, got: map[string]int{}}
+	}
+	return &twin{one: one.connect(), cluster: p.connect(), user: "default", got: map[string]int{}}
+}
+
+// heldReturnsMax keeps a held job from its fourth return, with which it backs off. Each node counts the returns that it sees.
+const heldReturnsMax = 3
+
+// step lets a random client do one thing.
+func (m *comparison) step() {
+	i := m.rng.IntN(len(m.clients))
+	c := m.clients[i]
+	mayEnd := i > 0 && (!c.held || m.heldReturns < heldReturnsMax) // the first client has all rights, and stays in database 0
+	switch dice := m.rng.IntN(100); {
+	case dice < 4 && mayEnd:
+		if m.note(c, "hangs up"); c.held {
+			m.heldReturns++
+		}
+		m.advance(m.cluster.now + spreadTime) // a reply that has not arrived would return its jobs
+		c.one.hangUp()
+		c.cluster.hangUp()
+		m.advance(m.cluster.now + spreadTime)
+		m.clients[i] = m.connect(m.rng.IntN(4) == 0)
+	case dice < 12:
+		m.compare(c, m.drawTransaction(c)...)
+		m.advance(m.cluster.now + spreadTime) // removals may have waited for additions
+	default:
+		switch cmd := m.draw(c, anywhere); {
+		case cmd.is("GETJOB"):
+			before := len(m.delivered)
+			m.compareGet(c, cmd)
+			for _, job := range m.delivered[before:] {
+				c.got[job], m.consumers[job], m.wasDelivered[job] = c.got[job]+1, c, true
+			}
+		case !cmd.is("SELECT") || i > 0:
+			m.compare(c, cmd)
+		}
+	}
+}
+
+// compareAllJobs compares each job, and the totals of each queue.
+func (m *comparison) compareAllJobs() {
+	m.compare(m.clients[0], strings.Fields("JSCAN 0 BUSYLOOP REPLY FULL "+liveStates+" CLUSTER"))
+	if !m.totalsAreLate {
+		for _, queue := range allQueues {
+			m.compare(m.clients[0], argv{"QSTAT", queue, "CLUSTER"})
+		}
+	}
+}
+
+// compare sends a pipeline to both systems.
+func (m *comparison) compare(c *twin, commands ...argv) {
+	first := commands[0]
+	if first.seesTransit() {
+		m.advance(m.cluster.now + spreadTime)
+	}
+	mayResume := first.is("PAUSE") && m.pausedIn(string(c.fullName(first[1])))
+	want, got := m.exchange(m.one, c.one, commands), m.exchange(m.cluster, c.cluster, commands)
+	if m.require(c, commands, reply{parts: want}, reply{parts: got}); mayResume {
+		m.advance(m.cluster.now + resumeTime)
+	}
+}
+
+// compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups whose
+// timers have ended together. Then the client takes all jobs, and must get the same ones.
+func (m *comparison) compareGet(c *twin, get argv) {
+	c.held = c.held || get.has("HELD")
+	from := slices.Index(get, "FROM")
+	orderIsOpen := slices.ContainsFunc(get[from+1:], func(queue string) bool {
+		name, one := c.fullName(queue), m.one.procs[0].node
+		spread := !m.leaderServes(name) && c.cluster.p.node.QueueLen(name) != one.QueueLen(name)
+		return spread || one.Rules().For(name).HasGroups()
+	})
+	if !orderIsOpen {
+		m.compare(c, get)
+		return
+	}
+	all := slices.Concat(get[:from].without("NOHANG", 0).without("TIMEOUT", 1).without("COUNT", 1), argv{"COUNT", "1000"}, get[from:])
+	first := slices.Insert(slices.Clone(all), 1, "NOHANG")
+	want, got := m.exchange(m.one, c.one, []argv{first})[0], m.exchange(m.cluster, c.cluster, []argv{first})[0]
+	for len(got.parts) < len(want.parts) {
+		more := m.exchange(m.cluster, c.cluster, []argv{slices.Insert(slices.Clone(all), 1, "TIMEOUT", "2000")})[0]
+		if len(more.parts) == 0 {
+			break
+		}
+		got.parts = append(got.parts, more.parts...)
+	}
+	m.require(c, []argv{all}, want.sorted(), got.sorted())
+}
+
+// leaderServes reports whether a queue is a list or has limits. Then a local command covers all its jobs.
+func (m *comparison) leaderServes(queue []byte) bool {
+	return !slices.ContainsFunc(m.cluster.procs, func(p *proc) bool { return !p.node.IsList(queue) })
+}
+
+func (m *comparison) pausedIn(queue string) bool {
+	return m.one.procs[0].node.PauseState([]byte(queue))&node.PauseIn != 0
+}
+
+func (c *twin) fullName(queue string) []byte { return c.cluster.s.FullName([]byte(queue)) }
+
+// require fails if the cluster's reply is not that of the model.
+func (m *comparison) require(c *twin, commands []argv, want, got reply) {
+	m.note(c, fmt.Sprint(commands, ": ", want))
+	if m.s.violates(modelCheck, nil, want.String() != got.String()) {
+		want, got = firstDifference(want, got)
+		m.s.fail(modelCheck, nil, "node %d of %d replies to %v\n\t%v\nbut a single node replies\n\t%v\nThe commands, with the replies of that node:\n%s",
+			c.cluster.p.num, len(m.cluster.procs), commands, got, want, strings.Join(m.log, "\n"))
+	}
+	pause := int64(1) // so that the next job is younger
+	for _, cmd := range commands {
+		pause = max(pause, cmd.lag())
+	}
+	m.advance(max(m.one.now, m.cluster.now) + pause)
+}
+
+func (m *comparison) note(c *twin, what string) {
+	m.log = append(m.log, fmt.Sprintf("%9.3f s  %s at node %d, database %d: %.300s",
+		float64(m.cluster.now)/second, c.user, c.cluster.p.num, c.cluster.client.Database.Load(), what))
+}
+
+// exchange sends commands to one system, and returns the part of their replies that must be the same in both.
+func (m *comparison) exchange(to *side, c *conn, commands []argv) (replies []reply) {
+	c.onBytes = func(b []byte) {
+		r, _ := parseReply(b)
+		replies = append(replies, r)
+	}
+	for _, cmd := range commands {
+		c.sendWords(to.spell(cmd)...)
+	}
+	if !to.waitUntil(answerTime, func() bool { return len(replies) == len(commands) }) {
+		m.s.fail(modelCheck, nil, "node %d of %d does not answer %v\n%s", c.p.num, len(to.procs), commands, strings.Join(m.log, "\n"))
+	}
+	c.replies = nil
+	for i, cmd := range commands {
+		if r := &replies[i]; cmd.is("EXEC") && r.parts != nil {
+			for k := range r.parts {
+				r.parts[k] = m.essence(to, commands[i-len(r.parts)+k], r.parts[k])
+			}
+		} else if r.text != "QUEUED" {
+			*r = m.essence(to, cmd, *r)
+		}
+	}
+	return replies
+}

@@ -1,0 +1,395 @@
+package sim
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/node"
+)
+
+// This file draws the commands of a comparison. Their names and options come from the catalog.
+
+// argv is the words of a command.
+type argv []string
+
+func (c argv) is(name string) bool  { return c[0] == name }
+func (c argv) has(word string) bool { return slices.Contains(c[1:], word) }
+
+// with returns the command with an option, which it may have already.
+func (c argv) with(option ...string) argv {
+	return append(c.without(option[0], len(option)-1), option...)
+}
+
+// without returns the command without an option and its values.
+func (c argv) without(option string, values int) argv {
+	if i := slices.Index(c[1:], option) + 1; i > 0 {
+		return slices.Concat(c[:i], c[i+1+values:])
+	}
+	return c
+}
+
+// lag returns how long after its reply other nodes may not have applied a command, in milliseconds.
+func (c argv) lag() int64 {
+	switch {
+	case c.is("QPURGE"):
+		return peerPurgeTime
+	case c.is("PAUSE"), c.is("SCHEDULE"), c.is("UNSCHEDULE"), c.is("FASTACK"), c.has("ASYNC"):
+		return spreadTime
+	}
+	return 0
+}
+
+// seesTransit reports whether a command may miss a job that is between two nodes, or see one that has just ended.
+func (c argv) seesTransit() bool {
+	i := slices.IndexFunc(catalog.Commands, func(cmd catalog.Command) bool { return strings.EqualFold(cmd.Name, c[0]) })
+	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW")
+}
+
+// The queues by their main use. Any command may name any of them. The tenant may access those that begin with a.
+var (
+	plainQueues   = []string{"a:plain", "b:plain"}
+	limitedQueues = []string{"a:limited", "b:limited"}
+	listQueues    = []string{"a:list", "b:list"}
+	allQueues     = slices.Concat(plainQueues, limitedQueues, listQueues)
+)
+
+const (
+	alwaysLimited  = "b:limited"
+	scheduledQueue = "a:cron" // it refuses no job, because a run is tried again at times that differ
+	manyCopies     = "COPIES" // stands for 2, or for 1 at a single node
+	scheduledBody  = "scheduled"
+	liveStates     = "STATE QUEUED STATE ACTIVE STATE DELAYED STATE DEAD STATE FINISHED STATE WAIT-REPL"
+)
+
+// place says where a command may be.
+type place uint8
+
+const (
+	anywhere place = iota
+	inMulti
+)
+
+// generator says how often a command is drawn, and with which arguments. In these, a|b is one of the two, a comma separates words that
+// belong together, and ? marks what may be left out. fill knows the words that begin with $. The options of the catalog follow.
+type generator struct {
+	weight int
+	args   string
+	place  place
+}
+
+var generators = map[string]generator{
+	"addjob": {90, "$queue $body 0", inMulti}, "getjob": {80, "$options FROM $queue $queue? $queue|$queue|" + scheduledQueue + "?", anywhere},
+	"ackjob": {16, "$delivery $delivery|RESULT,fine?", inMulti}, "fastack": {4, "$job $job?", inMulti},
+	"nack": {36, "$delivery $delivery?", inMulti}, "working": {16, "$delivery", inMulti}, "bury": {8, "$delivery $delivery?", inMulti},
+	"enqueue": {8, "$job $job?", inMulti}, "dequeue": {8, "$job $job?", inMulti}, "promote": {6, "$job", inMulti},
+	"kickjob": {8, "$job $job?", inMulti}, "deljob": {4, "$job $job?", anywhere}, "kick": {4, "$queue", anywhere},
+	"show": {10, "$job", anywhere}, "waitjob": {3, "$job 100", anywhere}, "jscan": {4, "0", anywhere},
+	"qlen": {4, "$queue", anywhere}, "qpeek": {5, "$queue 2|-2|100", anywhere}, "qstat": {2, "$queue", anywhere}, "qscan": {2, "0", anywhere},
+	"pause": {5, "$queue NONE|NONE|NONE|NONE|IN|OUT|ALL|STATE", anywhere}, "qpurge": {3, "$queue", anywhere},
+	"qset": {3, "a:limited|b:limited|*:plain|a:list", anywhere}, "qunset": {1, "a:limited|*:plain|a:list", anywhere},
+	"qget": {1, "$queue?", anywhere}, "qgroups": {3, "a:limited|b:limited", anywhere},
+	"schedule":   {2, "s1|s2 $minutely " + scheduledQueue + " " + scheduledBody + " 0 TTL 3600 RETRY,5? MAXTRIES,2?", anywhere},
+	"unschedule": {1, "s1|s2", anywhere}, "runschedule": {2, "s1|s2", anywhere}, "schedules": {1, "", anywhere},
+
+	"lpush": {8, "$list $new $new?", inMulti}, "rpush": {8, "$list $new $new?", inMulti},
+	"lpushx": {1, "$list $new", inMulti}, "rpushx": {1, "$list $new", inMulti},
+	"lpop": {2, "$list 2?", inMulti}, "rpop": {2, "$list 2?", inMulti}, "lmpop": {1, "2 $list $list LEFT|RIGHT COUNT,2?", inMulti},
+	"blpop": {1, "$list $list? 0.02", inMulti}, "brpop": {1, "$list $list? 0.02", inMulti}, "blmpop": {1, "0.02 1 $list LEFT|RIGHT", inMulti},
+	"lmove": {2, "$list $list LEFT|RIGHT LEFT|RIGHT", inMulti}, "blmove": {1, "$list $list LEFT|RIGHT LEFT|RIGHT 0.02", inMulti},
+	"rpoplpush": {1, "$list $list", inMulti}, "brpoplpush": {1, "$list $list 0.02", inMulti},
+	"llen": {3, "$queue", inMulti}, "lrange": {4, "$queue 0|1 -1|2", inMulti}, "lindex": {1, "$queue 0|1|-1", inMulti},
+	"lpos": {1, "$queue $value RANK,-1? COUNT,0? MAXLEN,3?", inMulti}, "lrem": {2, "$list 0|1|-1 $value", inMulti},
+	"ltrim": {1, "$list 0|1 -2|3", inMulti}, "linsert": {1, "$list BEFORE|AFTER $value $new", inMulti}, "lset": {1, "$list 0|-1 $new", inMulti},
+	"del": {1, "$list $list?", inMulti}, "unlink": {1, "$list", inMulti}, "exists": {1, "$queue $queue", inMulti}, "type": {1, "$queue", inMulti},
+	"rename": {1, "$list $list", inMulti}, "renamenx": {1, "$list $list", inMulti},
+	"keys": {1, "*|a:*", anywhere}, "scan": {1, "0 COUNT 1000 MATCH,a:*?", anywhere}, "dbsize": {1, "", inMulti},
+	"expire": {1, "$list $seconds NX|XX?", inMulti}, "pexpire": {1, "$list $ms|0", inMulti}, "persist": {1, "$list", inMulti},
+	"expireat": {1, "$list 1|4000000000", inMulti}, "pexpireat": {1, "$list 1|4000000000000", inMulti},
+	"ttl": {1, "$list", inMulti}, "pttl": {1, "$list", inMulti}, "expiretime": {1, "$list", inMulti}, "pexpiretime": {1, "$list", inMulti},
+	"flushdb": {1, "", inMulti}, "flushall": {1, "", inMulti},
+	"watch": {4, "$list $list?", anywhere}, "unwatch": {1, "", anywhere}, "select": {3, "0|0|1", anywhere},
+}
+
+// optionValues has the arguments of each option that takes some. Each time, and each sum of a lease and a back-off, ends at least
+// three seconds after the beginning of a round, and as long before the next one.
+var optionValues = map[string]string{
+	"REPLICATE": "1|" + manyCopies, "SYNC": "1", "DELAY": "4|24", "RETRY": "5|5|25|25|0", "TTL": "70|110", "MAXLEN": "3", "PRIORITY": "1|2000",
+	"MAXTRIES": "1|2|3", "BACKOFF": "5,6|27,27", "UNIQUE": "k1|k2", "FOR": "10|30", "KEEP": "25|1000", "GROUP": "g1|g2",
+	"TIMEOUT": "20", "COUNT": "1|2|5", "REASON": "r1|r2", "QUEUE": "$queue", "MATCH": "*1*", "MINLEN": "1|2", "IMPORTRATE": "1", "AFTER": "g1",
+	"MAXJOBS": "6", "MAXBYTES": "24", "GROUPMAXJOBS": "3", "RATE": "1,5", "BURST": "2", "ACTIVE": "1|2", "BREAKER": "2,5",
+	"GROUPRATE": "1,5", "GROUPACTIVE": "1|2",
+}
+
+// optionChances has how often an option is drawn, in per cent, where that is not 25.
+var optionChances = map[string]int{"RETRY": 85, "MAXTRIES": 45, "WITHTOKEN": 50, "HELD": 15, "GROUP": 18, "ASYNC": 10, "MAXLEN": 10}
+
+var optionPattern = regexp.MustCompile(`\[([A-Z][^]]*)]`)
+
+// optionsOf returns the options of a command in the catalog, in the form of generator.args.
+func optionsOf(name string) (options []string) {
+	usage, _ := catalog.UsageOf(name)
+	for _, match := range optionPattern.FindAllStringSubmatch(usage, -1) {
+		option, values, _ := strings.Cut(match[1], " ")
+		if values != strings.ToUpper(values) {
+			if values = optionValues[option]; values == "" {
+				panic("optionValues lacks " + option + " of " + name)
+			}
+		}
+		options = append(options, option+" "+values)
+	}
+	return options
+}
+
+// draw returns a random command for a client.
+func (m *comparison) draw(c *twin, where place) argv {
+	var name string
+	sum := 0
+	for i := range catalog.Commands {
+		if g := generators[catalog.Commands[i].Name]; g.weight > 0 && g.place >= where {
+			if sum += g.weight; m.rng.IntN(sum) < g.weight {
+				name = catalog.Commands[i].Name
+			}
+		}
+	}
+	args := generators[name].args
+	if !strings.Contains(args, "$options") {
+		args += " $options"
+	}
+	return m.limitScope(c, m.fill(c, strings.ToUpper(name), args))
+}
+
+// drawTransaction returns the commands from MULTI to its end. The list commands of an EXEC do not wait for the owners or the copies
+// of jobs, so they come first. One that depends on no job may follow, so that the others run between two of them.
+func (m *comparison) drawTransaction(c *twin) []argv {
+	var lists, jobs, acks, add []argv
+	for range 1 + m.rng.IntN(4) {
+		switch cmd := m.draw(c, inMulti).without("CLUSTER", 0); {
+		case cmd.is("ADDJOB"):
+			add = []argv{cmd}
+		case cmd.is("ACKJOB"), cmd.is("FASTACK"): // beside an ADDJOB, the owner hears of them when that has its copies
+			acks = append(acks, cmd)
+		case len(cmd) > 1 && strings.HasPrefix(cmd[1], "#"):
+			jobs = append(jobs, cmd)
+		default:
+			lists = append(lists, cmd)
+		}
+	}
+	acks = slices.DeleteFunc(acks, func(ack argv) bool { // so they may overtake a command that waits for the owner
+		return slices.ContainsFunc(jobs, ack.sharesJobWith)
+	})
+	if jobs = append(jobs, acks...); m.rng.IntN(2) == 0 {
+		jobs = append(jobs, argv{"LLEN", "a:unused"})
+	}
+	return slices.Concat([]argv{{"MULTI"}}, lists, jobs, add, []argv{{m.oneOf("EXEC", "EXEC", "EXEC", "EXEC", "DISCARD")}})
+}
+
+func (m *comparison) oneOf(words ...string) string { return words[m.rng.IntN(len(words))] }
+
+// recent returns one of the last words of a list, and now and then an earlier one.
+func (m *comparison) recent(list []string, none string) string {
+	if len(list) == 0 {
+		return none
+	}
+	return list[max(0, len(list)-1-int(m.rng.ExpFloat64()*4))]
+}
+
+// fill returns a command with random arguments of a given form.
+func (m *comparison) fill(c *twin, name, args string) argv {
+	cmd := argv{name}
+	for form := range strings.FieldsSeq(args) {
+		form, optional := strings.CutSuffix(form, "?")
+		if optional && m.rng.IntN(2) == 0 {
+			continue
+		}
+		for word := range strings.SplitSeq(m.oneOf(strings.Split(form, "|")...), ",") {
+			cmd = append(cmd, m.expand(c, name, word)...)
+		}
+	}
+	return cmd
+}
+
+func (m *comparison) expand(c *twin, name, word string) []string {
+	switch word {
+	case "$options":
+		return m.drawOptions(c, name)
+	case "$limits":
+		return m.fill(c, name, "ACTIVE,2|ACTIVE,5|RATE,1,5|ORDERED|GROUPACTIVE,1|FAIR|BREAKER,2,5")[1:]
+	case "$ms", "$seconds":
+		ms := expiryTime - (m.cluster.now-firstRound)%roundPeriod + m.rng.Int64N(2)*roundPeriod
+		word = fmt.Sprint(ms / map[string]int64{"$ms": 1, "$seconds": second}[word])
+	case "$minutely":
+		word = "* * * * *"
+	case "$queue":
+		word = m.oneOf(slices.Concat(plainQueues, plainQueues, limitedQueues, allQueues)...)
+	case "$list":
+		if word = m.oneOf(listQueues...); m.rng.IntN(12) == 0 {
+			word = m.oneOf(allQueues...)
+		}
+	case "$body", "$new":
+		m.words++
+		word = fmt.Sprint("j", m.words)
+		m.values = append(m.values, word)
+	case "$value":
+		word = m.recent(m.values, "none")
+	case "$job":
+		word = m.oneOf(m.recent(m.jobs, "#none"), m.recent(m.delivered, "#none"))
+	case "$delivery":
+		latest := m.recent(m.delivered, "#none")
+		word = m.oneOf(latest, latest, latest, latest+":0", latest+":0", latest+":1", m.recent(m.jobs, "#none"))
+		if m.isFormerConsumer(c, word) {
+			word = "#none"
+		}
+	}
+	if name, _, _ := strings.Cut(word, ":"); name[0] == '#' && c.user == tenant && m.addedAt(name) == 0 {
+		word = "#none" // a cluster knows an ended job for a moment, and would refuse one of another queue
+	}
+	return []string{word}
+}
+
+// isFormerConsumer reports whether a command without a token may mean an earlier delivery of its job. Only the node that has made
+// that delivery knows this.
+func (m *comparison) isFormerConsumer(c *twin, word string) bool {
+	name, _, hasToken := strings.Cut(word, ":")
+	sendsToken := hasToken && len(m.one.tokens[name]) > 0
+	hasOnlyLatest := c.got[name] == 1 && m.consumers[name] == c
+	return !sendsToken && c.got[name] > 0 && !hasOnlyLatest
+}
+
+// addedAt returns when the single node has made a job, by its clock; 0 if it does not know the job.
+func (m *comparison) addedAt(job string) (at int64) {
+	id, _, _ := node.ParseID([]byte(m.one.ids[job]))
+	m.one.procs[0].node.Sight(&id, func(j *node.Job, _ node.Sighting) { at = j.Created / 1e6 })
+	return at
+}
+
+func (m *comparison) drawOptions(c *twin, name string) (words []string) {
+	for _, option := range optionsOf(name) {
+		chance, special := optionChances[strings.Fields(option)[0]]
+		if !special {
+			chance = 25
+		}
+		if m.rng.IntN(100) < chance {
+			words = append(words, m.fill(c, name, option)[1:]...)
+		}
+	}
+	return words
+}
+
+// limitScope changes a command whose reply would depend on the node by design. A local command gets CLUSTER or BCAST, unless the
+// leader serves its queue.
+func (m *comparison) limitScope(c *twin, cmd argv) argv {
+	local := len(cmd) > 1 && !m.leaderServes(c.fullName(cmd[1]))
+	if cmd.is("KICK") || cmd.is("QPURGE") { // of a new list, the leader has only the queued jobs
+		local = string(c.fullName(cmd[1])) != alwaysLimited
+	}
+	switch cmd[0] {
+	case "QLEN", "QPEEK", "QSTAT", "KICK":
+		if local {
+			return cmd.without("FULL", 0).with("CLUSTER")
+		}
+	case "PAUSE", "QPURGE":
+		if deletesFinished := cmd.is("QPURGE") && !cmd.has("STATE"); local || deletesFinished {
+			return cmd.with("BCAST")
+		}
+	case "SHOW", "DELJOB":
+		return slices.Compact(cmd).with("CLUSTER")
+	case "QSCAN":
+		return cmd.with("MINLEN", m.oneOf("1", "2")).with("BUSYLOOP").with("CLUSTER")
+	case "JSCAN":
+		if !cmd.has("STATE") {
+			cmd = append(cmd, strings.Fields(liveStates)...)
+		}
+		return cmd.with("BUSYLOOP").with("CLUSTER")
+	case "GETJOB":
+		if cmd = cmd.without("WITHTRIES", 0); m.withTries {
+			cmd = slices.Insert(cmd, 1, "WITHTRIES")
+		}
+		if !cmd.has("TIMEOUT") && !cmd.has("NOHANG") {
+			return slices.Insert(cmd, 1, "NOHANG")
+		}
+	case "WORKING":
+		if name, _, _ := strings.Cut(cmd[1], ":"); !m.wasDelivered[name] {
+			cmd[1] = "#none"
+		}
+	case "DEQUEUE":
+		for i := 1; i < len(cmd); i++ {
+			if delete(m.wasDelivered, cmd[i]); m.one.procs[0].clock()-m.addedAt(cmd[i]) > roundLength {
+				cmd[i] = "#none" // it would return after whole periods of RETRY, so at any time
+			}
+		}
+	case "NACK":
+		if cmd.has("GROUP") {
+			return cmd.withOneJob().with("DELAY", "4")
+		}
+	case "ADDJOB":
+		return fitAdd(cmd.withLease(), local)
+	case "QSET":
+		return m.fitSettings(c, cmd)
+	}
+	return cmd
+}
+
+func (c argv) sharesJobWith(other argv) bool {
+	return slices.ContainsFunc(c, func(word string) bool {
+		name, _, _ := strings.Cut(word, ":")
+		return name[0] == '#' && slices.ContainsFunc(other, func(w string) bool { return w == name || strings.HasPrefix(w, name+":") })
+	})
+}
+
+// withOneJob is for a command that may fail for some jobs. Which others it has changed by then is open.
+func (c argv) withOneJob() argv {
+	if strings.HasPrefix(c[2], "#") {
+		return slices.Delete(c, 2, 3)
+	}
+	return c
+}
+
+// withLease adds RETRY where its default would be a tenth of the TTL.
+func (c argv) withLease() argv {
+	if c.has("TTL") && !c.has("RETRY") {
+		return c.with("RETRY", "5")
+	}
+	return c
+}
+
+func (c argv) atMostOnce() bool {
+	i := slices.Index(c, "RETRY")
+	return i > 0 && c[i+1] == "0"
+}
+
+// fitAdd is limitScope for ADDJOB.
+func fitAdd(cmd argv, local bool) argv {
+	if cmd.atMostOnce() {
+		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2).without("FOR", 1)
+	}
+	if !cmd.has("UNIQUE") {
+		cmd = cmd.without("FOR", 1)
+	}
+	if local {
+		cmd = cmd.without("MAXLEN", 1)
+	}
+	return cmd
+}
+
+// fitSettings is limitScope for QSET. Only the leader's count of a quota is exact. A queue has either limits or groups: which
+// group gets a scarce slot depends on the jitter of back-offs.
+func (m *comparison) fitSettings(c *twin, cmd argv) argv {
+	if cmd.atMostOnce() {
+		cmd = cmd.without("RETRY", 1)
+	}
+	cmd = cmd.withLease()
+	queueWide := cmd.without("GROUPRATE", 2).without("GROUPACTIVE", 1).without("GROUPMAXJOBS", 1).without("ORDERED", 0).without("FAIR", 0)
+	groups := cmd.without("RATE", 2).without("BURST", 1).without("ACTIVE", 1).without("BREAKER", 2)
+	switch {
+	case !slices.Contains(limitedQueues, cmd[1]):
+		return queueWide.without("RATE", 2).without("BURST", 1).without("ACTIVE", 1).without("BREAKER", 2).without("MAXJOBS", 1).without("MAXBYTES", 1)
+	case m.rng.IntN(2) == 0:
+		return groups.with("FAIR")
+	case !cmd.has("RATE"):
+		queueWide = queueWide.without("BURST", 1)
+	}
+	return queueWide.with("ACTIVE", m.oneOf("1", "2", "5"))
+}

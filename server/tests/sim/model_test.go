@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/catalog"
+)
+
+// A cluster gives the replies of a single node. Run more seeds with -sim.count.
+func TestOneNodeIsTheModel(t *testing.T) {
+	t.Parallel()
+	for seed := *simSeed; seed < *simSeed+uint64(*simCount); seed++ {
+		s := newSim(Options{Seed: seed, Time: time.Millisecond, Job: *simJob, History: os.Stdout})
+		if s.recoverPanics(s.compareWithOneNode); s.failure != nil {
+			t.Errorf("seed %d: %v", seed, s.failure)
+			continue
+		}
+		require.Greater(t, s.result.Checks[modelCheck].Made, 200)
+	}
+}
+
+// otherCommands neither read nor change jobs, or are about one node.
+var otherCommands = strings.Fields(`auth ping info shutdown monitor debug config cluster client slowlog time command latency hello loadjob
+	bgrewriteaof backup acl workers echo readonly reset quit publish subscribe unsubscribe psubscribe punsubscribe pubsub role sentinel`)
+
+// Each command of the catalog that reads or changes jobs is drawn, with each of its options.
+func TestEachCommandHasAGenerator(t *testing.T) {
+	t.Parallel()
+	m := newComparison(newSim(Options{Time: time.Millisecond}), rand.New(rand.NewPCG(1, 1)))
+	m.start()
+	m.advance(firstRound)
+	c, drawn := m.connect(false), map[string]bool{}
+	m.compare(c, argv{"QSET", "*:limited", "FAIR"}) // local commands are drawn only for the queues of the leader
+	for i := range 50_000 {
+		m.withTries = i%2 == 0
+		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere)) {
+			for _, word := range cmd {
+				drawn[cmd[0]+" "+word] = true
+			}
+		}
+	}
+	m.end()
+
+	unknown := maps.Clone(generators)
+	for _, cmd := range catalog.Commands {
+		if delete(unknown, cmd.Name); slices.Contains(otherCommands, cmd.Name) {
+			continue
+		}
+		name := strings.ToUpper(cmd.Name)
+		_, options := catalog.UsageOf(name)
+		for _, word := range append(options, name) {
+			isCrossReference := name == "SCHEDULE" && word == "ADDJOB"
+			require.True(t, drawn[name+" "+word] || isCrossReference, "%s is never drawn with %s; see model_commands.go", name, word)
+		}
+	}
+	require.Empty(t, unknown, "the catalog lacks these")
+}
