@@ -121,8 +121,6 @@ func (s *protocol) fallDueInPause(now int64, h uint32, j *slot, fx *Effects) {
 	}
 	s.noteOutcome(now, h, false)
 	a.countFailure()
-	j.redeliveries = saturate(j.redeliveries)
-	s.countJobEvent(j, EventRetried)
 	s.backOff(now, h, 1, false, fx) // this tells the other holders that the try has counted
 }
 
@@ -135,12 +133,18 @@ func (s *protocol) waitForPause(h uint32, j *slot, fx *Effects) {
 	if s.slots.paused[j.queue] == nil {
 		s.slots.paused[j.queue] = map[uint32]int64{}
 	}
-	flags := j.flags
+	a, flags := s.slots.attributes(h), j.flags
+	backedOff := a.backingOff()
 	s.reschedule(h, func() {
 		s.slots.paused[j.queue][h] = j.qtime
 		s.forgetLease(h, j)
+		if backedOff {
+			a.flags &^= attrBackingOff
+		}
 	})
-	if j.flags != flags {
+	if backedOff {
+		s.logStateAndAttributes(h, false, fx)
+	} else if j.flags != flags {
 		s.logState(h, false, fx)
 	}
 }
