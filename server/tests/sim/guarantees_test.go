@@ -68,6 +68,7 @@ var proofs = map[string][]proof{
 	"Free slots":      {{"slots", planted.LeakedSlot}, {"slots", planted.SleepyGate}},
 	"Turns":           {{"turns", planted.GreedyGroup}},
 	"Channels":        {{"published", planted.RepeatedPublish}},
+	"Any node":        {{modelCheck, planted.LocalCommand}},
 }
 
 // Each promise of the manual is a list item that begins with its title in bold.
