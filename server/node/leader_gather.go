@@ -36,7 +36,8 @@ type gatherer struct {
 	lastRound  uint64
 	firstRound uint64 // see store.View
 
-	pass *pass // nil between two
+	pass    *pass // nil between two
+	givenUp int   // passes in a row that have ended early, because a follower came meanwhile
 }
 
 // pass is one gathering. Only the goroutine of the timers changes it, apart from the fields under peers.mu.
@@ -263,6 +264,9 @@ func (n *Node) nextRound(ps *pass) {
 		ps.step = 0
 	}
 	if ps.wanted = false; ps.step == 0 {
+		if !g.answering.In(ps.asked) && g.givenUp < gatherTries { // a new follower may have delivered what this pass would queue
+			g.pass, g.again, g.givenUp = nil, true, g.givenUp+1
+		}
 		return
 	}
 	ps.round = &Round{wake: n.workSoon}
@@ -357,7 +361,7 @@ func (n *Node) endPass(ps *pass) {
 	p, g := &n.peers, &n.lead.gather
 	p.mu.Lock()
 	if g.pass == ps {
-		g.pass, g.rulesGathered, n.lead.serving = nil, ps.rules, true
+		g.pass, g.givenUp, g.rulesGathered, n.lead.serving = nil, 0, ps.rules, true
 		for _, m := range p.members {
 			if ps.asked.Has(m.number) {
 				m.lead.gathered, m.lead.served = !ps.incomplete, true
