@@ -311,3 +311,15 @@ func TestReplacementOfRefusedCopyIsKnown(t *testing.T) {
 		}
 	}
 }
+
+// A flush ends the wait of a push with success, so other nodes keep their copies. Those of an ADDJOB, which fails, are withdrawn.
+func TestFlushKeepsCopiesOfAPush(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a := m.nodes[0]
+	a.push("list")
+	a.add(m.spec("q", "job", 3, 2, 300))
+	a.apply(func(s *Shard) { s.Flush(m.now, 0, 1<<16-1, &a.fx) })
+	m.pass(10)
+	require.Equal(t, 2, m.jobCount(), "the copies of the element")
+}

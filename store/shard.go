@@ -149,7 +149,9 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 		}
 	}
 	for _, h := range slices.Sorted(maps.Keys(s.adders)) {
-		s.withdraw(h, fx)
+		if s.slots.get(h).state == WaitRepl { // a push succeeds, so its copies stay
+			s.withdraw(h, fx)
+		}
 		s.notifyAdder(h, ErrRemoved, fx)
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.claims.byID), jobid.Compare) {
