@@ -24,7 +24,7 @@ type attributes struct {
 // Flags of attributes.
 const (
 	attrPresent        = 1 << iota // the job has attributes: this is not an empty place
-	attrDelivered                  // a consumer got the job from this node, and that delivery has not failed yet
+	attrDelivered                  // a consumer has the job, and no node is known to have counted that delivery as failed
 	attrBackingOff                 // the job waits after a failed delivery
 	attrReasonNew                  // the reason is not in the log yet
 	attrCounted                    // the job is in queue.deadHere
@@ -48,6 +48,9 @@ const (
 
 // backingOff reports whether a job with these attributes, which may be nil, waits after a failure.
 func (a *attributes) backingOff() bool { return a != nil && a.flags&attrBackingOff != 0 }
+
+// uncounted reports whether the failure of the present delivery would be a new try. a may be nil.
+func (a *attributes) uncounted() bool { return a != nil && a.flags&attrDelivered != 0 }
 
 // isDead reports whether jobs of that generation are dead.
 func isDead(generation uint32) bool { return generation&1 != 0 }

@@ -86,8 +86,8 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 			return
 		}
 	}
-	a, inherited := s.slots.attributes(h), s.inheritLease(h)
-	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 && !inherited {
+	a := s.slots.attributes(h)
+	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 && !a.uncounted() {
 		s.enqueue(now, h, j, byTakeover, fx)
 		return
 	}
@@ -108,23 +108,14 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.dieOrBackOff(now, h, wait, false, fx)
 }
 
-// inheritLease is called when a job is due. If a consumer of another node had it last, this node counts that try if it queues the job,
-// because the other one has stopped or failed. It reports whether that is so.
-func (s *protocol) inheritLease(h uint32) bool {
+// followDelivery notes whether the node that has a job has yet to count its delivery. If that node stops or fails, this one counts it.
+func (s *protocol) followDelivery(h uint32, m *announcement) {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
-	if a == nil || a.flags&attrsOfBackOff != 0 || c == nil || c.node == Self || !c.mayBeLeased(s.slots.get(h)) {
-		return false
+	if a == nil || m.Node != c.node || !m.firstHand() && m.Number != c.number {
+		return
 	}
-	a.flags |= attrDelivered
-	return true
-}
-
-// leaseCounted is called when a node has counted a failed try. If a consumer of that node had the job, the lease is over, and
-// inheritLease must not count it again.
-func (s *protocol) leaseCounted(h uint32, by uint16) {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	if c != nil && c.node == by && c.mayBeLeased(j) && s.slots.attributes(h).flags&attrsOfBackOff == 0 {
-		s.reschedule(h, func() { c.location, c.flags = locationUnknown, c.flags&^flagMayBeLeased })
+	if a.flags &^= attrDelivered; m.uncounted && m.Attributes != nil && m.Attributes.Tries == a.tries {
+		a.flags |= attrDelivered
 	}
 }
 

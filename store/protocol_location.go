@@ -20,7 +20,7 @@ func (s *protocol) sendQueued(h uint32, to Set, byClient bool, fx *Effects) {
 // command has just caused that.
 func (s *protocol) sendLeased(now int64, h uint32, to Set, byClient bool, fx *Effects) {
 	m := &wire.Leased{Location: s.locationOf(h, Self, s.slots.get(h).qtime-now, s.attributesOf(h)), Holders: s.holders(h), ByClient: byClient}
-	m.BackingOff = m.Attributes != nil && m.Attributes.BackingOff
+	m.BackingOff, m.Uncounted = m.Attributes != nil && m.Attributes.BackingOff, s.slots.attributes(h).uncounted()
 	s.send(to, m, fx)
 }
 
@@ -61,7 +61,7 @@ func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to Set, fx *E
 	l := s.locationOf(h, c.node, c.until-now, s.attributesWithoutReason(h))
 	if c.location == locationLeased {
 		backingOff := l.Left > int64(s.slots.get(h).retry)*1000 || l.Attributes != nil && l.Attributes.WaitsElsewhere
-		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: backingOff}, fx)
+		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: backingOff, Uncounted: s.slots.attributes(h).uncounted()}, fx)
 	} else {
 		s.send(to, &wire.Queued{Location: l}, fx)
 	}
@@ -75,6 +75,7 @@ type announcement struct {
 	holders     Set
 	byClient    bool
 	backingOff  bool
+	uncounted   bool
 	newFailures bool // the sender has counted more failed deliveries than this node had
 }
 
@@ -106,12 +107,12 @@ func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects)
 func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes}
 	if m.BackingOff {
-		r.counts, r.backingOff, r.freshReason = &m.Counts, true, true
+		r.counts, r.freshReason = &m.Counts, true
 	}
 	if s.mergeReport(now, from, r, fx) {
 		s.receiveLocation(now, &announcement{
 			Location: &m.Location, from: from, kind: locationLeased, holders: m.Holders, byClient: m.ByClient, backingOff: m.BackingOff,
-			newFailures: r.newFailures,
+			uncounted: m.Uncounted, newFailures: r.newFailures,
 		}, fx)
 	}
 }
@@ -148,13 +149,17 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) && !s.countsForLimits(j) {
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
+	wasHere := s.slots.copies(h).node == Self
 	if a.kind == locationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
 	}
 	if s.slots.copies(h).node != Self && j.state == Active {
-		s.leaseReplaced(now, h, nacked, a.Node, fx)
+		if wasHere {
+			s.leaseReplaced(now, h, nacked, a.Node, fx)
+		}
+		s.followDelivery(h, a)
 	}
 	if stranger && j.state == Active && s.slots.copies(h).waitsForAnswer() {
 		s.ask(now, h, SetOf(a.Node), fx) // the answer seemed outdated, but that node was not asked

@@ -90,14 +90,10 @@ func (s *protocol) updateOf(h uint32) wire.Update {
 //
 // Invariant: holders that this node knows and the sender does not are told by this node.
 func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects) {
-	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}
-	if !s.mergeReport(now, from, r, fx) {
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
 		return
 	}
 	h := s.index.Find(&m.ID)
-	if h != 0 && r.newFailures {
-		s.leaseCounted(h, from)
-	}
 	switch {
 	case h == 0:
 		s.send(SetOf(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
@@ -163,7 +159,6 @@ type report struct {
 	attributes  *Attributes  // nil: the sender knows of none
 	counts      *wire.Counts // nil: the message has none
 	queued      bool         // the message is QUEUED
-	backingOff  bool         // it announces a back-off
 	freshReason bool         // a failure has just caused it, so its reason is the latest
 	newFailures bool         // set by mergeReport: the sender has counted more failed deliveries than this node had
 }
@@ -273,10 +268,9 @@ func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
 	if latest := r.newFailures || r.freshReason || a.reasonLen == 0; latest && len(its.Reason) > 0 {
 		s.setReason(h, a, its.Reason)
 	}
-	mayBeNacks := r.counts == nil || r.backingOff || r.counts.Nacks > s.slots.get(h).nacks
-	if r.newFailures && mayBeNacks && !r.queued {
-		// Another consumer had the job too. The NACKs of these failures are taken over only with the next QUEUED, where they
-		// would look like one for the delivery by this node.
+	if r.newFailures && (!r.queued || !s.leased(h, s.slots.get(h), s.slots.copies(h))) {
+		// That node may have counted this very delivery. If another consumer had the job too, its NACKs are taken over only with
+		// the next QUEUED, where they would look like one for the delivery by this node.
 		a.flags &^= attrDelivered
 	}
 	a.tries = max(a.tries, its.Tries)

@@ -47,9 +47,13 @@ type Leased struct {
 	Holders    nodeset.Set
 	ByClient   bool // a command has just begun or renewed the lease; the kind is WORKING then
 	BackingOff bool // no consumer has the job: it waits after a failure
+	Uncounted  bool // the failure of this delivery would be a new try; version 0.3 does not say so
 }
 
-const leasedBackingOff = 1 << 3
+const (
+	leasedBackingOff = 1 << 3
+	leasedUncounted  = 1 << 4
+)
 
 func (m *Leased) pack() packet {
 	p := m.packAs(KindLeased)
@@ -59,6 +63,7 @@ func (m *Leased) pack() packet {
 	if m.BackingOff {
 		p.flags, p.parts = leasedBackingOff, partCounts
 	}
+	p.flags |= bit(m.Uncounted, leasedUncounted)
 	return p
 }
 

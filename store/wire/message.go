@@ -117,7 +117,10 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindQueued:
 		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient), Vouched: p.has(queuedVouched)}
 	case KindLeased, KindWorking:
-		return &Leased{Location: p.location(), Holders: p.holders, ByClient: p.kind == KindWorking, BackingOff: p.has(leasedBackingOff)}
+		return &Leased{
+			Location: p.location(), Holders: p.holders, ByClient: p.kind == KindWorking,
+			BackingOff: p.has(leasedBackingOff), Uncounted: p.has(leasedUncounted),
+		}
 	case KindWillQueue:
 		return &WillQueue{
 			ID: p.id, Number: p.number, Attributes: p.attributes, Search: p.has(willQueueSearch), LogComplete: p.has(willQueueLogComplete),
