@@ -119,7 +119,7 @@ func (s *sim) drain() {
 			p.on(p.boot, func() { c.ack(p, j, delivery{id: j.id}) })
 		}
 	}
-	s.removeElements()
+	s.removeElements(inbox, workingList)
 	all, began := c.queues(), s.now
 	for empty := s.now; s.now-empty < emptyTime; {
 		c.kickAll()

@@ -168,12 +168,12 @@ func (s *sim) mayLose(e *element) excuse {
 	return copiesLost.when(len(damaged) >= sync || !slices.ContainsFunc(e.holders, keeps) && s.faultAmong(s.procs, anyFault, e.pushedAt) != "")
 }
 
-// removeElements acknowledges the elements at each node, also those of pops whose leases last.
-func (s *sim) removeElements() {
+// removeElements acknowledges the elements of some lists at each node, also those of pops whose leases last.
+func (s *sim) removeElements(lists ...string) {
 	for _, p := range s.procs {
 		var ids []store.ID
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			if v.State != store.Acked && ofListClient(v) {
+			if v.State != store.Acked && slices.Contains(lists, v.Queue) {
 				ids = append(ids, v.ID)
 			}
 			return true

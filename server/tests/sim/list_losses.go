@@ -93,6 +93,7 @@ func (l *listProbe) deleteAtAllHolders(lists ...string) {
 	l.s.checkOneLeader(l.s.procs, recoveryTime)
 	l.s.advance(l.s.now + takeoverTime)
 	l.ask(l.drawNode(), "DEL "+strings.Join(lists, " "))
+	l.s.removeElements(lists...) // a leader that has crashed may have popped some
 	l.s.advance(l.s.now + newsTime)
 }
 

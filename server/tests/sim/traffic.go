@@ -70,9 +70,9 @@ func (l *link) checkSentOnce(id store.ID) {
 	s.net.traffic.sentAt[t] = s.now
 	sameLinks := again && s.net.traffic.relinked[l.pair()]+relinkNews < before
 	needless := sameLinks && (l.carries(id) || l.to.alive && l.to.hasLive(id))
-	noticedLate := l.from.faults.since(frozen, before).when(again)
+	unaware := l.from.faults.since(frozen|dataLoss, before).when(again) // it does not know what it has sent
 	askedTwice := faultNames[misdelivery.index()].when(again && s.net.traffic.misdelivered[id])
-	if j := s.clients.find(id); s.violates("sent once", j, needless, noticedLate, askedTwice) {
+	if j := s.clients.find(id); s.violates("sent once", j, needless, unaware, askedTwice) {
 		s.failAfterEvent("sent once", j, "node %d sends %v to node %d again after %d ms, over the same link", l.from.num, id, l.to.num, s.now-before)
 	}
 }
