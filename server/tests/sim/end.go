@@ -122,7 +122,7 @@ func (s *sim) drain() {
 			c.command(p, wire.OpAck, j.named())
 		}
 	}
-	s.removeElements()
+	s.removeElements(inbox, workingList)
 	all, began := strings.Fields(string(bytes.Join(c.queues(), []byte(" ")))), s.now
 	for empty := s.now; s.now-empty < emptyTime; {
 		c.kickAll()

@@ -186,12 +186,12 @@ func (c *clients) noteReached(p *proc, body []byte) {
 	}
 }
 
-// removeElements acknowledges the elements at each node, also those of pops whose leases last.
-func (s *sim) removeElements() {
+// removeElements acknowledges the elements of some lists at each node, also those of pops whose leases last.
+func (s *sim) removeElements(lists ...string) {
 	for _, p := range s.procs {
 		var ids []store.ID
 		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			if v.State != store.Acked && ofListClient(v) {
+			if v.State != store.Acked && slices.Contains(lists, v.Queue) {
 				ids = append(ids, v.ID)
 			}
 			return true
