@@ -167,3 +167,19 @@ func TestRotationWithADeadHolder(t *testing.T) {
 		require.Equal(t, nodes, m.jobCount())
 	}
 }
+
+// A job is replaced by one with the same key, at a node without a copy. The claim must not wait for the withheld acknowledgement.
+func TestReplacementWithTheSameKey(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	first := m.nodes[1].addUnique(m.unique("key", 1, 0))
+	m.run(100)
+	n, old, next := m.nodes[0], first(), m.unique("key", 2, 0)
+	var added func() ID
+	n.replace(func() {
+		n.apply(func(s *Shard) { _, _ = s.AckDelivery(m.now, &old, 1, &n.fx) })
+		added = n.addUnique(next)
+	})
+	m.run(5000)
+	require.Equal(t, next.ID, added())
+}

@@ -343,10 +343,10 @@ func (s *protocol) tickClaims(now int64, fx *Effects) {
 func (s *protocol) deleted(id *ID) bool { return s.is(id, Acked) && s.keys.byID[*id] == nil }
 
 // mayBeAcked reports whether this node has an acknowledgement with a token for a job that it does not know. Only a holder
-// can say whether that token is outdated.
+// can say whether that token is outdated. One that is withheld counts as valid: no holder hears of it before the new job is added.
 func (s *protocol) mayBeAcked(id ID) bool {
 	o := s.orphanAcks[id]
-	return o != nil && o.token != 0
+	return o != nil && o.token != 0 && !s.isWithheld(&id)
 }
 
 // onClaim is called when another node asks about a key.

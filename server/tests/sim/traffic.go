@@ -17,7 +17,7 @@ type transfer struct {
 
 // traffic has what the checks need to know about earlier messages.
 type traffic struct {
-	sentAt   map[transfer]int64 // until the receiver says that it has no copy
+	sentAt   map[transfer]int64 // until the receiver says that it has no copy, or the sender gets a new one
 	relinked map[[2]int]int64   // when a link between two nodes was last replaced, the lower number first
 	copied   map[store.ID]bool
 
@@ -38,6 +38,11 @@ func (l *link) noteRelink() { l.from.s.net.traffic.relinked[l.pair()] = l.from.s
 
 // noteAnswer is called when a frame arrives.
 func (l *link) noteAnswer(data []byte) {
+	if c := copyIn(data); c != nil && !l.to.hasLive(c.ID) { // with its last copy, the receiver has lost what it knew of others
+		for _, p := range l.from.s.procs {
+			delete(l.from.s.net.traffic.sentAt, transfer{l.to.num, p.num, c.ID})
+		}
+	}
 	if kind := frameKind(data); kind != wire.KindDropped && kind != wire.KindRefused && kind != wire.KindBundle {
 		return
 	}
@@ -70,7 +75,7 @@ func (l *link) checkSentOnce(id store.ID) {
 	s.net.traffic.sentAt[t] = s.now
 	sameLinks := again && s.net.traffic.relinked[l.pair()]+relinkNews < before
 	needless := sameLinks && (l.carries(id) || l.to.alive && l.to.hasLive(id))
-	unaware := l.from.faults.since(frozen|dataLoss, before).when(again) // it does not know what it has sent
+	unaware := l.from.faults.since(frozen, before).when(again)
 	askedTwice := faultNames[misdelivery.index()].when(again && s.net.traffic.misdelivered[id])
 	if j := s.clients.find(id); s.violates("sent once", j, needless, unaware, askedTwice) {
 		s.failAfterEvent("sent once", j, "node %d sends %v to node %d again after %d ms, over the same link", l.from.num, id, l.to.num, s.now-before)
