@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 const largeBody = 100 << 10
@@ -37,6 +38,23 @@ func TestLeaderGathersEachElementOnce(t *testing.T) {
 	require.True(t, spare.Leads())
 	require.Equal(t, elements, spare.Jobs())
 	require.Less(t, c.bytes, elements*largeBody*11/10)
+}
+
+// A follower that has come during a pass may have delivered an element. So the leader queues nothing before it has asked that one, too.
+func TestPassWithoutAFollowerClaimsNothing(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3)
+	c.run(10 * time.Second)
+	leader := c.nodes[slices.IndexFunc(c.nodes, func(m *testNode) bool { return m.Leads() })]
+	g := &leader.lead.gather
+	for try := range gatherTries + 1 {
+		g.pass = &pass{step: wire.AskAll, round: &Round{}, asked: store.SetOf(g.answering.At(0))}
+		leader.nextRound(g.pass)
+		require.Equal(t, try == gatherTries, g.pass != nil, "it does not begin again forever")
+	}
+	c.run(time.Second)
+	require.False(t, leader.IsGathering())
+	require.Zero(t, g.givenUp)
 }
 
 // Repair waits while the link to the only node that needs copies is busy.

@@ -162,3 +162,41 @@ func TestPauseFollowsAQueueToTheLeader(t *testing.T) {
 	requireReplies(t, leader, "none", "PAUSE q none")
 	s.fetch(s.leader(), "q")
 }
+
+// The lists of an EXEC are held while it runs, so it cannot wait for the owner there.
+func TestJobCommandBetweenListCommands(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	leader, followers := s.roles()
+	id := followers[0].Job("q", "x", "REPLICATE", "1")
+	requireReplies(t, leader, "OK QUEUED QUEUED QUEUED [0 1 0]", "MULTI", "LLEN list", "DEQUEUE "+id, "LLEN list", "EXEC")
+	requireReplies(t, followers[0], "0", "QLEN q")
+}
+
+func TestSplitGetJobKeepsItsDatabase(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	_, followers := s.roles()
+	c := followers[0]
+	requireReplies(t, c, "OK", "QSET *limited ACTIVE 100")
+	c.Job("plain", "of database 0")
+	c.Job("limited", "of database 0")
+	requireReplies(t, c, "OK <nil>", "SELECT 1", "GETJOB NOHANG COUNT 2 FROM plain limited")
+}
+
+func TestQueuePausedInDrainsAtAnyNode(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	s.c[0].Job("q", "x", "REPLICATE", "1")
+	requireReplies(t, s.c[1], "in", "PAUSE q in bcast")
+	requireReplies(t, s.c[1], "1", "ACKJOB "+s.fetch(1, "q"))
+}
+
+func TestLeaseThatEndsInAPauseIsATry(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	id := s.c[0].Job("q", "x", "REPLICATE", "2", "RETRY", "1", "MAXTRIES", "1")
+	s.fetch(0, "q")
+	requireReplies(t, s.c[0], "in", "PAUSE q in bcast")
+	s.eventually("the job is dead", func() bool { return s.state(0, id) == "dead" && s.state(1, id) == "dead" })
+}
