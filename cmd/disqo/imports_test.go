@@ -79,7 +79,7 @@ var rules = map[string]rule{
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},
-	"server/tests/sim":       {ours: []string{"server/broker", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store"}, never: []string{"net", "os/exec"}},
+	"server/tests/sim":       {ours: []string{"server/acl", "server/broker", "server/catalog", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store"}, never: []string{"net", "os/exec"}},
 	testServer:               {ours: []string{"server", "server/config", "server/resp", testThreads}, others: []string{testify}},
 	testThreads:              {},
 	"server/tests/durable":   {tests: []string{"aof", testServer, "server", "bench/load", sys}},

@@ -93,8 +93,11 @@ func TestLookupBetweenListCommands(t *testing.T) {
 	own, foreign := holder.Job("mail", "x", "REPLICATE", "1"), holder.Job("billing", "x", "REPLICATE", "1")
 	c.Do("ACL", "SETUSER", "mailer", "on", "nopass", "~mail*", "+@all")
 	c.Do("AUTH", "mailer", "")
-	replies := servertest.Each(c, []string{"MULTI", "RPUSH mail:log a", "ACKJOB " + foreign, "ACKJOB " + own, "LLEN mail:log", "EXEC"}, strings.Fields)
-	require.Equal(t, []any{int64(1), int64(0), int64(0), int64(1)}, servertest.Decode(t, replies[5]))
+	exec := func(id string) string {
+		return servertest.Each(c, []string{"MULTI", "RPUSH mail:log a", "ACKJOB " + id, "LLEN mail:log", "EXEC"}, strings.Fields)[4]
+	}
+	require.Contains(t, exec(foreign), "-EXECABORT ", "as at a single node")
+	require.Equal(t, []any{int64(1), int64(1), int64(1)}, servertest.Decode(t, exec(own)))
 	s.eventually("the own job is done", func() bool { return showJob(t, holder, own) == nil })
 	require.NotNil(t, showJob(t, holder, foreign))
 }
