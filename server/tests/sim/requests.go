@@ -23,11 +23,11 @@ type request struct {
 	at     *proc     // of the client
 	sentAt int64
 
-	due      bool  // the consumer had the lease, and no other command for the job was under way
-	until    int64 // the end of that lease
-	answered bool
-	effects  int // how often it has changed the job
-	kicks    int // of the job, when it last did
+	due       bool  // the consumer had the lease, and no other command for the job was under way
+	until     int64 // the end of that lease
+	repliedAt int64 // 0: not yet
+	effects   int   // how often it has changed the job
+	kicks     int   // of the job, when it last did
 }
 
 var commandNames = map[wire.Op]string{
@@ -112,7 +112,7 @@ func (c *clients) newRequest(p *proc, op wire.Op, d *delivery) *request {
 		r.token = d.shownToken()
 	}
 	r.due = c.hasLease(j, d) && !j.atMostOnce && !j.over() && !slices.ContainsFunc(j.requests, func(o *request) bool {
-		return !o.answered || o.sentAt >= d.sentAt && o.op != wire.OpWorking
+		return o.repliedAt == 0 || o.repliedAt >= d.sentAt && o.op != wire.OpWorking
 	})
 	j.requests = append(j.requests, r)
 	if op == wire.OpDiscard && p.holds(j) { // it may delete only this copy, which the observer does not see
@@ -141,7 +141,7 @@ func (c *clients) checkReply(requests []*request, reply string) {
 	var why excuse
 	for _, r := range requests {
 		c.writeHistory(r.j, "node %d replies to %s: %s", r.at.num, commandNames[r.op], reply)
-		r.answered, changed = true, changed+min(1, r.effects)
+		r.repliedAt, changed = s.now, changed+min(1, r.effects)
 		why = cmp.Or(why, s.mayFail(r), concurrent.when(r.hasRival()))
 		if !strings.HasPrefix(reply, "-TOOLATE") {
 			c.checkObeyed(r, reply)
@@ -166,7 +166,7 @@ func (r *request) hasRival() bool {
 		return true
 	}
 	return slices.ContainsFunc(r.j.requests, func(o *request) bool {
-		return o != r && o.op == r.op && o.token == r.token && (!o.answered || o.sentAt > r.sentAt-second)
+		return o != r && o.op == r.op && o.token == r.token && (o.repliedAt == 0 || o.sentAt > r.sentAt-second)
 	})
 }
 
@@ -226,7 +226,7 @@ func (j *job) requestFor(op wire.Op, id store.ID, token int64) (found *request) 
 		if r.op != op || r.token != token || r.d.id != id {
 			continue
 		}
-		if found = r; !r.answered && r.effects == 0 && r.at.s.now < r.sentAt+patience {
+		if found = r; r.repliedAt == 0 && r.effects == 0 && r.at.s.now < r.sentAt+patience {
 			break
 		}
 	}
