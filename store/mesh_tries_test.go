@@ -34,3 +34,28 @@ func TestLeaseCountsAfterARestart(t *testing.T) {
 	m.pass(10_000)
 	require.Equal(t, []string{"dead"}, m.states(id))
 }
+
+// A holder counts a lease in place of a node that is cut off. That node hears of it while its consumer still works, and does not count again.
+func TestLeaseThatAHolderHasCountedCountsOnce(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id := m.addWithMaxTries(0, 2, 0)
+	m.fail(2)
+	owner := m.nodes[0]
+	require.Len(t, owner.fetch("q", 1), 1)
+	m.pass(1000)
+	m.partition([]int{0}, []int{1})
+	for range 8 {
+		owner.apply(func(s *Shard) {
+			_, err := s.Working(m.now, &id, &owner.fx)
+			require.NoError(t, err)
+		})
+		m.pass(1000)
+	}
+	require.EqualValues(t, 1, m.attributes(id, 1).Tries)
+	m.heal()
+	m.nodes[1].apply(func(s *Shard) { s.announce(m.now, s.others(s.index.Find(&id)), s.index.Find(&id), &m.nodes[1].fx) })
+	m.pass(20_000)
+	require.Zero(t, m.countInState(id, "dead"))
+	require.EqualValues(t, 1, m.attributes(id, 0).Tries)
+}

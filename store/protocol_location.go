@@ -90,7 +90,7 @@ func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
 
 // onQueued is called when a job is in the queue of another node. See receiveLocation for the invariant.
 func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
-	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, queued: true, freshReason: m.ByClient}
+	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, freshReason: m.ByClient}
 	switch {
 	case !s.mergeReport(now, from, r, fx):
 	case m.Vouched:

@@ -158,7 +158,6 @@ type report struct {
 	id          ID
 	attributes  *Attributes  // nil: the sender knows of none
 	counts      *wire.Counts // nil: the message has none
-	queued      bool         // the message is QUEUED
 	freshReason bool         // a failure has just caused it, so its reason is the latest
 	newFailures bool         // set by mergeReport: the sender has counted more failed deliveries than this node had
 }
@@ -268,9 +267,7 @@ func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
 	if latest := r.newFailures || r.freshReason || a.reasonLen == 0; latest && len(its.Reason) > 0 {
 		s.setReason(h, a, its.Reason)
 	}
-	if r.newFailures && (!r.queued || !s.leased(h, s.slots.get(h), s.slots.copies(h))) {
-		// That node may have counted this very delivery. If another consumer had the job too, its NACKs are taken over only with
-		// the next QUEUED, where they would look like one for the delivery by this node.
+	if r.newFailures { // that node may have counted this very delivery, and a try too few is better than an early death
 		a.flags &^= attrDelivered
 	}
 	a.tries = max(a.tries, its.Tries)
