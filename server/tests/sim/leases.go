@@ -27,7 +27,11 @@ func (c *clients) checkLease(j *job, d *delivery) {
 	}
 	var why excuse
 	if before.delivery != nil {
-		why = cmp.Or(s.mayMissLease(j, before.by, d.by, before.sentAt), disagreement.when(s.mayMissLease(j, before.by, d.by, j.agreedAt) != ""))
+		why = cmp.Or(
+			s.mayMissLease(j, before.by, d.by, before.sentAt),
+			disagreement.when(s.mayMissLease(j, before.by, d.by, j.agreedAt) != ""),
+			s.mayMissMove(j).when(d.id != before.id), // it lives under two ids
+		)
 	}
 	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
 		s.failAfterEvent("duplicate", j, "node %d delivers %v %d ms after node %d, whose consumer has it for another %d ms",
