@@ -145,7 +145,7 @@ var attempts = map[string][]string{
 	"unsubscribe": {"UNSUBSCRIBE -> *3"}, "punsubscribe": {"PUNSUBSCRIBE -> *3"},
 	"pubsub": {"PUBSUB CHANNELS disqo:* -> *0", "PUBSUB NUMSUB disqo:dead:billing -> *2\r\n$18\r\ndisqo:dead:billing\r\n:0", "PUBSUB NUMPAT -> :"},
 
-	"monitor": {"MONITOR"}, "shutdown": {"SHUTDOWN HELP -> -ERR"}, "backup": {"BACKUP copy -> -ERR appendonly"},
+	"monitor": {"MONITOR"}, "shutdown": {"SHUTDOWN HELP -> -ERR"}, "backup": {"BACKUP /dev/null/copy -> -ERR"},
 	"slowlog": {"SLOWLOG GET", "SLOWLOG LEN -> :", "SLOWLOG RESET -> +OK", "SLOWLOG HELP -> *3"},
 	"debug":   {"DEBUG FLUSHALL", "DEBUG SLEEP 0 -> +OK", "DEBUG ERROR x -> -x", "DEBUG STRUCTSIZE -> +"},
 	"config": {"CONFIG GET max* -> *", "CONFIG GET RequirePass", "CONFIG SET hz 10 -> +OK", "CONFIG SET requirepass mine",
