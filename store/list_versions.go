@@ -15,7 +15,17 @@ type Version struct {
 }
 
 // version is what a queue needs for its Version.
-type version struct{ changedAt, digest uint64 }
+type version struct {
+	changedAt, digest uint64
+	entered           uint32 // see wire.Share
+}
+
+// countEntry adds n to the entries of a queue. Elements are left out: the leader counts their changes, and passes the count on.
+func (v *version) countEntry(j *slot, n int32) {
+	if !j.isElement() {
+		v.entered += uint32(n)
+	}
+}
 
 // changes numbers the changes of the lists of a shard.
 type changes struct {

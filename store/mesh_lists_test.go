@@ -135,3 +135,15 @@ func TestPushWhenPeersFail(t *testing.T) {
 	require.Empty(t, a.s.adders)
 	require.Equal(t, 1, a.s.Len([]byte("q")))
 }
+
+// A restart forgets the entries of a queue. If elements counted, an EXEC would fail after a rolling restart although its list is unchanged.
+func TestShareCountsNoElements(t *testing.T) {
+	t.Parallel()
+	r := newTestShard(t)
+	element := r.spec("q", "element")
+	element.TTL = Forever
+	r.add(element)
+	require.Zero(t, r.s.Share(r.now, []byte("q")).Entered)
+	r.add(r.spec("q", "job"))
+	require.EqualValues(t, 1, r.s.Share(r.now, []byte("q")).Entered)
+}

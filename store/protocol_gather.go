@@ -42,7 +42,7 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 			s.offerList(now, q, j, question, fx)
 		}
 		switch {
-		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0): // the leader may know of an old lease
+		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0 || planted.Is(planted.NoStrays)): // the leader may know of an old lease
 			s.noteStrays(q)
 		case !j.isElement() && q.gate == nil:
 		case j.state == Acked:

@@ -27,7 +27,7 @@ func (s *Shard) Share(now int64, name []byte) wire.Share {
 	}
 	share.Known, share.List, share.Tail = true, share.List || q.list.isInUse(), uint8(q.list.tail)
 	share.Len, share.Inherited = uint32(s.Len(name)), uint32(q.inherited.Queued)
-	share.Digest, share.Entered = q.list.version.digest, uint32(q.counts.Events[EventQueued]-q.imported)
+	share.Digest, share.Entered = q.list.version.digest, q.list.version.entered
 
 	passesOn := s.view.Ending || s.isList(q) && !s.view.Role.leads()
 	gaveLately := (passesOn || s.view.Leaving) && q.live && now-q.atime < transitTime

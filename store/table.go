@@ -299,6 +299,7 @@ func (s *jobTable) putInQueue(now int64, h uint32, j *slot) *queue {
 	s.noteChange(q, j)
 	q.atime = now
 	s.countEvent(q, EventQueued)
+	q.list.version.countEntry(j, 1)
 	return q
 }
 

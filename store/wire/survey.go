@@ -53,7 +53,7 @@ type Share struct {
 	Len       uint32 // queued jobs
 	Inherited uint32 // queued jobs of a node that is gone, which this node is about to take over
 	Digest    uint64 // the XOR of the ids of the queued jobs
-	Entered   uint32 // how often a job has entered the queue, unless it came from another node
+	Entered   uint32 // how often a job of ADDJOB has entered the queue, unless it came from another node
 	Tail      uint8  // as in Job
 	Known     bool   // the node has the queue
 	List      bool   // and takes it for one that the leader serves
