@@ -61,7 +61,7 @@ func TestExplain(t *testing.T) {
 		require.Regexp(t, `seed \d+, commit \w+.*: unique after `, text)
 		require.Regexp(t, `\n[1-5] of \d+ steps:\n`, text)
 		require.Contains(t, text, "ADDJOB")
-		require.Regexp(t, `\nhistory of job \d+:\n.* node \d adds it`, text)
+		require.Regexp(t, `\nhistory of job \d+:\n.* a client sends .*\n.* node \d adds it`, text)
 		require.Regexp(t, `\nrepeat with: go test -tags [a-z,]+ ./server/tests/sim -run '\^TestSeed\$' .* -sim.job \d+\n`, text)
 		return
 	}
