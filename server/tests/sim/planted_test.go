@@ -55,7 +55,7 @@ func TestExplain(t *testing.T) {
 			continue
 		}
 		var b strings.Builder
-		Explain(&b, o, 20*time.Second)
+		Explain(&b, o, 5*time.Minute) // it ends when no step can be left out
 		text := b.String()
 		t.Log(text)
 		require.Regexp(t, `seed \d+, commit \w+.*: unique after `, text)

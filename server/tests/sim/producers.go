@@ -143,5 +143,7 @@ const copyLost excuse = "copy lost"
 
 // cutOff reports whether faults have stood between a node and each other one since a time.
 func (s *sim) cutOff(p *proc, since int64) bool {
-	return !slices.ContainsFunc(s.procs, func(o *proc) bool { return o != p && s.faultAmong([]*proc{p, o}, anyFault|leaving|restarting, since) == "" })
+	return !slices.ContainsFunc(s.procs, func(o *proc) bool {
+		return o != p && s.faultAmong([]*proc{p, o}, anyFault|leaving|restarting, since) == ""
+	})
 }
