@@ -130,7 +130,7 @@ func (e *Errand) waits() bool {
 // askable returns the other nodes that can answer.
 func (e *Errand) askable() store.Set {
 	v := e.n.peers.view.Load()
-	return v.Linked.Or(v.Leavers).Or(v.Congested).Minus(v.Gone).Minus(v.Outdated).Minus(e.silent)
+	return working(v).Minus(v.Gone).Minus(v.Outdated).Minus(e.silent)
 }
 
 // nextRound ends a round, and begins the next one.
@@ -227,7 +227,7 @@ func (e *Errand) takeOverHere(jobs []int, logged *LogPos) {
 // HasSilentPeers reports whether some node neither answers nor is gone.
 func (n *Node) HasSilentPeers() bool {
 	v := n.peers.view.Load()
-	return !v.Known.In(v.Linked.Or(v.Leavers).Or(v.Congested).Or(v.Gone))
+	return !v.Known.In(working(v).Or(v.Gone))
 }
 
 // needsHolder reports whether a command is lost if it reaches no holder.
