@@ -360,7 +360,8 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 		s.setSent(h, Set{})
 	}
 	unsent := asked.Minus(s.sent(h)).And(s.view.Linked)
-	wanted, awaited := unsent.Or(s.pickMore(now, h, asked)), s.awaited(h)
+	resends := !s.withRoom(unsent, fx).Empty()
+	wanted, awaited := unsent.Or(s.pickMore(now, h, asked, resends)), s.awaited(h)
 	to, likely := s.withRoom(wanted, fx), unsent
 	if c.flags&flagRepairing != 0 && c.tries > 0 { // they have asked for the body, and the link had no room for it
 		likely = likely.And(s.probableHolders(h))
@@ -392,8 +393,9 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	})
 }
 
-// pickMore returns further nodes to ask for a copy of a job. The nodes in asked have not answered yet.
-func (s *protocol) pickMore(now int64, h uint32, asked Set) Set {
+// pickMore returns further nodes to ask for a copy of a job. The nodes in asked have not answered yet. resends says that some of
+// them get their copy only now, so they are not late.
+func (s *protocol) pickMore(now int64, h uint32, asked Set, resends bool) Set {
 	j, c, holders, confirmed := s.slots.get(h), s.slots.copies(h), s.holders(h), s.confirmed(h)
 	goal, awaited := int(j.repl), s.awaited(h)
 	if awaited {
@@ -417,7 +419,7 @@ func (s *protocol) pickMore(now int64, h uint32, asked Set) Set {
 	case c.tries >= copiesPatient:
 		n = lacking(expected)
 	}
-	if n <= 0 {
+	if n <= 0 || resends {
 		return Set{}
 	}
 	able := s.standIns(h, waited)

@@ -44,7 +44,6 @@ func TestCopiesThatCannotBeAsked(t *testing.T) {
 func TestCopiesAreMade(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 4)
-	s.waitSettled()
 	for options, want := range map[string]struct{ repl, atOnce int }{
 		"":                           {3, 2},
 		"REPLICATE 1":                {1, 1},

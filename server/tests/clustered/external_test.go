@@ -34,7 +34,6 @@ func TestExternalAdds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := cluster(t, 3)
-			s.waitSettled()
 			u.begin(t, s)
 			had := infoNumber(t, s.c[0], "registered_jobs")
 			for i, test := range []struct {

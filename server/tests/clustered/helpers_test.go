@@ -107,15 +107,6 @@ func (s *testCluster) waitCopies(id string, want int, since time.Time) (have int
 	return have
 }
 
-// waitSettled waits until the first node has noticed its new links. Before that, it may ask one node more for a copy. A job that
-// falls due after a second shows that its upkeep has run.
-func (s *testCluster) waitSettled() {
-	s.t.Helper()
-	id := s.c[0].Job("settled", "x", "REPLICATE", "1", "DELAY", "1")
-	s.eventually("the delay has ended", func() bool { return s.state(0, id) == "queued" })
-	s.c[0].Do("DELJOB", id)
-}
-
 // waitGone waits until no node knows a job.
 func (s *testCluster) waitGone(id string) {
 	s.t.Helper()
