@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A job does not get an extra try because the node that has delivered it is away when the lease ends.
@@ -58,4 +60,27 @@ func TestLeaseThatAHolderHasCountedCountsOnce(t *testing.T) {
 	m.pass(20_000)
 	require.Zero(t, m.countInState(id, "dead"))
 	require.EqualValues(t, 1, m.attributes(id, 0).Tries)
+}
+
+// A consumer renews a lease that has ended and was counted. Its NACK at a holder is about the same delivery.
+func TestTakeoverCountsNoTryThatTheOwnerHasCounted(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id := m.addWithMaxTries(0, 2, 0)
+	run := func(n *meshNode, op wire.Op) {
+		n.apply(func(s *Shard) {
+			r, _, err := s.Run(m.now, &wire.Order{Command: wire.Command{Op: op, Delay: -1}, TakeOver: true}, &wire.Target{ID: id}, nil, &n.fx)
+			require.NoError(t, err)
+			require.NotZero(t, r.Value)
+		})
+		m.pass(200)
+	}
+	require.Len(t, m.nodes[0].fetch("q", 1), 1)
+	m.pass(10_000)
+	run(m.nodes[0], wire.OpWorking)
+	require.EqualValues(t, 1, m.attributes(id, 1).Tries)
+	m.kill(0)
+	run(m.nodes[1], wire.OpNack)
+	require.EqualValues(t, 1, m.attributes(id, 1).Tries)
+	require.Zero(t, m.countInState(id, "dead"))
 }

@@ -86,7 +86,8 @@ func (s *protocol) comesTooLate(h uint32, op wire.Op, t *wire.Target) bool {
 
 // takeOverFor is called before a holder runs a command in place of an owner that does not answer.
 //
-// Invariant: a delivery that a consumer reports on counts as a try, whichever node made it.
+// An owner says whether its delivery has yet to count as a try (followDelivery). One of version 0.3 does not, so there the report of
+// a consumer decides.
 func (s *protocol) takeOverFor(now int64, h uint32, op wire.Op) {
 	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
 	if !s.isStandby(h) {
@@ -94,7 +95,7 @@ func (s *protocol) takeOverFor(now int64, h uint32, op wire.Op) {
 	}
 	switch leased := c.mayBeLeased(j); op {
 	case wire.OpNack, wire.OpWorking:
-		if leased && a != nil && a.flags&attrsOfBackOff == 0 {
+		if untold := !s.others(h).And(s.view.Outdated).Empty(); untold && leased && a != nil && a.flags&attrsOfBackOff == 0 {
 			a.flags |= attrDelivered
 		}
 	case wire.OpDequeue:
