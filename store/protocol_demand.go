@@ -126,7 +126,8 @@ func (im *imports) rate(now int64) int {
 }
 
 // countImport counts a job that a node gave to a queue.
-func (s *protocol) countImport(now int64, q *queue, from uint16) {
+func (s *protocol) countImport(now int64, j *slot, from uint16) {
+	q := s.queues[j.queue]
 	if q.imports == nil {
 		q.imports = &imports{}
 	}
@@ -142,7 +143,13 @@ func (s *protocol) countImport(now int64, q *queue, from uint16) {
 		im.start, im.count = now, 0
 	}
 	im.count++
+	q.countArrival(j)
+}
+
+// countArrival counts a job that enters a queue from another node. For the cluster, that is no new entry.
+func (q *queue) countArrival(j *slot) {
 	q.imported++
+	q.list.version.countEntry(j, -1)
 }
 
 // needs reports whether a queue takes jobs of other nodes. q may be nil.

@@ -170,8 +170,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		q = s.putInQueue(now, h, s.slots.get(h))
 		s.logJob(h, fx)
 		s.announceSoon(now, h)
-		s.countImport(now, q, from)
-		q.list.version.countEntry(s.slots.get(h), -1)
+		s.countImport(now, s.slots.get(h), from)
 		s.serveWaiters(now, q, fx)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
 		if once || s.slots.get(h).state == Acked { // SETACK is the answer for an acknowledged job
@@ -222,8 +221,7 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 		s.forwardLocation(now, h, c, SetOf(from), fx)
 		return false
 	}
-	s.countImport(now, s.queues[j.queue], from)
-	s.queues[j.queue].list.version.countEntry(j, -1)
+	s.countImport(now, j, from)
 	return s.enqueue(now, h, j, byMove, fx)
 }
 
@@ -231,7 +229,6 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 func (s *protocol) cancelHandover(now int64, h uint32, fx *Effects) {
 	s.slots.copies(h).flags &^= flagHandingOver
 	j := s.slots.get(h)
-	s.queues[j.queue].imported++
-	s.queues[j.queue].list.version.countEntry(j, -1)
+	s.queues[j.queue].countArrival(j)
 	s.enqueue(now, h, j, byMove, fx)
 }
