@@ -15,7 +15,8 @@ import (
 //
 //  1. It sends the command to the node that most likely has each job, which runs it if it owns the job.
 //  2. It asks all nodes who owns the jobs that are left, and goes back to 1 with the answer. It asks again for a moment if a job
-//     seems to be on its way. The command itself never goes to all, because it could meet a job that moves at two owners.
+//     seems to be on its way, or if the links with a node are just being made. The command itself never goes to all, because it could
+//     meet a job that moves at two owners.
 //  3. No node that answers owns the rest. The holder that knows most about a job takes it over, and runs the command. If no node
 //     holds it, the command runs here, which keeps an acknowledgement.
 //
@@ -23,8 +24,9 @@ import (
 
 const (
 	// Times in milliseconds.
-	ownerWait   = 1000 // for the answer of a node
-	arrivalWait = 250  // for a job that is on its way to its next owner
+	ownerWait    = 1000 // for the answer of a node
+	arrivalWait  = 250  // for a job that is on its way to its next owner
+	longestPause = 64   // between two rounds that ask all
 
 	errandBatch = 1024 // jobs whose rounds run at the same time
 	maxChases   = 8    // rounds in which a job may escape from the owner that was found; then that node runs the command anyway
@@ -46,6 +48,7 @@ type Errand struct {
 	pause   int64 // between two rounds that ask all
 	due     int64 // the end of the round, or of the pause
 	silent  store.Set
+	linking store.Set        // left out of the round, because their answers could get lost; see Node.linking
 	asked   map[uint16][]int // the jobs of the round, by the nodes that have not answered
 	inbox   inbox
 }
@@ -130,7 +133,7 @@ func (e *Errand) waits() bool {
 // askable returns the other nodes that can answer.
 func (e *Errand) askable() store.Set {
 	v := e.n.peers.view.Load()
-	return working(v).Minus(v.Gone).Minus(v.Outdated).Minus(e.silent)
+	return working(v).Minus(v.Gone).Minus(v.Outdated).Minus(e.silent).Minus(e.linking)
 }
 
 // nextRound ends a round, and begins the next one.
@@ -154,8 +157,8 @@ func (e *Errand) nextRound(now int64, logged *LogPos) {
 	case e.chases < maxChases && slices.ContainsFunc(e.jobs[:e.batch], func(j errandJob) bool { return j.found }):
 		e.chases++
 		e.ask(now, asksLikely, logged)
-	case now < e.began+arrivalWait && e.mayArrive():
-		e.stage, e.due, e.pause = pauses, now+e.pause, max(1, 2*e.pause)
+	case now < e.began+arrivalWait && e.mayArrive(), now < e.began+linkWait && !e.linking.Empty():
+		e.stage, e.due, e.pause = pauses, now+e.pause, min(max(1, 2*e.pause), longestPause)
 	default:
 		e.ask(now, asksToTakeOver, logged)
 	}
@@ -173,6 +176,7 @@ func (e *Errand) mayArrive() (may bool) {
 
 // ask begins a round.
 func (e *Errand) ask(now int64, stage errandStage, logged *LogPos) {
+	e.linking = e.n.linking(now).Minus(e.silent)
 	askable := e.askable()
 	e.stage, e.due, e.asked = stage, now+ownerWait, map[uint16][]int{}
 	var all, here []int
@@ -218,7 +222,7 @@ func (e *Errand) takeOverHere(jobs []int, logged *LogPos) {
 		}
 	}
 	e.runHere(jobs, true, logged)
-	someAreSilent := !e.silent.Minus(e.n.peers.view.Load().Gone).Empty() || e.n.HasSilentPeers()
+	someAreSilent := !e.silent.Or(e.linking).Minus(e.n.peers.view.Load().Gone).Empty() || e.n.HasSilentPeers()
 	if e.Unknown > 0 && e.Err == nil && someAreSilent && needsHolder(e.command.Op) {
 		e.Err = ErrOwnerSilent
 	}
@@ -290,5 +294,12 @@ func (e *Errand) knowsMore(node uint16, r wire.Receipt, j *errandJob) int {
 	its, best := e.n.peers.index.ID(node), e.n.peers.index.ID(j.next)
 	a := store.Sighting{Generation: r.Generation, Number: r.Number, Serves: r.Serves}
 	b := store.Sighting{Generation: j.known.Generation, Number: j.known.Number, Serves: j.known.Serves}
-	return cmp.Or(a.Compare(b), bytes.Compare(its[:], best[:]))
+	return cmp.Or(a.Compare(b), fitnessOf(r)-fitnessOf(j.known), bytes.Compare(its[:], best[:]))
+}
+
+func fitnessOf(r wire.Receipt) int {
+	if r.Unfit {
+		return 0
+	}
+	return 1
 }

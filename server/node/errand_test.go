@@ -42,3 +42,24 @@ func TestRoundThatAsksAllChangesNothing(t *testing.T) {
 	require.Equal(t, Tally{Sum: 1}, e.Tally)
 	require.Equal(t, 1, owner.QueueLen([]byte("q")))
 }
+
+// A holder that is full would refuse to queue the job.
+func TestHolderWithMemoryKicksADeadJob(t *testing.T) {
+	for roomy := range 3 {
+		c := newTestCluster(t, 3)
+		id := c.nodes[0].add("q", 0)
+		c.run(time.Second)
+		_, err := c.nodes[0].buryHere(&id, "why")
+		require.NoError(t, err)
+		c.run(time.Second)
+		c.nodes[(roomy+1)%3].SetMaxMemory(1)
+		c.nodes[(roomy+2)%3].SetMaxMemory(1)
+
+		_, e := c.nodes[0].Run(&wire.Order{Command: wire.Command{Op: wire.OpKick}, Jobs: []wire.Target{{ID: id}}}, func() {}, &LogPos{})
+		for !e.Step(&LogPos{}) {
+			c.run(100 * time.Millisecond)
+		}
+		require.Equal(t, Tally{Sum: 1}, e.Tally)
+		require.Equal(t, 1, c.nodes[roomy].QueueLen([]byte("q")))
+	}
+}

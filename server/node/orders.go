@@ -107,6 +107,7 @@ func (n *Node) runOrder(o *wire.Order, logged *LogPos, note func(r wire.Receipt,
 				} else if failed = err; err != nil {
 					return
 				}
+				r.Unfit = r.Role == wire.Holder && (n.Leaving() || n.MemoryLevel() > 0)
 				note(r, hint)
 			}
 		}

@@ -23,6 +23,36 @@ func (n *Node) noteOpen(id store.NodeID, session uint64) {
 	}
 }
 
+// linkWait is how long two nodes may take to make both links after one has learned of the other, in milliseconds.
+const linkWait = 2000
+
+// linking returns the peers that cannot answer yet, but probably will in a moment: they or this node have just started, or have
+// lost a link. A peer runs a command that it gets before it has its own link to this node, but drops the answer.
+func (n *Node) linking(now int64) store.Set {
+	p := &n.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := p.view.Load()
+	linking := v.Unheard.And(working(v))
+	for id, m := range p.members {
+		if now >= max(m.timeoutFrom, m.heardAt)+linkWait {
+			continue
+		}
+		if peer, _ := p.senders.Load().Get(id); !working(v).Has(m.number) || !m.hasOpened(peer.session.Load()) {
+			linking = linking.With(m.number)
+		}
+	}
+	return linking.Minus(v.Gone).Minus(v.Outdated)
+}
+
+// hasOpened reports whether a peer has begun to use its latest link to this node. session is 0 if none is known.
+func (m *member) hasOpened(session uint64) bool {
+	if m.heardAt == 0 { // a link that is older than the member is known only from its messages
+		return session != 0
+	}
+	return session == m.inSession
+}
+
 // resendCopies lets the shards repeat the copies that may have been lost with a link, or whose confirmation may.
 func (n *Node) resendCopies() {
 	p := &n.peers

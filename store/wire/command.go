@@ -82,6 +82,7 @@ type Receipt struct {
 	Number     uint32 // of the latest announcement
 	Serves     bool   // it is the leader, and the job belongs there
 	Expects    bool   // it takes the job to be at a node that answers
+	Unfit      bool   // it leaves the cluster, or is short of memory
 }
 
 // Receipts is the answer to an Order.
@@ -109,7 +110,7 @@ func (m *Receipts) Append(dst []byte) []byte {
 	dst = appendSized(le.AppendUint64(append(dst, commandAnswer), m.Round), []byte(m.Error))
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for _, r := range m.Jobs {
-		dst = le.AppendUint32(append(dst, byte(r.Role), flagsOf(r.Lapsed, r.Serves, r.Expects)), r.Value)
+		dst = le.AppendUint32(append(dst, byte(r.Role), flagsOf(r.Lapsed, r.Serves, r.Expects, r.Unfit)), r.Value)
 		dst = le.AppendUint32(le.AppendUint32(dst, r.Generation), r.Number)
 	}
 	return dst
@@ -158,7 +159,7 @@ func (r *reader) receipts() *Receipts {
 	m := &Receipts{Round: r.uint64(), Error: string(r.bytes(r.uint32()))}
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {
 		job := Receipt{Role: Claimant(r.uint8())}
-		r.unpackFlags(&job.Lapsed, &job.Serves, &job.Expects)
+		r.unpackFlags(&job.Lapsed, &job.Serves, &job.Expects, &job.Unfit)
 		job.Value, job.Generation, job.Number = r.uint32(), r.uint32(), r.uint32()
 		m.Jobs = append(m.Jobs, job)
 	}
