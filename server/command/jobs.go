@@ -9,7 +9,7 @@ import (
 // DELJOB id [id ...] [CLUSTER]
 func delJob(s *session.Session, args [][]byte) {
 	if rest, cluster := session.CutCluster(args); cluster {
-		changeInCluster(s, change{part: discardPart, ids: rest[1:]})
+		changeInCluster(s, change{op: wire.OpDiscard, ids: rest[1:], bySpeakers: s.Node.HasOutdatedPeers(), part: discardPart})
 	} else {
 		s.DeleteJobs(args[1:])
 	}

@@ -44,24 +44,28 @@ func showCluster(s *session.Session, id node.ID, valid, full bool) error {
 
 // change is a command that changes the jobs that it names.
 type change struct {
-	part    string   // it takes the ids and options, and replies with the number of jobs that it has changed
-	ids     [][]byte // as the client has written them
-	options [][]byte
-	tokens  bool // an id may have a token
+	op  wire.Op
+	ids [][]byte // as the client has written them
+
+	// Only for nodes of version 0.3.
+	bySpeakers bool   // one of them is linked
+	part       string // it takes the ids and options, and replies with the number of jobs that it has changed
+	options    [][]byte
 }
 
 // changeJobs runs a command that may have the option CLUSTER. part and options are needed only for nodes of version 0.3, which take
 // part in no other way.
 func changeJobs(s *session.Session, c *session.Change, part string, options [][]byte) {
 	if c.Cluster && s.Node.HasOutdatedPeers() {
-		changeInCluster(s, change{part: part, ids: c.IDs, options: options, tokens: c.Op == wire.OpBury})
+		changeInCluster(s, change{op: c.Op, ids: c.IDs, bySpeakers: true, part: part, options: options})
 		return
 	}
 	s.Change(c)
 }
 
-// changeInCluster lets the speaker of each job change it, and replies with their number. If some node does not answer, the result is
-// incomplete only if that node should have changed a job, or may be the only one that knows it.
+// changeInCluster is for a change that must locate its jobs first, as DELJOB does to tell the finished ones. It replies with the number
+// of jobs changed. If some node does not answer, the result is incomplete only if that node should have changed a job, or may be the
+// only one that knows it.
 func changeInCluster(s *session.Session, c change) {
 	changed, err := c.run(s)
 	if err != nil {
@@ -78,7 +82,7 @@ func (c change) run(s *session.Session) (changed int, err error) {
 		switch id, token, valid, err := session.ParseDelivery(word); {
 		case err != nil:
 			return 0, err
-		case token != 0 && !c.tokens:
+		case token != 0 && c.op != wire.OpBury:
 			return 0, node.ErrBadID
 		case valid:
 			ids, words = append(ids, id), append(words, word)
@@ -93,9 +97,11 @@ func (c change) run(s *session.Session) (changed int, err error) {
 		return 0, err
 	}
 	certain := q.Complete() || !slices.ContainsFunc(jobs, func(j located) bool { return j.speaker == "" })
-	for from := 0; from < len(jobs); from += locateBatch {
-		to := min(len(jobs), from+locateBatch)
-		n, answered, err := c.askSpeakers(q, jobs[from:to], words[from:to])
+	for i := range jobs {
+		jobs[i].word = words[i]
+	}
+	for batch := range slices.Chunk(jobs, locateBatch) {
+		n, answered, err := c.runBatch(q, batch)
 		if changed, certain = changed+n, certain && answered; err != nil {
 			return 0, withProgress(err, changed, "changed")
 		}
@@ -106,22 +112,47 @@ func (c change) run(s *session.Session) (changed int, err error) {
 	return changed, nil
 }
 
-// askSpeakers sends the change to the speakers of jobs. words has the text of each id. answered says that all speakers have.
-func (c change) askSpeakers(q *session.Inquiry, jobs []located, words [][]byte) (changed int, answered bool, err error) {
-	args := map[string][][]byte{}
+// runBatch changes some jobs. answered says that all nodes have which had to.
+func (c change) runBatch(q *session.Inquiry, jobs []located) (changed int, answered bool, err error) {
+	var owned []located
 	var finished [][]byte
-	for i := range jobs {
-		if speaker := jobs[i].speaker; jobs[i].State == node.Finished && c.part == discardPart {
-			finished = append(finished, words[i])
-		} else if speaker != "" {
-			args[speaker] = append(args[speaker], words[i])
+	for _, j := range jobs {
+		if j.State == node.Finished && c.op == wire.OpDiscard {
+			finished = append(finished, j.word)
+		} else if j.speaker != "" {
+			owned = append(owned, j)
 		}
 	}
-	if len(finished) > 0 { // no holder must show them after the reply
-		if _, err = q.AskAll(c.part, finished...); err != nil {
+	if len(finished) > 0 { // they have no owner, and no holder must show them after the reply
+		if _, err = q.AskAll(discardPart, finished...); err != nil {
 			return 0, false, err
 		}
-		changed = len(finished)
+	}
+	allDeleted := len(finished) == 0 || q.Complete()
+	changed, answered, err = c.runAtOwners(q, owned)
+	return len(finished) + changed, answered && allDeleted, err
+}
+
+// runAtOwners is runBatch for jobs that are not finished.
+func (c change) runAtOwners(q *session.Inquiry, jobs []located) (changed int, answered bool, err error) {
+	if c.bySpeakers {
+		return c.askSpeakers(q, jobs)
+	}
+	ids := make([]node.ID, len(jobs))
+	for i := range jobs {
+		ids[i] = jobs[i].id
+	}
+	return q.Change(c.op, ids)
+}
+
+// askSpeakers lets the speaker of each job change it. It is needed only for nodes of version 0.3, which take no part in errands.
+func (c change) askSpeakers(q *session.Inquiry, jobs []located) (changed int, answered bool, err error) {
+	args := map[string][][]byte{}
+	for _, j := range jobs {
+		if j.word == nil {
+			j.word = []byte(j.id.String())
+		}
+		args[j.speaker] = append(args[j.speaker], j.word)
 	}
 	for speaker := range args {
 		args[speaker] = append(args[speaker], c.options...)
@@ -131,7 +162,7 @@ func (c change) askSpeakers(q *session.Inquiry, jobs []located, words [][]byte) 
 		_, n, _, _ := resp.CutHead(a.Reply)
 		changed += max(0, n)
 	}
-	return changed, len(answers) == len(args) && (len(finished) == 0 || q.Complete()), err
+	return changed, len(answers) == len(args), err
 }
 
 // withProgress adds to an error what a command has done before it.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // kickArgs has the arguments of KICK.
@@ -76,7 +77,7 @@ func (a *kickArgs) kickAt(s *session.Session, q *session.Inquiry) (kicked int, e
 		if ids, page, err = a.nextDead(q, page.Place, min(a.count-kicked, locateBatch)); err != nil {
 			return 0, withProgress(err, kicked, "kicked")
 		}
-		n, err := a.kickBatch(q, ids)
+		n, err := a.kickBatch(s, q, ids)
 		if kicked += n; err != nil {
 			return 0, withProgress(err, kicked, "kicked")
 		}
@@ -129,8 +130,8 @@ func (a *kickArgs) nextDead(q *session.Inquiry, after node.Place, limit int) (id
 	return ids, page, nil
 }
 
-// kickBatch kicks those of some jobs that are dead, as far as their speakers know.
-func (a *kickArgs) kickBatch(q *session.Inquiry, ids []node.ID) (kicked int, err error) {
+// kickBatch kicks those of some jobs that are dead for the given reason. The holder that has listed a job may be behind the others.
+func (a *kickArgs) kickBatch(s *session.Session, q *session.Inquiry, ids []node.ID) (kicked int, err error) {
 	jobs, err := locate(q, ids)
 	if err != nil {
 		return 0, err
@@ -138,11 +139,7 @@ func (a *kickArgs) kickBatch(q *session.Inquiry, ids []node.ID) (kicked int, err
 	jobs = slices.DeleteFunc(jobs, func(j located) bool {
 		return j.State != node.Dead || a.reason != nil && string(j.reason) != string(a.reason)
 	})
-	words := make([][]byte, len(jobs))
-	for i := range jobs {
-		words[i] = []byte(jobs[i].id.String())
-	}
-	kicked, _, err = change{part: "kickjob"}.askSpeakers(q, jobs, words)
+	kicked, _, err = change{op: wire.OpKick, bySpeakers: s.Node.HasOutdatedPeers(), part: "kickjob"}.runAtOwners(q, jobs)
 	return kicked, err
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/disqo/disqo/server/session"
 )
 
-// Each CLUSTER form about jobs first locates them: it asks all nodes what they know about these ids, and chooses one holder of
-// each job as its speaker. That is the node that has the job, or else the one that knows most. Only the speaker sends the body, or
-// changes the job.
+// A CLUSTER form that needs the true state of jobs locates them: it asks all nodes what they know about these ids, and chooses one
+// holder of each job as its speaker. That is the node that has the job, or else the one that knows most. Only the speaker sends the body.
+// Changes go to the owner; see node.Errand.
 
 // locateBatch is how many jobs are located with one request.
 const locateBatch = 1000
@@ -32,6 +32,7 @@ type located struct {
 	sighting
 	speaker string // "" if no node knows the job
 	reason  []byte
+	word    []byte // the id as the client has written it, perhaps with a token; nil if it has not named the job
 }
 
 // shownExtra is about what SHOW FULL has besides the texts of a job, in bytes.

@@ -2,11 +2,14 @@ package session
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A command with the option CLUSTER runs at the client's node, and asks all nodes for their parts. A part is a function like
@@ -88,7 +91,7 @@ func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answ
 		switch reply := replies[id]; {
 		case !asked:
 		case id != self && (len(reply) == 0 || resp.ReplySize(reply) != len(reply)):
-			q.nodes, q.silent = slices.DeleteFunc(q.nodes, func(other string) bool { return other == id }), append(q.silent, id)
+			q.leaveOut(id)
 		case reply[0] != '-':
 			answers = append(answers, Answer{id, reply})
 		case err == nil:
@@ -96,6 +99,39 @@ func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answ
 		}
 	}
 	return answers, err
+}
+
+// Change runs a command at the owners of some jobs, waits for them, and returns how many jobs have changed. The caller has checked the
+// user's rights. certain is false if a node that does not answer may have one of the jobs, or may have changed it.
+func (q *Inquiry) Change(op wire.Op, ids []node.ID) (changed int, certain bool, err error) {
+	s, onlyHere := q.s, len(q.nodes)+len(q.silent) == 1
+	order := &wire.Order{Command: wire.Command{Op: op}, TakeOver: onlyHere, Jobs: make([]wire.Target, len(ids))}
+	for i, id := range ids {
+		order.Jobs[i].ID = id
+	}
+	tally, e := s.Node.Run(order, nil, &s.Logged)
+	if e == nil {
+		return tally.Sum, true, tally.Err
+	}
+	e.Finish(&s.Logged)
+	if certain = e.Sum == len(ids); !certain {
+		answering := len(q.nodes)
+		for _, id := range e.Silent() {
+			q.leaveOut(id)
+		}
+		certain = len(q.nodes) == answering && e.Unknown == 0
+	}
+	if errors.Is(e.Err, node.ErrOwnerSilent) {
+		e.Err = nil
+	}
+	return e.Sum, certain || q.Complete(), e.Err
+}
+
+// leaveOut notes that a node has not answered.
+func (q *Inquiry) leaveOut(id string) {
+	if i := slices.Index(q.nodes, id); i >= 0 {
+		q.nodes, q.silent = slices.Delete(q.nodes, i, i+1), append(q.silent, id)
+	}
 }
 
 // faultAt returns the error that a node has replied.
