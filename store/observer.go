@@ -12,6 +12,8 @@ type Observer interface {
 	Delivers(j *Job, how Taking)
 	// Returns is called when a delivery is taken back, because it has not reached its consumer.
 	Returns(id ID)
+	// Moves is called when a job has got a new id in another queue, before anybody hears of it. j is valid during the call.
+	Moves(old ID, j *Job)
 	// Kicks is called when a dead job is put back.
 	Kicks(id ID)
 	// Runs is called when the node runs a command as the owner of a job, or in its place. live is false if it has no copy, or

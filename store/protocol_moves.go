@@ -90,6 +90,9 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 	job := *from.jobView(h)
 	newH := to.addMoved(now, q, &job, m, place, fx)
 	m.Moved = to.slots.get(newH).id
+	if to.observer != nil {
+		to.observer.Moves(job.ID, to.jobView(newH))
+	}
 	c := to.slots.copies(newH)
 	if a := from.adders[h]; a != nil && c != nil { // its producer waits for the new copies now
 		delete(from.adders, h)

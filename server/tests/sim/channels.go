@@ -16,10 +16,10 @@ func (s *sim) publish() {
 		return
 	}
 	s.in(publishEvery, s.publish)
-	if !from.alive || from.frozen {
+	if !from.accepts() || from.frozen {
 		return
 	}
-	from.node.Publish(strconv.AppendInt(nil, int64(from.num), 10), strconv.AppendInt(nil, sent, 10))
+	from.ask(nil, "PUBLISH", strconv.Itoa(from.num), strconv.FormatInt(sent, 10))
 	s.in(second, func() {
 		for _, to := range s.procs {
 			if to == from {
@@ -35,7 +35,10 @@ func (s *sim) publish() {
 
 // receivePublished is called when the node has a message for its subscribers.
 func (p *proc) receivePublished(channel, message []byte) {
-	from, _ := strconv.Atoi(string(channel))
+	from, err := strconv.Atoi(string(channel))
+	if err != nil {
+		return // a broker announces a dead job
+	}
 	sent, _ := strconv.ParseInt(string(message), 10, 64)
 	if p.s.violates("published", nil, sent <= p.published[from], p.s.clients.lostEntry(p, sent)) {
 		p.s.failAfterEvent("published", nil, "node %d gets a message of node %d again, or out of order", p.num, from)

@@ -16,7 +16,6 @@ type clients struct {
 	openJobs      []*job
 	ackedJobs     []*job // acknowledged, but still known to a node
 	forgottenJobs []*job // acknowledged, and known to no node
-	newcomer      *job   // is about to get an id, which nodes may use before the command returns it
 	byID          map[store.ID]*job
 	kickSentAt    int64 // when the last KICK was sent
 	loadOver      bool  // the plan is over: consumers only acknowledge
@@ -86,9 +85,6 @@ func (s *sim) doStep(step *Step) {
 	if step.Op >= opHeal || step.Op == opRestart || step.Op == opFlush || step.Op == opRewrite || step.Op == opSwitchLog {
 		s.faults.do(step, p)
 		return
-	}
-	if step.Op == opMove {
-		p = s.leaderOf(p)
 	}
 	p.on(p.boot, func() {
 		if p.stopping {

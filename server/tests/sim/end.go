@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -90,11 +89,11 @@ func (c *clients) isIn(state store.State, j *job) (found bool) {
 // resume ends the pauses of all queues at all nodes.
 func (s *sim) resume() {
 	for _, p := range s.procs {
-		p.on(p.boot, func() {
-			for _, name := range s.clients.queues() {
-				_ = p.node.SetPause(name, 0, true, &node.LogPos{})
+		for _, name := range s.clients.queues() {
+			if p.accepts() {
+				p.ask(nil, "PAUSE", string(name), "none", "bcast")
 			}
-		})
+		}
 	}
 }
 
@@ -225,7 +224,7 @@ func (s *sim) checkPause() {
 	if len(s.procs) > 1 {
 		s.faults.kill(down, 2*second)
 	}
-	_ = s.procs[0].node.SetPause(queue, store.PauseOut, true, &node.LogPos{})
+	s.procs[0].ask(nil, "PAUSE", string(queue), "out", "bcast")
 	s.advance(s.now + second)
 	leader := s.checkOneLeader(s.procs[:max(1, len(s.procs)-1)], takeoverTime)
 	s.addNode()
@@ -236,5 +235,5 @@ func (s *sim) checkPause() {
 			s.fail("pause", nil, "a queue is paused for all nodes, but at node %d its pause is %v", p.num, got)
 		}
 	}
-	_ = s.procs[0].node.SetPause(queue, 0, true, &node.LogPos{})
+	s.procs[0].askAndWait("PAUSE " + string(queue) + " none bcast")
 }

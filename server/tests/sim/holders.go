@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/store"
@@ -39,7 +38,7 @@ func (c *clients) jobIn(frame []byte) *job {
 	if err != nil || m.ID == (store.ID{}) {
 		return nil
 	}
-	return cmp.Or(c.find(m.ID), c.newcomer)
+	return c.find(m.ID)
 }
 
 // notePost is called when a node sends a frame to another one.
@@ -68,7 +67,7 @@ func (c *clients) notePost(from, to *proc, frame []byte) {
 	case *wire.YourJob:
 		c.noteReached(to, m.Job.Body)
 	}
-	j := cmp.Or(c.find(m.ID), c.newcomer)
+	j := c.find(m.ID)
 	if j == nil {
 		return
 	}
@@ -301,7 +300,7 @@ func knowEachOther(procs []*proc, holders [][]string) bool {
 func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
 	var seen []*job
 	for _, m := range messagesIn(frame) {
-		j := cmp.Or(c.find(m.ID), c.newcomer)
+		j := c.find(m.ID)
 		if j == nil || m.ID == (store.ID{}) || slices.Contains(seen, j) {
 			continue
 		}

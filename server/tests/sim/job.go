@@ -70,11 +70,12 @@ type job struct {
 	goneAt   int64  // when it was seen that no node has it any more; 0: not yet
 
 	// LMOVE.
-	formerIDs []store.ID
-	formerly  []string // the queues where it was before
-	movedAt   int64
-	movedTo   store.ID
-	forked    bool // a node has moved it under an id that another one had moved already
+	formerIDs    []store.ID
+	formerly     []string // the queues where it was before
+	firstMovedAt int64
+	movedAt      int64
+	movedTo      store.ID
+	forked       bool // a node has moved it under an id that another one had moved already
 }
 
 // settled reports whether clients no longer expect the job: it was refused, deleted, acknowledged, or delivered once.

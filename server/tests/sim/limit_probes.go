@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/disqo/disqo/server/node"
 )
 
 // These probes check queues with limits when the cluster has recovered. They restart all nodes, or kill the leader. The only
@@ -23,24 +21,9 @@ func (s *sim) probeLimits() {
 
 func (s *sim) drawNode() *proc { return s.procs[s.rng.IntN(len(s.procs))] }
 
-// commandAt sends a command to a node, and waits for its reply. That must be no error.
-func (s *sim) commandAt(p *proc, check, command string) {
-	c, reply := p.call(), ""
-	c.ask(command, func(text string) { reply = text })
-	if s.waitUntil(patience+2*second, func() bool { return reply != "" }); isError(reply) {
-		s.fail(check, nil, "node %d answers %s with %s", c.p.num, command, reply)
-	}
-	c.hangUp()
-}
-
-// setLimits gives a queue its settings. A real QSET waits for the other nodes, which a simulation cannot.
+// setLimits gives a queue its settings.
 func (s *sim) setLimits(q *limitedQueue) {
-	p := s.drawNode()
-	p.on(p.boot, func() {
-		if err := p.node.SetRules(q.name, q.options, &node.LogPos{}); err != nil {
-			s.fail("slots", nil, "node %d refuses QSET: %v", p.num, err)
-		}
-	})
+	s.drawNode().askAndWait("QSET " + q.name + " " + strings.Join(q.options.Words(), " "))
 	s.advance(s.now + newsTime)
 }
 
@@ -49,7 +32,7 @@ func (s *sim) probeTurns() {
 	const large = 12
 	q := s.newLimitedQueue("turns", "FAIR ACTIVE 1")
 	for i := range large + 2 { // before the settings, so that the jobs are at all nodes
-		s.commandAt(s.drawNode(), "turns", fmt.Sprintf("ADDJOB turns %d 0 TTL 60 RETRY 20 GROUP %t", i, i < large))
+		s.drawNode().askAndWait(fmt.Sprintf("ADDJOB turns %d 0 TTL 60 RETRY 20 GROUP %t", i, i < large))
 	}
 	s.setLimits(q)
 	var bodies, held []string
@@ -62,7 +45,7 @@ func (s *sim) probeTurns() {
 				s.fail("active", nil, "%v: a worker has job %s, and another one gets %s", q, held[2], reply)
 			}
 			ends := []string{"ACKJOB ID", "NACK ID DELAY 30", "BURY ID", "FASTACK ID"}
-			s.commandAt(holder, "slots", strings.Replace(ends[(i+int(s.o.Seed%4))%4], "ID", held[1], 1))
+			holder.askAndWait(strings.Replace(ends[(i+int(s.o.Seed%4))%4], "ID", held[1], 1))
 		}
 		if s.violates("slots", nil, !s.waitUntil(second, func() bool { return reply != "" })) {
 			s.fail("slots", nil, "%v: no worker has a job, but a waiting one gets none: %s", q, q.describe(nil))

@@ -4,47 +4,33 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
 // This file has LMOVE. A job that is moved gets a new id. If the node that moved it is lost before another one has
 // heard of it, the job is in its old queue again, with its old id. It must never stay in both.
 
-// move moves a job from one queue to another.
+// move sends LMOVE.
 func (c *clients) move(p *proc, step *Step) {
-	if !p.servesLists() {
+	a, sides := step.Arg, []string{"LEFT", "RIGHT"}
+	p.ask(nil, "LMOVE", c.queueName(a), c.queueName(mix(a, 90)), sides[mix(a, 91)%2], sides[mix(a, 92)%2])
+}
+
+// Moves implements store.Observer.
+func (o observer) Moves(old store.ID, v *store.Job) {
+	j := o.find(old)
+	if j == nil {
 		return
 	}
-	a := step.Arg
-	to := c.queueName(mix(a, 90))
-	m := &node.Move{From: []byte(c.queueName(a)), Side: node.Side(1 + mix(a, 91)%2), To: []byte(to), ToSide: node.Side(1 + mix(a, 92)%2)}
-	var old store.ID
-	var pos node.LogPos
-	moved, err := p.node.Move(m, func(v *store.Job) {
-		old = v.ID
-		if c.newcomer = c.find(old); c.newcomer != nil {
-			c.checkOver(p, c.newcomer, old, "moves")
-			c.newcomer.forked = c.newcomer.forked || c.newcomer.movedAt > 0 && old != c.newcomer.movedTo
-			c.newcomer.movedAt, c.newcomer.key = c.s.now, ""
-			c.newcomer.rename(old, to)
-		}
-	}, &pos)
-	c.newcomer = nil
-	if err != nil || !moved {
-		return
-	}
-	if j := c.find(old); j != nil {
-		j.rename(m.Moved, to)
-		j.movedTo = m.Moved
-		c.byID[m.Moved] = j
-		p.node.Get(&m.Moved, func(v *store.Job) {
-			// A job that expires gets an earlier creation time if it is put in front of others.
-			j.deleted = j.deleted || p.simTime(max(v.Created/1e6, v.Expires-store.Forever*1000)) <= c.purgedUntil[to]
-		})
-		c.writeHistory(j, "node %d moves it to %s as %v", p.num, to, m.Moved)
-	}
-	p.whenSynced(pos, func() {})
+	o.checkOver(o.p, j, old, "moves")
+	j.forked = j.forked || j.movedAt > 0 && old != j.movedTo
+	j.firstMovedAt, j.movedAt, j.movedTo, j.key = cmp.Or(j.firstMovedAt, o.s.now), o.s.now, v.ID, ""
+	j.rename(old, v.Queue)
+	j.rename(v.ID, v.Queue)
+	o.byID[v.ID] = j
+	// A job that expires gets an earlier creation time if it is put in front of others.
+	j.deleted = j.deleted || o.p.simTime(max(v.Created/1e6, v.Expires-store.Forever*1000)) <= o.purgedUntil[v.Queue]
+	o.writeHistory(j, "node %d moves it to %s as %v", o.p.num, v.Queue, v.ID)
 }
 
 // checkQueue checks that a job that was moved is not delivered from an earlier queue.
@@ -55,15 +41,19 @@ func (c *clients) checkQueue(p *proc, j *job, d *delivery) {
 }
 
 // expectKept returns a check to call after a node has got a message about a job. If the job was moved and is not finished, the
-// node must still have a copy, unless the others have enough: two, or as many as SYNC says. A holder that was silent during the move
-// gives up the old id then, and the remaining copies are made later.
+// node must still have a copy, unless the others have as many as REPLICATE says. A holder that was silent during a move gives up the
+// old id when they have two, or as many as SYNC says, and the remaining copies are made later.
 func (c *clients) expectKept(p *proc, j *job) (check func()) {
 	hasCopy := func() bool { return slices.ContainsFunc(j.ids(), p.hasLive) }
 	if j.movedAt == 0 || j.atMostOnce || j.orphanAck || j.ackSent || j.settled() || c.s.now+longestFault >= j.expires || !hasCopy() {
 		return func() {}
 	}
+	enough := j.repl
+	if c.s.faultAtHolder(j, anyFault|restarting, j.firstMovedAt) != "" {
+		enough = min(j.repl, max(2, j.sync))
+	}
 	return func() {
-		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p) < min(j.repl, max(2, j.sync))) {
+		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p) < enough) {
 			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
 		}
 	}

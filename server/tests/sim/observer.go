@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/store"
@@ -25,7 +24,7 @@ func (o observer) Adds(spec store.Spec) {
 
 // Delivers implements store.Observer. A node can deliver a job before its producer knows the id.
 func (o observer) Delivers(v *store.Job, how store.Taking) {
-	s, p, j := o.s, o.p, cmp.Or(o.find(v.ID), o.newcomer)
+	s, p, j := o.s, o.p, o.find(v.ID)
 	if j == nil {
 		return // it is the job of a probe, or checkDelivery fails
 	}

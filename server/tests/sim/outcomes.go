@@ -7,14 +7,14 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// Clients wait for the end of jobs at any node, as WAITJOB does. Each gets an answer, and the answer is true.
+// Clients wait for the end of jobs at any node with WAITJOB. Each gets an answer, and the answer is true.
 
 // jobWaiter is a client that waits for the end of a job.
 type jobWaiter struct {
 	j     *job
 	id    store.ID
 	p     *proc
-	life  int
+	conn  *conn
 	since int64
 	late  bool // no node had the job any more when the wait began
 	ended bool
@@ -25,58 +25,40 @@ func (c *clients) waitJob(p *proc, j *job) {
 	if !j.answered {
 		return // no client knows its id
 	}
-	w := &jobWaiter{j: j, id: j.id, p: p, life: p.boot, since: c.s.now, late: !c.lives(j)}
+	w := &jobWaiter{j: j, id: j.id, p: p, conn: p.connect(), since: c.s.now, late: !c.lives(j)}
 	c.jobWaiters = append(c.jobWaiters, w)
 	c.writeHistory(j, "node %d runs WAITJOB", p.num)
-	switch outcome, ok := p.node.Watch(&w.id); {
-	case !ok:
-		w.ended = true // the node is short of memory
-	case outcome != store.Lives:
-		c.endWait(w, outcome)
-	}
+	w.conn.onReply = func(reply string) { c.endWait(w, reply) }
+	w.conn.sendWords("WAITJOB", w.id.String(), "0")
 }
 
-// waitsFor reports whether a client of the process waits for a job.
-func (p *proc) waitsFor(id *store.ID) bool {
-	return slices.ContainsFunc(p.s.clients.jobWaiters, func(w *jobWaiter) bool { return w.isAt(p, id) })
+// waitsForJob reports whether a connection is that of a client that waits for the end of a job.
+func (c *clients) waitsForJob(cn *conn) bool {
+	return slices.ContainsFunc(c.jobWaiters, func(w *jobWaiter) bool { return w.conn == cn })
 }
 
-func (w *jobWaiter) isAt(p *proc, id *store.ID) bool {
-	return !w.ended && w.p == p && w.life == p.boot && w.id == *id
-}
-
-// jobEnded is called when the node reports the end of a job.
-func (p *proc) jobEnded(e *store.Ended) {
-	for _, w := range p.s.clients.jobWaiters {
-		if e.Watched && w.isAt(p, &e.ID) {
-			p.s.clients.endWait(w, e.Outcome)
-		}
-	}
-}
-
-var outcomeNames = [...]string{store.Done: "done", store.Died: "dead", store.Gone: "gone"}
-
-// endWait checks the answer to a client that has waited, as soon as the command that caused it has returned.
-func (c *clients) endWait(w *jobWaiter, outcome store.Outcome) {
+// endWait checks the reply to WAITJOB.
+func (c *clients) endWait(w *jobWaiter, reply string) {
 	s, j := c.s, w.j
 	w.ended = true
-	c.writeHistory(j, "node %d answers WAITJOB: %s", w.p.num, outcomeNames[outcome])
-	s.in(0, func() {
-		var wrong bool
-		var why excuse
-		switch outcome {
-		case store.Done:
-			wrong = !j.ackSent && !j.fastAcked
-		case store.Died:
-			wrong = j.buries == 0 && j.maxTries == 0
-		default:
-			over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || s.now+s.clockSkew()+longestFault > j.expires
-			wrong, why = !over && c.lives(j), cmp.Or(s.faultAtHolder(j, erasing, j.added), w.fault(erasing), w.lostHolder())
-		}
-		if s.violates("outcome", j, wrong, why) {
-			s.fail("outcome", j, "WAITJOB at node %d says that %v is %s: %s", w.p.num, j, outcomeNames[outcome], s.describeCopies(j))
-		}
-	})
+	w.conn.hangUp()
+	c.writeHistory(j, "node %d answers WAITJOB: %s", w.p.num, reply)
+	var wrong bool
+	var why excuse
+	switch reply {
+	case "done":
+		wrong = !j.ackSent && !j.fastAcked
+	case "dead":
+		wrong = j.buries == 0 && j.maxTries == 0
+	case "gone":
+		over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || s.now+s.clockSkew()+longestFault > j.expires
+		wrong, why = !over && c.lives(j), cmp.Or(s.faultAtHolder(j, erasing, j.added), w.fault(erasing), w.lostHolder())
+	default: // only a node that stops or is short of memory gives no outcome
+		wrong, why = !w.p.stopping, w.p.faults.since(lowMemory, w.since)
+	}
+	if s.violates("outcome", j, wrong, why) {
+		s.fail("outcome", j, "WAITJOB at node %d says that %v is %s: %s", w.p.num, j, reply, s.describeCopies(j))
+	}
 }
 
 // fault returns a fault of these kinds between the node of a waiting client and the holders of its job, since the wait began.
@@ -106,7 +88,7 @@ func (s *sim) watchJobWaiters() {
 	c := &s.clients
 	c.jobWaiters = slices.DeleteFunc(c.jobWaiters, func(w *jobWaiter) bool {
 		j := w.j
-		if w.life != w.p.boot || !w.p.alive {
+		if w.conn.life != w.p.boot || !w.p.alive {
 			return true
 		}
 		if due := j.acked > w.since+newsTime && s.now > j.acked+second; w.ended || due {

@@ -1,12 +1,10 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 )
 
@@ -16,8 +14,8 @@ const probeQueue = "probe"
 
 func (s *sim) runProbes() {
 	p := s.procs[mix(s.o.Seed, 90)%uint64(len(s.procs))]
-	p.on(p.boot, func() { s.probeOrder(p) })
-	p.on(p.boot, func() { s.probeTransaction(p) })
+	s.probeOrder(p)
+	s.probeTransaction(p)
 	if len(s.procs) > 1 {
 		s.probeLongWait(p)
 	}
@@ -33,74 +31,72 @@ func (s *sim) runProbes() {
 	}
 }
 
-func probeSpec(body string) *store.Spec {
-	return &store.Spec{Queue: []byte(probeQueue), Body: []byte(body), TTL: 30, Retry: 60, Repl: 1}
+// addJobs sends a pipeline of ADDJOB for a probe, and returns the ids.
+func (p *proc) addJobs(commands ...string) []store.ID {
+	return idsIn(arrayText(p.askAndWait(commands...)))
+}
+
+// idsIn returns the ids of jobs in a reply.
+func idsIn(reply string) (ids []store.ID) {
+	for _, word := range wordsIn(reply) {
+		if id, ok, _ := node.ParseID([]byte(word)); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // probeOrder checks that a node delivers by priority, and then by age.
 func (s *sim) probeOrder(p *proc) {
-	var want, got []string
+	var want, adds []string
 	for i := range uint64(8) {
 		priority := store.DefaultPriority - 1 + mix(s.o.Seed, i, 92)%3
-		spec := probeSpec(fmt.Sprint("priority ", priority, ", job ", i))
-		spec.Attributes = &store.Attributes{Priority: uint32(priority)}
-		_, _, _ = p.node.Add(spec, false, &node.LogPos{})
-		want = append(want, string(spec.Body))
+		want = append(want, fmt.Sprintf("priority=%d,job=%d", priority, i))
+		adds = append(adds, fmt.Sprintf("ADDJOB %s %s 0 TTL 30 RETRY 60 REPLICATE 1 PRIORITY %d", probeQueue, want[i], priority))
 	}
 	slices.Sort(want)
-	_, _ = p.node.Fetch([][]byte{[]byte(probeQueue)}, node.Taking{}, len(want), &node.LogPos{}, func(j *store.Job) bool {
-		got = append(got, string(j.Body))
-		return true
-	})
+	p.addJobs(adds...)
+	reply := p.askAndWait(fmt.Sprintf("GETJOB NOHANG COUNT %d FROM %s", len(want), probeQueue))[0]
+	got := slices.DeleteFunc(wordsIn(reply), func(word string) bool { return !slices.Contains(want, word) })
 	if s.violates("order", nil, !slices.Equal(got, want)) {
 		s.fail("order", nil, "node %d delivers %q", p.num, got)
 	}
 }
 
-// probeWaiter is a consumer that notes what it gets.
+// probeWaiter is a consumer that waits for one job, however long that takes.
 type probeWaiter struct {
-	claimed bool
-	got     string
-	id      store.ID
+	*conn
+	id store.ID // of the job that it has got
 }
 
-func (w *probeWaiter) Deliver(j *store.Job) { w.got, w.id = string(j.Body), j.ID }
-func (*probeWaiter) Await(node.LogPos)      {}
-func (*probeWaiter) Wake()                  {}
-
-func (w *probeWaiter) Claim() (won bool) {
-	won, w.claimed = !w.claimed, true
-	return won
+func (p *proc) waitForJob(queue string) *probeWaiter {
+	w := &probeWaiter{conn: p.connect()}
+	w.onReply = func(reply string) {
+		if ids := idsIn(reply); len(ids) > 0 {
+			w.id = ids[0]
+		}
+		w.hangUp()
+	}
+	w.sendWords("GETJOB", "FROM", queue)
+	return w
 }
 
 // probeTransaction checks that a waiting consumer sees only the result of a transaction: one element is pushed and removed,
 // and another one stays.
 func (s *sim) probeTransaction(p *proc) {
-	queue, w := []byte(probeQueue), &probeWaiter{}
-	ticket, err := p.node.Block([][]byte{queue}, node.Taking{}, w)
-	hold := p.node.NewHold()
-	hold.Include(queue)
-	n, refused := hold.Begin(true, node.Growth{})
-	if err = cmp.Or(err, refused); err != nil {
-		s.fail("transaction", nil, "node %d refuses a transaction: %v", p.num, err)
-	}
-	push := &node.Push{Spec: *probeSpec(""), Bodies: [][]byte{[]byte("removed"), []byte("stays")}}
-	push.Side = store.Right
-	_, _, _ = n.Push(push, &node.LogPos{})
-	_, _ = n.RemoveEqual(queue, []byte("removed"), store.Left, 1)
-	hold.End(&node.LogPos{})
-	p.node.Unblock(ticket)
-	p.ack(w.id)
-	if s.violates("transaction", nil, w.got != "stays") {
-		s.fail("transaction", nil, "a consumer that waits at node %d gets %q", p.num, w.got)
+	got := ""
+	s.drawNode().ask(func(reply string) { got = reply }, "BLPOP", "isolated", "0")
+	s.advance(s.now + newsTime)
+	p.askAndWait("MULTI", "RPUSH isolated removed stays", "LREM isolated 1 removed", "EXEC")
+	s.waitUntil(patience, func() bool { return got != "" })
+	if s.violates("transaction", nil, got != "[isolated stays]") {
+		s.fail("transaction", nil, "a consumer that waits during a transaction at node %d gets %q", p.num, got)
 	}
 }
 
 // probeRun returns the job of a schedule of probeSchedules, and notes the schedule when the job is added.
 func (c *clients) probeRun(name []byte) *store.Spec {
-	spec := probeSpec("scheduled")
-	spec.Adder = runCounter{c, string(name)}
-	return spec
+	return &store.Spec{Queue: []byte(probeQueue), Body: []byte("scheduled"), TTL: 30, Retry: 60, Repl: 1, Adder: runCounter{c, string(name)}}
 }
 
 type runCounter struct {
@@ -122,13 +118,10 @@ func (s *sim) probeSchedules(p *proc) {
 	c := &s.clients
 	var names []string
 	c.probeRuns = map[string]int{}
-	p.on(p.boot, func() {
-		for i := range count {
-			names = append(names, fmt.Sprint("probe ", i))
-			sc := &schedule.Schedule{Name: names[i], When: fmt.Sprintf("@every %ds", every/second), Add: [][]byte{[]byte(probeQueue), []byte(names[i])}}
-			_ = p.node.SetSchedule(sc, nil, &node.LogPos{})
-		}
-	})
+	for i := range count {
+		names = append(names, fmt.Sprint("probe ", i))
+		p.ask(nil, "SCHEDULE", names[i], fmt.Sprintf("@every %ds", every/second), probeQueue, names[i], "0")
+	}
 	for until := s.now + every + s.clockSkew() + 2*second*int64(len(s.procs)); len(c.probeRuns) < count && s.now < until; {
 		s.advance(s.now + 100)
 	}

@@ -112,7 +112,9 @@ func (p *proc) start() {
 				p.logFailed = true
 			}
 		},
-		ScheduledJob: p.scheduledJob, OnEnd: p.jobEnded, Watched: p.waitsFor, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
+		OnEnd:        func(e *store.Ended) { p.broker.JobEnded(e) },
+		Watched:      func(id *store.ID) bool { return p.broker.JobWatched(id) },
+		ScheduledJob: p.scheduledJob, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
 		OnQuestion: p.acceptQuestion, ErrorText: session.ErrorText, Await: p.await,
 		Bus: &node.Bus{
 			Name:      "sim",

@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -114,13 +114,9 @@ func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
 // probeLatePurge purges the queued jobs while a node is down. When it returns, the DELAY of another of its jobs has ended.
 func (s *sim) probeLatePurge(away *proc) {
 	by, margin := s.procs[(slices.Index(s.procs, away)+1)%len(s.procs)], s.clockSkew()+2*second
-	add := func(delay int64) (id store.ID) {
-		spec := probeSpec("late purge")
-		spec.Queue, spec.Delay, spec.TTL = []byte(latePurgeQueue), uint32(delay/second), 600
-		away.on(away.boot, func() { id, _, _ = away.node.Add(spec, false, &node.LogPos{}) })
-		return id
-	}
-	queued, delayed := add(0), add(2*margin+second)
+	add := "ADDJOB " + latePurgeQueue + " late 0 TTL 600 RETRY 60 REPLICATE 1"
+	ids := away.addJobs(add, fmt.Sprint(add, " DELAY ", 2*margin/second+1))
+	queued, delayed := ids[0], ids[1]
 	s.advance(s.now + margin)
 	s.faults.kill(away, 2*margin)
 	by.on(by.boot, func() { s.clients.sendPurge(by, latePurgeQueue, "queued", true, nil) })

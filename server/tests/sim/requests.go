@@ -64,6 +64,17 @@ func (p *proc) askNow(then func(reply string), words ...string) (reply string) {
 	return reply
 }
 
+// askAndWait sends a pipeline for a probe, and lets time pass until it has the replies. None may be an error.
+func (p *proc) askAndWait(commands ...string) (replies []string) {
+	s, cn := p.s, p.connect()
+	cn.send(commands...)
+	if !s.waitUntil(patience, func() bool { return len(cn.replies) == len(commands) }) || slices.ContainsFunc(cn.replies, isError) {
+		s.fail("answered", nil, "node %d answers %q with %q", p.num, commands, cn.replies)
+	}
+	cn.hangUp()
+	return cn.replies
+}
+
 // ack acknowledges jobs of a probe.
 func (p *proc) ack(ids ...store.ID) {
 	words := []string{"ACKJOB"}
@@ -214,8 +225,7 @@ func (s *sim) mayFail(r *request) excuse {
 		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
 	)
 	for _, p := range nodes {
-		unlinked := faultNames[restarting.index()].when(r.sentAt < p.since+catchUpTime) // an answer needs the link back
-		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt), unlinked)
+		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt))
 	}
 	return why
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -51,10 +49,9 @@ func (c *clients) declareSchedule() {
 		return
 	}
 	p := c.s.procs[mix(c.s.o.Seed, uint64(c.s.now))%uint64(len(c.s.procs))]
-	p.on(p.boot, func() {
-		s := &schedule.Schedule{Name: scheduleName, When: fmt.Sprintf("@every %ds", scheduleEvery/second), Add: [][]byte{[]byte(c.queueName(0))}}
-		_ = p.node.SetSchedule(s, nil, &node.LogPos{}) // a full log returns an error
-	})
+	if p.accepts() {
+		p.ask(nil, "SCHEDULE", scheduleName, fmt.Sprintf("@every %ds", scheduleEvery/second), c.queueName(0), "scheduled", "0")
+	}
 	c.s.in(declareEvery, c.declareSchedule)
 }
 
@@ -161,11 +158,9 @@ func (c *clients) endSchedule() {
 // unschedule deletes schedules at one node, and checks that all nodes follow.
 func (c *clients) unschedule(names ...string) {
 	s, first := c.s, c.s.procs[0]
-	first.on(first.boot, func() {
-		for _, name := range names {
-			_, _ = first.node.DropSchedule(name, nil, &node.LogPos{})
-		}
-	})
+	for _, name := range names {
+		first.ask(nil, "UNSCHEDULE", name)
+	}
 	s.advance(s.now + second)
 	for _, p := range s.procs {
 		if s.violates("unscheduled", nil, slices.ContainsFunc(names, p.node.Scheduler().Has)) {

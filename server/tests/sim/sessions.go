@@ -53,11 +53,9 @@ func (p *proc) serveSessions() {
 	p.broker, p.conns, p.guests = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
 }
 
-// useBroker lets the broker take the node's callbacks, as in a real process.
+// useBroker lets the broker take those callbacks of the node, too, that the checks use otherwise, as in a real process.
 func (p *proc) useBroker(o *node.Options) {
 	o.ScheduledJob = func(add [][]byte) (*store.Spec, error) { return command.ScheduledJob(p.broker, add) }
-	o.OnEnd = func(e *store.Ended) { p.broker.JobEnded(e) }
-	o.Watched = func(id *store.ID) bool { return p.broker.JobWatched(id) }
 	o.Bus.Published = func(channel, message []byte) { p.broker.PublishHere(channel, message) }
 }
 
@@ -85,7 +83,8 @@ func (p *proc) wakeSessions() {
 // checkConnectionsEnd checks, long after the last command, that each has got its answer and each connection is closed.
 func (s *sim) checkConnectionsEnd() {
 	for _, p := range s.procs {
-		if s.violates("answered", nil, len(p.conns) > 0) {
+		abandoned := slices.ContainsFunc(p.conns, func(c *conn) bool { return !s.clients.waitsForJob(c) })
+		if s.violates("answered", nil, abandoned) {
 			s.fail("answered", nil, "node %d still has a connection whose client has gone; %s", p.num, s.describeLeaders())
 		}
 	}

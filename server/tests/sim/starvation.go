@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -61,32 +61,26 @@ func (s *sim) checkStarvation() {
 
 // add adds a job. Those that no consumer takes expire.
 func (w *starvation) add(p *proc, body string, urgent, atMostOnce bool) {
-	spec := &store.Spec{Queue: []byte(starvedQueue), Body: []byte(body), TTL: 60, Retry: 120, Repl: 1}
+	priority, retry := store.DefaultPriority, 120
 	if urgent {
-		spec.Attributes = &store.Attributes{Priority: store.DefaultPriority - 1}
+		priority--
 	}
 	if atMostOnce {
-		spec.Retry = 0
+		retry = 0
 	}
-	p.on(p.boot, func() {
-		if _, _, err := p.node.Add(spec, false, &node.LogPos{}); err != nil {
-			w.s.fail("starved", nil, "node %d refuses a job: %v", p.num, err)
+	p.ask(func(reply string) {
+		if isError(reply) {
+			w.s.fail("starved", nil, "node %d refuses a job: %s", p.num, reply)
 		}
-	})
+	}, "ADDJOB", starvedQueue, body, "0", "TTL", "60", "REPLICATE", "1", "RETRY", fmt.Sprint(retry), "PRIORITY", fmt.Sprint(priority))
 }
 
 // take lets the consumer of a node get and acknowledge a job.
 func (w *starvation) take(p *proc) {
-	p.on(p.boot, func() {
-		var id store.ID
-		got, _ := p.node.Fetch([][]byte{[]byte(starvedQueue)}, node.Taking{}, 1, &node.LogPos{}, func(j *store.Job) bool {
-			if id = j.ID; string(j.Body) == "first" {
-				w.left--
-			}
-			return true
-		})
-		if got > 0 {
-			p.ack(id)
+	p.ask(func(reply string) {
+		if slices.Contains(wordsIn(reply), "first") {
+			w.left--
 		}
-	})
+		p.ack(idsIn(reply)...)
+	}, "GETJOB", "NOHANG", "FROM", starvedQueue)
 }

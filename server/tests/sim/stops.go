@@ -1,10 +1,8 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -20,15 +18,7 @@ func (s *sim) probeScaleDown(stays *proc) {
 	s.waitForLinks()
 	var ids []store.ID
 	for i := range probeJobs {
-		p, spec := s.procs[i%len(s.procs)], probeSpec("scale down")
-		spec.Repl, spec.Delay, spec.TTL = 2, 60, 70
-		p.on(p.boot, func() {
-			id, _, err := p.node.Add(spec, true, &node.LogPos{})
-			if err != nil {
-				s.fail("scale down", nil, "node %d refuses a job: %v", p.num, err)
-			}
-			ids = append(ids, id)
-		})
+		ids = append(ids, s.procs[i%len(s.procs)].addJobs("ADDJOB "+probeQueue+" stays 0 REPLICATE 2 DELAY 60 TTL 70 RETRY 60 ASYNC")...)
 	}
 	s.advance(s.now + settleTime)
 	var stopped []*proc
@@ -53,49 +43,23 @@ func (s *sim) probeScaleDown(stays *proc) {
 
 // probeKeptKeys restarts all nodes, one after the other. FOR must keep the keys of finished jobs all the same.
 func (s *sim) probeKeptKeys(at *proc) {
-	var first [probeJobs]store.ID
-	for i := range first {
-		first[i], _ = s.addWithKey(at, i)
-		at.on(at.boot, func() { at.ack(first[i]) })
+	var adds []string
+	for key := range probeJobs {
+		adds = append(adds, fmt.Sprintf("ADDJOB %s key 0 TTL 30 RETRY 60 REPLICATE %d UNIQUE %d FOR %d", probeQueue, 1+key%2, key, probeFor))
 	}
+	first := at.addJobs(adds...)
+	at.ack(first...)
 	s.advance(s.now + second)
 	for _, p := range s.procs {
 		p.faults.begin(nodeDown)
 		s.faults.stop(p, s.rng.Int64N(second), p.start)
 		s.waitForLinks()
 	}
-	for i, id := range first {
-		_, err := s.addWithKey(at, i)
-		var taken *store.Taken
-		if s.violates("key is kept", nil, !errors.As(err, &taken) || taken.ID != id) {
-			s.fail("key is kept", nil, "after a rolling restart, a job with the key of %v gets: %v", id, err)
+	for i, id := range at.addJobs(adds...) {
+		if s.violates("key is kept", nil, id != first[i]) {
+			s.fail("key is kept", nil, "after a rolling restart, a job with the key of %v is added as %v", first[i], id)
 		}
 	}
-}
-
-// probeAdder is a producer that notes its answer.
-type probeAdder struct {
-	answered bool
-	err      error
-}
-
-// Added implements store.Adder.
-func (a *probeAdder) Added(err error) { a.answered, a.err = true, err }
-
-// addWithKey adds a job with a key that FOR keeps, and waits for the answer.
-func (s *sim) addWithKey(p *proc, key int) (id store.ID, err error) {
-	spec, producer, waits := probeSpec("key"), &probeAdder{}, false
-	spec.Unique, spec.For, spec.Repl, spec.Adder = fmt.Append(nil, key), probeFor, uint16(1+key%2), producer
-	p.on(p.boot, func() { id, waits, err = p.node.Add(spec, false, &node.LogPos{}) })
-	if !waits {
-		return id, err
-	}
-	for until := s.now + settleTime; !producer.answered; s.advance(s.now + 10) {
-		if s.now > until {
-			s.fail("key is kept", nil, "ADDJOB at node %d gets no answer", p.num)
-		}
-	}
-	return id, producer.err
 }
 
 // waitForLinks waits until all nodes run and have links to each other, and then for the news about that.

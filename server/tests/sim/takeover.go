@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 )
 
@@ -39,7 +38,6 @@ func (s *sim) checkTakeover() {
 	s.profile.loss = 0              // a late copy would be a second fault: then the holders may disagree on who they are
 	s.advance(s.now + recoveryTime) // a packet that is lost already holds up its link for a while
 	copies, began := min(len(s.procs), 2+draw(1, 3)), s.now
-	f.delayed = f.add(copies, store.DefaultPriority, strandedDelay)
 	f.fill(copies)
 	s.profile.loss = loss
 	limit := int64(nodeTimeout + takeoverTime)
@@ -53,7 +51,7 @@ func (s *sim) checkTakeover() {
 		s.faults.freeze(f.victim, awayTime)
 	}
 	back := s.now + awayTime
-	first := f.wait()
+	first := f.others[0].waitForJob(strandedQueue)
 	s.advance(s.now + limit)
 	f.checkFirst(first, copies == len(s.procs))
 	f.checkPlaces(f.others, false)
@@ -72,24 +70,18 @@ func (s *sim) checkTakeover() {
 	s.advance(s.now + recoveryTime)
 }
 
-func (f *failover) add(copies int, priority, delay uint32) (id store.ID) {
-	spec := &store.Spec{
-		Queue: []byte(strandedQueue), Body: []byte("stranded"), TTL: 120, Retry: 60, Delay: delay, Repl: uint16(copies),
-		Attributes: &store.Attributes{Priority: priority},
-	}
-	f.victim.on(f.victim.boot, func() {
-		var err error
-		if id, _, err = f.victim.node.Add(spec, false, &node.LogPos{}); err != nil {
-			f.s.fail("takeover", nil, "node %d refuses a job: %v", f.victim.num, err)
-		}
-	})
-	return id
-}
-
-// fill adds jobs, the most urgent ones last, and lets a consumer take two of them.
+// fill adds a delayed job and others, the most urgent ones last, and lets a consumer take two of them.
 func (f *failover) fill(copies int) {
-	for priority := uint32(4); priority > 0; priority-- {
-		f.waiting = append([]store.ID{f.add(copies, priority, 0), f.add(copies, priority, 0), f.add(copies, priority, 0)}, f.waiting...)
+	const alike = 3 // jobs of each priority
+	add := fmt.Sprintf("ADDJOB %s stranded 0 TTL 120 RETRY 60 REPLICATE %d", strandedQueue, copies)
+	adds := []string{fmt.Sprint(add, " DELAY ", strandedDelay)}
+	for priority := 4; priority > 0; priority-- {
+		adds = append(adds, slices.Repeat([]string{fmt.Sprint(add, " PRIORITY ", priority)}, alike)...)
+	}
+	ids := f.victim.addJobs(adds...)
+	f.delayed = ids[0]
+	for urgent := range slices.Chunk(ids[1:], alike) {
+		f.waiting = slices.Concat(urgent, f.waiting)
 	}
 	f.s.advance(f.s.now + second)
 	f.leased = f.fetch(f.victim, 2)
@@ -97,25 +89,8 @@ func (f *failover) fill(copies int) {
 	f.s.advance(f.s.now + newsTime)
 }
 
-func (f *failover) fetch(p *proc, count int) (ids []store.ID) {
-	p.on(p.boot, func() {
-		_, _ = p.node.Fetch([][]byte{[]byte(strandedQueue)}, node.Taking{}, count, &node.LogPos{}, func(j *store.Job) bool {
-			ids = append(ids, j.ID)
-			return true
-		})
-	})
-	return ids
-}
-
-// wait lets a consumer wait at a node that stays.
-func (f *failover) wait() *probeWaiter {
-	p, w := f.others[0], &probeWaiter{}
-	p.on(p.boot, func() {
-		if _, err := p.node.Block([][]byte{[]byte(strandedQueue)}, node.Taking{}, w); err != nil {
-			f.s.fail("takeover", nil, "node %d lets no consumer wait: %v", p.num, err)
-		}
-	})
-	return w
+func (f *failover) fetch(p *proc, count int) []store.ID {
+	return idsIn(p.askAndWait(fmt.Sprintf("GETJOB NOHANG COUNT %d FROM %s", count, strandedQueue))[0])
 }
 
 // checkFirst checks that the consumer has got a waiting job: the first one, if the same nodes hold all.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -122,27 +121,16 @@ func (p *proc) keepsForLeader(queue string) bool {
 // link. The consumers of the plan seldom wait for longer than the repair of a fault takes.
 func (s *sim) probeLongWait(p *proc) {
 	other := s.procs[(slices.Index(s.procs, p)+1)%len(s.procs)]
-	spec, w := probeSpec("awaited"), &probeWaiter{}
-	spec.Queue = []byte("long wait")
-	var unblock func()
-	p.on(p.boot, func() {
-		ticket, err := p.node.Block([][]byte{spec.Queue}, node.Taking{}, w)
-		if err != nil {
-			s.fail("waits", nil, "node %d lets no consumer wait: %v", p.num, err)
-		}
-		unblock = func() { p.node.Unblock(ticket) }
-	})
+	w := p.waitForJob("long-wait")
 	s.advance(s.now + newsTime)
 	for _, l := range s.net.linksBetween(p.num, other.num) {
 		l.reset()
 	}
 	s.advance(s.now + recoveryTime)
-	other.on(other.boot, func() { _, _, _ = other.node.Add(spec, false, &node.LogPos{}) })
-	if s.violates("waits", nil, !s.waitUntil(longestWait, func() bool { return w.claimed })) {
+	ids := other.addJobs("ADDJOB long-wait awaited 0 TTL 30 RETRY 60 REPLICATE 1")
+	if s.violates("waits", nil, !s.waitUntil(longestWait, func() bool { return w.id == ids[0] })) {
 		s.fail("waits", nil, "a consumer at node %d gets no job from node %d after their links were reset", p.num, other.num)
 	}
-	p.on(p.boot, func() {
-		unblock()
-		p.ack(w.id)
-	})
+	w.hangUp()
+	p.ack(ids...)
 }

@@ -1,0 +1,28 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A node that has just started reaches the owner of a job, whichever of their links exist by then.
+func TestCommandJustAfterAStart(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2})
+	defer s.endCoroutines()
+	s.wholeBrokers, s.profile.loss, s.profile.misdelivered = true, 0, 0
+	s.recoverPanics(func() {
+		owner, other := s.addNode(), s.addNode()
+		s.gossip()
+		s.waitForLinks()
+		for after := int64(0); after < 100; after += 5 {
+			id := owner.addJobs("ADDJOB mail body 0 REPLICATE 1")[0]
+			s.faults.kill(other, 3*second)
+			s.waitUntil(minute, func() bool { return other.alive })
+			s.advance(s.now + after)
+			require.Equal(t, []string{"1"}, other.askAndWait("ACKJOB "+id.String()), "%d ms after the start", after)
+		}
+	})
+	require.Nil(t, s.failure)
+}
