@@ -96,6 +96,10 @@ const flagAckAwaited = flagLeaseIntact
 // flagOutlastsTTL says of an acknowledged job that its TTL was extended; see expire. It is not stranded, so the bit is free.
 const flagOutlastsTTL = flagInherited
 
+// flagReleased says of an acknowledged job that its removal was withheld, and that its timer has not run since Release. No consumer
+// has it, so the bit is free.
+const flagReleased = flagMayBeLeased
+
 // flagHeldBack says of a job in WaitRepl that it had its copies while View.Starting was set. It has no lease either.
 const flagHeldBack = flagLeaseIntact
 

@@ -118,6 +118,7 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	}
 	s.sendAcked(now, h, pending, fx)
 	s.reschedule(h, func() {
+		c.flags &^= flagReleased
 		c.actAt = now + collectPause(c.tries) + s.jitter()
 		if planted.Is(planted.NoRetryOfSetAck) {
 			c.actAt = j.etime

@@ -129,7 +129,8 @@ func (s *Shard) Release(now int64, ids []ID, fx *Effects) {
 		id := &ids[i]
 		delete(s.replacements.withheld, *id)
 		if h := s.index.Find(id); h != 0 && s.slots.get(h).state == Acked {
-			s.reschedule(h, func() { s.slots.copies(h).actAt, s.slots.copies(h).tries = now, 0 })
+			c := s.slots.copies(h)
+			s.reschedule(h, func() { c.actAt, c.tries, c.flags = now, 0, c.flags|flagReleased })
 		} else if o := s.orphanAcks[*id]; o != nil {
 			o.ptime, s.orphanNext = now, now
 		}

@@ -414,7 +414,7 @@ func (s *Shard) verifyCopies(h uint32, j *slot, c *copies) error {
 		return s.badJob(h, "it is acknowledged, but has a body")
 	case !s.pending(h).In(s.others(h)):
 		return s.badJob(h, "it waits for answers of nodes that are no holders")
-	case j.state == Acked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.tries > 0: // Release leaves that to the timer
+	case j.state == Acked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.flags&flagReleased == 0:
 		return s.badJob(h, "it is acknowledged everywhere, but still here")
 	case j.state == WaitRepl && (c.flags&flagSpreading == 0 || j.flags&keptFlags != 0):
 		return s.badJob(h, "it waits for copies, but this node makes none, or it was queued before")
