@@ -37,14 +37,15 @@ func (o observer) Delivers(v *store.Job, how store.Taking) {
 	o.checkLease(j, d)
 	o.checkToken(j, d)
 	j.deliveries = append(j.deliveries, d)
-	p.in(0, func() { o.checkWoken(j) })
+	p.in(0, func() { o.checkWoken(j, d) })
 }
 
 // checkWoken is called just after a delivery, before its session can have replied. A session that is not woken would hang when it is closed.
-func (o observer) checkWoken(j *job) {
+// One that has closed in the same moment has given the job back.
+func (o observer) checkWoken(j *job, d *delivery) {
 	awake := slices.ContainsFunc(o.p.conns, func(c *conn) bool { return c.running }) ||
 		slices.ContainsFunc(o.p.guests, func(g *guest) bool { return g.running })
-	if o.s.violates("wake", j, !awake) {
+	if o.s.violates("wake", j, !awake && !d.returned) {
 		o.s.fail("wake", j, "node %d has chosen %v for a client, but does not wake it", o.p.num, j)
 	}
 }

@@ -19,7 +19,7 @@ func (s *sim) runProbes() {
 	if len(s.procs) > 1 {
 		s.probeLongWait(p)
 	}
-	if chance(20, s.o.Seed, 91) {
+	if chance(20, s.o.Seed, 91) || s.o.Check == "many schedules" {
 		s.probeSchedules(p)
 	}
 	if len(s.procs) > 1 && p.logged && chance(50, s.o.Seed, 98) {
