@@ -63,7 +63,6 @@ type Broker struct {
 	Stats    Stats
 	Slowlog  Slowlog
 	Latency  Latency
-	Returns  Returns
 	Monitors Monitors
 	PubSub   pubsub.Hub
 	ACLLog   acl.Log

@@ -81,7 +81,9 @@ type state struct {
 	lookups  lookups
 	asking   asks
 	errands  errands
-	polls    polls
+
+	heldReturns heldReturns
+	polls       polls
 
 	handoverReserve handoverReserve
 }

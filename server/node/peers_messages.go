@@ -92,6 +92,8 @@ func (n *Node) receive(from store.NodeID, session uint64, typ byte, payload []by
 		err = n.receiveCount(from, payload)
 	case wire.KindAsk:
 		err = n.receiveAsk(from, payload)
+	case wire.KindReturned:
+		err = n.receiveReturned(payload)
 	case wire.KindCommand:
 		err = n.receiveCommand(peer.number, payload)
 	case wire.KindForward:

@@ -51,11 +51,10 @@ func (s *Session) returnHeld() {
 	if s.Stopping() {
 		return
 	}
-	for _, h := range s.held {
-		if s.Node.HasDelivery(&h.id, h.token) {
-			nack := wire.Command{Op: wire.OpNack, Delay: s.Returns.Delay(h.id), Free: true}
-			s.Node.Run(&wire.Order{Command: nack, TakeOver: true, Jobs: []wire.Target{{ID: h.id, Token: h.token}}}, nil, &node.LogPos{})
-		}
+	held := make([]wire.Target, len(s.held))
+	for i, h := range s.held {
+		held[i] = wire.Target{ID: h.id, Token: h.token}
 	}
+	s.Node.ReturnHeld(held)
 	s.held = nil
 }

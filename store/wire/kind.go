@@ -51,8 +51,9 @@ const (
 	KindAsk         // package server/node encodes it
 	KindFinished
 	KindRules
-	KindSurvey  // see Survey
-	KindCommand // see Order
+	KindSurvey   // see Survey
+	KindCommand  // see Order
+	KindReturned // see Returned
 	endOfKinds
 )
 
@@ -115,6 +116,7 @@ var kinds = [endOfKinds]struct {
 	KindRules:       {"RULES", partTime | partName},
 	KindSurvey:      {"SURVEY", 0},
 	KindCommand:     {"COMMAND", 0},
+	KindReturned:    {"RETURNED", 0},
 }
 
 // Known reports whether this version knows the kind.

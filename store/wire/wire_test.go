@@ -85,7 +85,7 @@ func examples() []Message {
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
 	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true, KindSubscribers: true, KindAsk: true,
-		KindSurvey: true, KindCommand: true}
+		KindSurvey: true, KindCommand: true, KindReturned: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})
