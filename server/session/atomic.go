@@ -114,6 +114,7 @@ type listSpan struct {
 
 	err       error // why no list command is executed
 	postponed []postponed
+	onlyLists bool // all further commands about jobs are postponed
 }
 
 // runsInHold reports whether a command between two list commands is executed in its place. These commands use queues, so
@@ -125,6 +126,18 @@ func runsInHold(cmd *Command) bool {
 		return true
 	}
 	return cmd.Lists != NoLists || cmd.Flags&(catalog.NamesQueue|catalog.NamesJobs) != 0
+}
+
+// mustPostpone reports whether a command in the hold is executed at the end of the span. So is one for a job whose owner has yet to
+// get an earlier command, and then each further command about jobs, so that they keep their order.
+func (s *Session) mustPostpone(span *listSpan, cmd *Command, args [][]byte) bool {
+	if cmd.Lists != NoLists || cmd.Name == "select" {
+		return false
+	}
+	if cmd.AtOwner && s.awaitsOwnerOf(args[1:]) {
+		span.onlyLists = true
+	}
+	return span.onlyLists || !runsInHold(cmd)
 }
 
 // findListSpan finds out what the list commands of a transaction need.

@@ -220,7 +220,12 @@ func (s *Session) mayOvertake(cmd *Command, args [][]byte) bool {
 	if cmd.Flags&catalog.Overtakes == 0 || s.errandJobs == nil {
 		return cmd.Flags&catalog.Overtakes != 0
 	}
-	return cmd.AtOwner && !slices.ContainsFunc(args[1:], func(word []byte) bool {
+	return cmd.AtOwner && !s.awaitsOwnerOf(args[1:])
+}
+
+// awaitsOwnerOf reports whether an errand is under way for a job that some words name.
+func (s *Session) awaitsOwnerOf(words [][]byte) bool {
+	return s.errandJobs != nil && slices.ContainsFunc(words, func(word []byte) bool {
 		id, _, _, _ := ParseDelivery(word)
 		_, waits := s.errandJobs[id]
 		return waits

@@ -173,7 +173,7 @@ func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 		s.Reply.Error(Refusal(cmd.Name, ErrorText(lists.err)))
 	case isList && s.listRefused:
 		s.Reply.Error(Refusal(cmd.Name, errAfterRefusal))
-	case s.holds() && !runsInHold(cmd):
+	case s.holds() && s.mustPostpone(lists, cmd, args):
 		s.postpone(lists, cmd, full)
 	case lists.first >= 0:
 		s.runBesideLists(lists, cmd, full)
