@@ -71,6 +71,12 @@ func (n *Node) ReadsAsList(name []byte) (list, gather bool) {
 	return gather, gather
 }
 
+// IsOnlyElsewhere reports whether a queue that a census has named has no jobs here, and has not been gathered since.
+func (n *Node) IsOnlyElsewhere(name []byte) bool {
+	_, gathered := n.listState(name)
+	return !gathered && n.QueueLen(name) == 0
+}
+
 func (n *Node) listState(name []byte) (inUse, gathered bool) {
 	sh := n.byQueue(name)
 	sh.mu.Lock()

@@ -359,7 +359,7 @@ func (s *Session) runRequest(r *request) {
 // that read all lists.
 func (s *Session) EachOtherList(yield func(name string) bool) {
 	for _, name := range s.census {
-		if s.Node.QueueLen([]byte(name)) == 0 && !yield(name) {
+		if s.Node.IsOnlyElsewhere([]byte(name)) && !yield(name) {
 			return
 		}
 	}
