@@ -175,6 +175,7 @@ func (s *protocol) learnHolders(h uint32, from uint16, named Set, fx *Effects) b
 	s.addHolders(h, named, fx)
 	if c := s.slots.copies(h); c != nil && c.flags&flagSpreading == 0 && named.Has(from) {
 		s.confirm(h, from)
+		s.recountDead(h)
 	}
 	s.sendCheck(h, fresh.Without(from), fx)
 	if !fresh.Empty() { // two holders may have made new copies at the same time, and these do not know each other
@@ -203,6 +204,7 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *
 		return
 	}
 	s.setPending(h, s.pending(h).With(node))
+	s.recountDead(h)
 	if first := s.firstOf(h, s.confirmed(h)); first != Self { // it makes the new copy, but may not know
 		s.sendDoubt(h, SetOf(first), SetOf(node), fx)
 	} else { // others may have been named as holders for the same reason

@@ -54,10 +54,13 @@ func (s *jobTable) withConsumer(h uint32, j *slot) bool {
 }
 
 // countsDead reports whether this node counts a dead job for the cluster. Of the holders that take part, all choose the
-// same one, and a different one for each job.
+// same one, and a different one for each job. A holder that has denied having a copy takes no part.
 func (s *jobTable) countsDead(h uint32) bool {
-	first := true
-	s.others(h).And(s.counting).Each(func(n uint16) bool {
+	first, rivals := true, s.others(h)
+	if c := s.slots.copies(h); c != nil && c.flags&flagSpreading == 0 {
+		rivals = rivals.Minus(s.pending(h))
+	}
+	rivals.And(s.counting).Each(func(n uint16) bool {
 		first = !greaterFor(s.limits.Nodes.ID(n), s.limits.Nodes.ID(Self), &s.slots.get(h).id)
 		return first
 	})
@@ -90,9 +93,12 @@ func (s *Shard) CountDeadWith(others Set, pos int64, n int) int64 {
 	if s.counts.Jobs[ClassDead] == 0 {
 		return -1
 	}
-	return s.walk(pos, n, func(h uint32) {
-		if s.slots.get(h).state == Dead {
-			s.countDead(h, true)
-		}
-	})
+	return s.walk(pos, n, s.recountDead)
+}
+
+// recountDead is called when another holder may have to count a job.
+func (s *jobTable) recountDead(h uint32) {
+	if s.slots.get(h).state == Dead {
+		s.countDead(h, true)
+	}
 }
