@@ -167,6 +167,9 @@ type report struct {
 //
 // Invariant: the generation of a job never falls, and what a message says about a job's location counts only within it.
 func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (current bool) {
+	if s.gates.inUse && r.counts != nil {
+		s.noteReportedFailure(now, r)
+	}
 	if r.attributes == nil && s.slots.attributed == 0 {
 		return true
 	}
@@ -187,6 +190,17 @@ func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (
 		s.mergeAttributes(h, r, fx)
 	}
 	return true
+}
+
+// noteReportedFailure tells the breaker if a delivery by another node has failed: one from before the limits, or by an earlier leader.
+func (s *protocol) noteReportedFailure(now int64, r *report) {
+	h := s.index.Find(&r.id)
+	if h == 0 || generationOf(r.attributes) < s.generation(h) {
+		return
+	}
+	if j := s.slots.get(h); r.counts.Nacks > j.nacks || r.counts.Redeliveries > j.redeliveries {
+		s.noteOutcome(now, h, false)
+	}
 }
 
 // adoptGeneration takes over the attributes of a later generation.
