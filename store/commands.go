@@ -393,6 +393,9 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 	tell := c != nil && j.state == Active
 	s.reschedule(h, func() {
 		j.qtime = max(j.qtime, now+int64(j.retry)*1000)
+		if j.flags&flagQueuedOnce != 0 { // a consumer has it, whichever node has delivered it
+			j.flags |= flagDelivered
+		}
 		if tell {
 			c.preferClient()
 			c.setOwn(locationLeased)

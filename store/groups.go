@@ -197,6 +197,7 @@ func (s *jobTable) standingOf(h uint32, j *slot, r *Rules) (st standing) {
 		if planted.Is(planted.LeakedSlot) {
 			st |= hasSlot
 		}
+	case c != nil && c.leasedAt(Self) && j.flags&flagQueuedOnce == 0: // WORKING has only prolonged its DELAY
 	case c != nil && c.mayBeLeased(j) && !planted.Is(planted.UnseenLease):
 		st = hasSlot
 	}
