@@ -275,7 +275,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 		s.countEvent(q, EventReturned)
 	}
 	asked := c != nil && c.asked != askNever
-	othersMayExpectIt := again || asked || why == byNack
+	othersMayExpectIt := again || asked || why == byNack || why == byFreeNack
 	// A leader that is gathering would claim an element that is said to be queued here, though a consumer may get it first.
 	// So the others hear of that lease at once, and of the queue only if a client's command must reach them.
 	inPassing := why <= byNack && s.follows(s.view.Leader) && s.isGathered(h)
