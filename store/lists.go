@@ -128,7 +128,9 @@ func (s *jobTable) placeLast(jobs *line.Line, j *slot) {
 func (s *jobTable) placeFirst(q *queue, jobs *line.Line, j *slot) {
 	l := &q.list
 	if h, ok := jobs.Min(); ok && (l.front == 0 || s.slots.get(h).ctime < l.front) {
-		l.front = s.slots.get(h).ctime
+		// Consumers may have jobs from just before the first one. A gap that grows with the time leaves their places free.
+		first := s.slots.get(h).ctime
+		l.front = first - max(0, j.ctime-first)/1e6
 	}
 	if l.front > 0 {
 		l.front--
