@@ -67,7 +67,7 @@ func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Tot
 					debug.SetTraceback("all")
 					panic(fmt.Sprintf("sim: seed %d does not end", one.Seed))
 				})
-				r := Run(one)
+				r := runAndCompare(one)
 				watchdog.Stop()
 				mu.Lock()
 				total.add(r)

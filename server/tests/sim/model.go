@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // One node is the model. A single node and a cluster without faults get the same random commands, the cluster each at a random node.
@@ -40,11 +42,10 @@ type comparison struct {
 	clients       []*twin
 	jobs, values  []string         // that commands have added, the latest last
 	delivered     []string         // jobs, the latest last
-	wasDelivered  map[string]bool  // WORKING for another job begins a lease that no consumer has
 	withTries     bool             // all consumers use WITHTRIES, or none: a plain job counts its tries at the nodes where one has
 	consumers     map[string]*twin // of the latest delivery of each job
 	words         int              // bodies and values so far
-	heldReturns   int              // connections that have ended after GETJOB HELD
+	handovers     int              // that nodes of the cluster have received, or got back
 	totalsAreLate bool             // a command of this round may have changed the statistics
 	log           []string         // the commands and their replies
 }
@@ -53,8 +54,26 @@ type comparison struct {
 type twin struct {
 	one, cluster *conn
 	user         string
-	held         bool           // it has used HELD
 	got          map[string]int // how often it has got each job
+}
+
+// runComparison runs only the comparison of a seed.
+func runComparison(o Options) *Result {
+	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History})
+	s.recoverPanics(s.compareWithOneNode)
+	s.result.Failure = s.failure
+	return &s.result
+}
+
+// runAndCompare is Run, followed by the comparison of the seed if all checks are wanted.
+func runAndCompare(o Options) *Result {
+	r := Run(o)
+	if r.Failure == nil && o.Check == "" {
+		compared := runComparison(o)
+		r.Checks.add(compared.Checks)
+		r.Failure = compared.Failure
+	}
+	return r
 }
 
 // compareWithOneNode runs the comparison of the seed. It has its own nodes.
@@ -68,7 +87,7 @@ func (s *sim) compareWithOneNode() {
 }
 
 func newComparison(s *sim, rng *rand.Rand) *comparison {
-	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, wasDelivered: map[string]bool{}, consumers: map[string]*twin{}}
+	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, consumers: map[string]*twin{}}
 	m.one, m.cluster = m.newSide(1), m.newSide(2+rng.IntN(6))
 	return m
 }
@@ -79,6 +98,15 @@ func (m *comparison) start() {
 			side.addNode()
 		}
 		side.gossip()
+	}
+	for _, p := range m.cluster.procs {
+		receive := p.links.options.Receive
+		p.links.options.Receive = func(from store.NodeID, session uint64, kind byte, payload []byte) {
+			if wire.Kind(kind) == wire.KindYourJob || wire.Kind(kind) == wire.KindRefused {
+				m.handovers++
+			}
+			receive(from, session, kind, payload)
+		}
 	}
 }
 
@@ -115,7 +143,6 @@ func (m *comparison) runRound(at int64) {
 		}
 	}
 	if slices.ContainsFunc(allQueues, func(queue string) bool { return m.pausedIn(queue) || m.pausedIn("db1:"+queue) }) {
-		clear(m.wasDelivered) // the pause has ended their leases
 		m.one.resumed, m.cluster.resumed = true, true
 	}
 	m.totalsAreLate = at == firstRound
@@ -140,23 +167,13 @@ func (m *comparison) connect(limited bool) *twin {
 	return &twin{one: one.connect(), cluster: p.connect(), user: "default", got: map[string]int{}}
 }
 
-// heldReturnsMax keeps a held job from its fourth return, with which it backs off. Each node counts the returns that it sees.
-const heldReturnsMax = 3
-
 // step lets a random client do one thing.
 func (m *comparison) step() {
 	i := m.rng.IntN(len(m.clients))
 	c := m.clients[i]
-	mayEnd := i > 0 && (!c.held || m.heldReturns < heldReturnsMax) // the first client has all rights, and stays in database 0
 	switch dice := m.rng.IntN(100); {
-	case dice < 4 && mayEnd:
-		if m.note(c, "hangs up"); c.held {
-			m.heldReturns++
-		}
-		m.advance(m.cluster.now + spreadTime) // a reply that has not arrived would return its jobs
-		c.one.hangUp()
-		c.cluster.hangUp()
-		m.advance(m.cluster.now + spreadTime)
+	case dice < 4 && i > 0: // the first client has all rights, and stays in database 0
+		m.hangUp(c)
 		m.clients[i] = m.connect(m.rng.IntN(4) == 0)
 	case dice < 12:
 		m.compare(c, m.drawTransaction(c)...)
@@ -167,12 +184,20 @@ func (m *comparison) step() {
 			before := len(m.delivered)
 			m.compareGet(c, cmd)
 			for _, job := range m.delivered[before:] {
-				c.got[job], m.consumers[job], m.wasDelivered[job] = c.got[job]+1, c, true
+				c.got[job], m.consumers[job] = c.got[job]+1, c
 			}
 		case !cmd.is("SELECT") || i > 0:
 			m.compare(c, cmd)
 		}
 	}
+}
+
+func (m *comparison) hangUp(c *twin) {
+	m.note(c, "hangs up")
+	m.advance(m.cluster.now + spreadTime) // a reply that has not arrived would return its jobs
+	c.one.hangUp()
+	c.cluster.hangUp()
+	m.advance(m.cluster.now + spreadTime)
 }
 
 // compareAllJobs compares each job, and the totals of each queue.
@@ -192,21 +217,26 @@ func (m *comparison) compare(c *twin, commands ...argv) {
 		m.advance(m.cluster.now + spreadTime)
 	}
 	mayResume := first.is("PAUSE") && m.pausedIn(string(c.fullName(first[1])))
+	handovers := m.handovers
 	want, got := m.exchange(m.one, c.one, commands), m.exchange(m.cluster, c.cluster, commands)
+	if first.readsAllNodes() && fmt.Sprint(want) != fmt.Sprint(got) {
+		if m.advance(m.cluster.now + spreadTime); m.handovers > handovers { // a job has moved during the read
+			got = m.exchange(m.cluster, c.cluster, commands)
+		}
+	}
 	if m.require(c, commands, reply{parts: want}, reply{parts: got}); mayResume {
 		m.advance(m.cluster.now + resumeTime)
 	}
 }
 
-// compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups whose
-// timers have ended together. Then the client takes all jobs, and must get the same ones.
+// compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups and
+// schedules whose timers have ended together. Then the client takes all jobs, and must get the same ones.
 func (m *comparison) compareGet(c *twin, get argv) {
-	c.held = c.held || get.has("HELD")
 	from := slices.Index(get, "FROM")
 	orderIsOpen := slices.ContainsFunc(get[from+1:], func(queue string) bool {
 		name, one := c.fullName(queue), m.one.procs[0].node
 		spread := !m.leaderServes(name) && c.cluster.p.node.QueueLen(name) != one.QueueLen(name)
-		return spread || one.Rules().For(name).HasGroups()
+		return spread || queue == scheduledQueue || one.Rules().For(name).HasGroups()
 	})
 	if !orderIsOpen {
 		m.compare(c, get)

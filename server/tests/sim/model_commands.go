@@ -38,6 +38,8 @@ func (c argv) lag() int64 {
 		return peerPurgeTime
 	case c.is("PAUSE"), c.is("SCHEDULE"), c.is("UNSCHEDULE"), c.is("FASTACK"), c.has("ASYNC"):
 		return spreadTime
+	case strings.HasSuffix(c[0], "POP"): // also at a single node, the job ends only when the reply has arrived
+		return receiptTime + spreadTime
 	}
 	return 0
 }
@@ -46,6 +48,11 @@ func (c argv) lag() int64 {
 func (c argv) seesTransit() bool {
 	i := slices.IndexFunc(catalog.Commands, func(cmd catalog.Command) bool { return strings.EqualFold(cmd.Name, c[0]) })
 	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW")
+}
+
+// readsAllNodes reports whether a command adds up what the nodes have, each at its own moment.
+func (c argv) readsAllNodes() bool {
+	return slices.Contains(strings.Fields("LLEN LRANGE LINDEX LPOS EXISTS TYPE TTL PTTL EXPIRETIME PEXPIRETIME KEYS SCAN DBSIZE QPEEK QSCAN JSCAN"), c[0])
 }
 
 // The queues by their main use. Any command may name any of them. The tenant may access those that begin with a.
@@ -177,9 +184,6 @@ func (m *comparison) drawTransaction(c *twin) []argv {
 			lists = append(lists, cmd)
 		}
 	}
-	acks = slices.DeleteFunc(acks, func(ack argv) bool { // so they may overtake a command that waits for the owner
-		return slices.ContainsFunc(jobs, ack.sharesJobWith)
-	})
 	if jobs = append(jobs, acks...); m.rng.IntN(2) == 0 {
 		jobs = append(jobs, argv{"LLEN", "a:unused"})
 	}
@@ -310,13 +314,9 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		if !cmd.has("TIMEOUT") && !cmd.has("NOHANG") {
 			return slices.Insert(cmd, 1, "NOHANG")
 		}
-	case "WORKING":
-		if name, _, _ := strings.Cut(cmd[1], ":"); !m.wasDelivered[name] {
-			cmd[1] = "#none"
-		}
 	case "DEQUEUE":
 		for i := 1; i < len(cmd); i++ {
-			if delete(m.wasDelivered, cmd[i]); m.one.procs[0].clock()-m.addedAt(cmd[i]) > roundLength {
+			if m.one.procs[0].clock()-m.addedAt(cmd[i]) > roundLength {
 				cmd[i] = "#none" // it would return after whole periods of RETRY, so at any time
 			}
 		}
@@ -330,13 +330,6 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		return m.fitSettings(c, cmd)
 	}
 	return cmd
-}
-
-func (c argv) sharesJobWith(other argv) bool {
-	return slices.ContainsFunc(c, func(word string) bool {
-		name, _, _ := strings.Cut(word, ":")
-		return name[0] == '#' && slices.ContainsFunc(other, func(w string) bool { return w == name || strings.HasPrefix(w, name+":") })
-	})
 }
 
 // withOneJob is for a command that may fail for some jobs. Which others it has changed by then is open.
@@ -362,6 +355,9 @@ func (c argv) atMostOnce() bool {
 
 // fitAdd is limitScope for ADDJOB.
 func fitAdd(cmd argv, local bool) argv {
+	if cmd.atMostOnce() && local && slices.Contains(limitedQueues, cmd[1]) { // later limits would not count it at a follower
+		cmd = cmd.with("RETRY", "5")
+	}
 	if cmd.atMostOnce() {
 		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2).without("FOR", 1)
 	}

@@ -18,12 +18,12 @@ import (
 func TestOneNodeIsTheModel(t *testing.T) {
 	t.Parallel()
 	for seed := *simSeed; seed < *simSeed+uint64(*simCount); seed++ {
-		s := newSim(Options{Seed: seed, Time: time.Millisecond, Job: *simJob, History: os.Stdout})
-		if s.recoverPanics(s.compareWithOneNode); s.failure != nil {
-			t.Errorf("seed %d: %v", seed, s.failure)
+		r := runComparison(Options{Seed: seed, Job: *simJob, History: os.Stdout})
+		if r.Failure != nil {
+			t.Errorf("seed %d: %v", seed, r.Failure)
 			continue
 		}
-		require.Greater(t, s.result.Checks[modelCheck].Made, 200)
+		require.Greater(t, r.Checks[modelCheck].Made, 200)
 	}
 }
 

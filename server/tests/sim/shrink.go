@@ -58,7 +58,7 @@ func Explain(w io.Writer, o Options, timeout time.Duration) {
 	o.Only = Shrink(o, timeout)
 	r := Run(o)
 	if r.Failure == nil {
-		fmt.Fprintf(w, "seed %d: no failure\n", o.Seed)
+		explainComparison(w, o)
 		return
 	}
 	fmt.Fprintf(w, "seed %d, commit %s: %v\n\n%d of %d steps:\n", o.Seed, Commit(), r.Failure, len(o.Only), r.Steps)
@@ -75,6 +75,17 @@ func Explain(w io.Writer, o Options, timeout time.Duration) {
 		repeat += fmt.Sprint(" -sim.job ", o.Job)
 	}
 	fmt.Fprintf(w, "\nrepeat with: %s\n", repeat)
+}
+
+// explainComparison is Explain for the comparison with one node, whose failure lists its commands.
+func explainComparison(w io.Writer, o Options) {
+	failure := runComparison(o).Failure
+	if failure == nil {
+		fmt.Fprintf(w, "seed %d: no failure\n", o.Seed)
+		return
+	}
+	fmt.Fprintf(w, "seed %d, commit %s: %v\n\n", o.Seed, Commit(), failure)
+	fmt.Fprintf(w, "repeat with: go test %s./server/tests/sim -run TestOneNodeIsTheModel -sim.seed %d -sim.count 1 -sim.job -1\n", buildTags(), o.Seed)
 }
 
 // ranges writes ascending numbers in the form 1-3,7.

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// modelCases are comparisons that random commands seldom make. A line begins with its client: L is at the leader, and A and B are at
+// the followers. Semicolons separate the commands of a pipeline.
+var modelCases = map[string]string{
+	"DBSIZE after FLUSHDB in an EXEC": `
+		A ADDJOB q j 0
+		B MULTI; FLUSHDB; DBSIZE; KEYS *; EXEC`,
+	"WORKING for a queued job": `
+		A ADDJOB q j 0
+		B WORKING #j`,
+	"WORKING for a delayed job takes no slot": `
+		L QSET q ACTIVE 1
+		L ADDJOB q j 0 DELAY 100
+		L ADDJOB q k 0
+		A WORKING #j
+		A GETJOB NOHANG FROM q`,
+	"the breaker counts a failure at a follower": `
+		A ADDJOB q j 0
+		A GETJOB FROM q
+		wait 1s
+		L QSET q BREAKER 1 100
+		A NACK #j
+		wait 1s
+		B GETJOB NOHANG FROM q`,
+	"the reason of a free NACK before the first delivery": `
+		L RPUSH q e
+		L ADDJOB q j 0 DELAY 100 KEEP 100
+		L NACK #j FREE REASON why
+		wait 20ms
+		A LPOP q 2
+		A SHOW #j FULL
+		B SHOW #j FULL`,
+	"a push goes before an element that returns": `
+		L RPUSH q e f
+		L GETJOB FROM q
+		L LPUSH q g
+		L NACK #e
+		L LRANGE q 0 -1`,
+	"ACKJOB follows the earlier commands of its EXEC": `
+		A ADDJOB q j 0 UNIQUE key
+		A GETJOB FROM q
+		B MULTI; RPUSH l e; WORKING #j; ACKJOB #j; ADDJOB q k 0 UNIQUE key; LLEN l; EXEC`,
+	"held returns count across nodes": `
+		A ADDJOB q j 0` + strings.Repeat(`
+		A GETJOB HELD FROM q
+		A reconnects
+		B GETJOB HELD FROM q
+		B reconnects`, 2),
+}
+
+func TestCasesOfTheModel(t *testing.T) {
+	t.Parallel()
+	for name, script := range modelCases {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(4) {
+				s := newSim(Options{Seed: seed, Time: time.Millisecond})
+				s.recoverPanics(func() { compareScript(t, s, script) })
+				require.Nil(t, s.failure, "seed %d: %v", seed, s.failure)
+			}
+		})
+	}
+}
+
+func compareScript(t *testing.T, s *sim, script string) {
+	m := &comparison{s: s, rng: rand.New(rand.NewPCG(s.o.Seed, 1))}
+	m.one, m.cluster = m.newSide(1), m.newSide(3)
+	defer m.end()
+	m.start()
+	m.advance(firstRound)
+	leader := slices.IndexFunc(m.cluster.procs, func(p *proc) bool { return p.node.Leads() })
+	connect := func(i int) *twin {
+		return &twin{one: m.one.procs[0].connect(), cluster: m.cluster.procs[(leader+i)%3].connect()}
+	}
+	m.clients = []*twin{connect(0), connect(1), connect(2)}
+	for line := range strings.Lines(strings.TrimSpace(script)) {
+		who, what, _ := strings.Cut(strings.TrimSpace(line), " ")
+		switch i := strings.Index("LAB", who); {
+		case who == "wait":
+			d, err := time.ParseDuration(what)
+			require.NoError(t, err)
+			m.advance(m.cluster.now + d.Milliseconds())
+		case what == "reconnects":
+			m.hangUp(m.clients[i])
+			m.clients[i] = connect(i)
+		default:
+			var pipeline []argv
+			for cmd := range strings.SplitSeq(what, ";") {
+				pipeline = append(pipeline, strings.Fields(cmd))
+			}
+			m.compare(m.clients[i], pipeline...)
+		}
+	}
+	m.totalsAreLate = true
+	m.compareAllJobs()
+}
