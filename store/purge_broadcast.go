@@ -95,6 +95,16 @@ func (s *protocol) setPurge(key string, p *Purging) {
 	s.purges.Set(key, p)
 }
 
+// awaitsPurge reports whether this node has yet to do a purge of a queue. A job would escape it by moving to a node that has done it.
+func (s *protocol) awaitsPurge(q *queue) bool {
+	for which := Classes(0); s.purges.Len() > 0 && which <= Purgeable|PurgeKeys; which++ {
+		if which&ClassQueued.Of() != 0 && s.purges.Find(purgeKey(firstPass, q.name, which)) != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // createAfter makes all further jobs younger than a purge. Its time is a whole millisecond, so other nodes would delete the
 // jobs that are added in the rest of it.
 func (s *jobTable) createAfter(ms int64) { s.lastCtime = max(s.lastCtime, (ms+1)*1e6) }
