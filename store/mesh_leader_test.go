@@ -115,12 +115,12 @@ func TestJobsOfAFollowerThatStopsAreInTransit(t *testing.T) {
 	m := newMesh(t, 2)
 	m.queueAtFollower(1)
 	follower := m.nodes[1]
-	require.False(t, follower.s.MayHaveJobsInTransit(listName))
+	require.False(t, follower.s.MayHaveJobsInTransit(m.now, listName))
 	follower.s.view.Ending = true
 	follower.apply(func(s *Shard) { s.Retire(m.now, 0, 100, true, true, &follower.fx) })
 	require.Zero(t, follower.s.Len(listName))
-	require.True(t, follower.s.MayHaveJobsInTransit(listName))
-	require.False(t, follower.s.MayHaveJobsInTransit([]byte("other")))
+	require.True(t, follower.s.MayHaveJobsInTransit(m.now, listName))
+	require.False(t, follower.s.MayHaveJobsInTransit(m.now, []byte("other")))
 }
 
 // RENAME puts elements into a list that are older than the expiry time of its earlier life.

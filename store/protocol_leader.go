@@ -200,11 +200,13 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool
 }
 
 // MayHaveJobsInTransit reports whether jobs of a queue may be in no node's queue just now. They wait for their copies here, or this
-// node is about to stop and has given them away.
-func (s *jobTable) MayHaveJobsInTransit(name []byte) bool {
+// node has given them away: a moment ago, or because it is about to stop.
+func (s *jobTable) MayHaveJobsInTransit(now int64, name []byte) bool {
 	q := s.lookup(name)
-	return q != nil && (q.counts.Jobs[ClassWaiting] > 0 || s.view.Ending)
+	return q != nil && (q.counts.Jobs[ClassWaiting] > 0 || s.view.Ending || q.gaveLately(now))
 }
+
+func (q *queue) gaveLately(now int64) bool { return now < q.leftAt+transitTime }
 
 // isTakingOver reports whether this node may be about to queue jobs of a node that is gone.
 func (s *protocol) isTakingOver(q *queue) bool {

@@ -37,6 +37,7 @@ type queue struct {
 	waiters    waitList
 	ctime      int64  // when it became live
 	atime      int64  // when a job was last queued or delivered
+	leftAt     int64  // when a job last left it for no consumer here, while it was no list
 	counts     Counts // of Jobs only some classes, see countsOf
 	leased     int    // jobs that consumers of this node have
 	inherited  Inherited

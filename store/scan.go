@@ -60,12 +60,17 @@ func (s *jobTable) ScanQueues(now, pos int64, n int, all bool, yield func(QueueS
 
 // ScanLists is ScanJobs for the names of the queues that have queued jobs.
 func (s *jobTable) ScanLists(pos int64, n int, yield func(name string) bool) (next int64, visited int) {
+	return s.ScanListsInTransit(maxTime, pos, n, yield)
+}
+
+// ScanListsInTransit is ScanLists, with the queues whose last jobs may be on their way to another node.
+func (s *jobTable) ScanListsInTransit(now, pos int64, n int, yield func(name string) bool) (next int64, visited int) {
 	end := int64(len(s.queues))
 	for more := true; pos < end && more; visited++ {
 		if visited == n {
 			return pos, visited
 		}
-		if q := s.queues[pos]; q != nil && q.live && q.jobs.Len() > 0 {
+		if q := s.queues[pos]; q != nil && q.live && (q.jobs.Len() > 0 || q.gaveLately(now)) {
 			more = yield(q.name)
 		}
 		pos++

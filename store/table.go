@@ -100,7 +100,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 648
+	queueFixed = 656
 	delayBytes = 4
 )
 
@@ -309,7 +309,9 @@ func (s *jobTable) takeFromQueue(now int64, h uint32, j *slot) {
 	q.jobs.Delete(h)
 	s.noteChange(q, j)
 	s.reschedule(h, func() { j.state = Active })
-	q.atime = now
+	if q.atime = now; !s.isList(q) {
+		q.leftAt = now
+	}
 	s.countEvent(q, EventLeft)
 }
 

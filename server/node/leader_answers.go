@@ -69,7 +69,10 @@ func (n *Node) answer(from uint16, question *wire.Gather) {
 }
 
 func (n *Node) sendAnswered(t *task, j *journal) {
-	m := &wire.Gather{Step: wire.Answered, Round: t.question.Round}
+	n.sendToAsker(t, &wire.Gather{Step: wire.Answered, Round: t.question.Round}, j)
+}
+
+func (n *Node) sendToAsker(t *task, m *wire.Gather, j *journal) {
 	if t.from == store.Self {
 		n.receiveAnswer(store.Self, m)
 	} else {
@@ -160,7 +163,7 @@ func (n *Node) yield(t *task) bool {
 			if !done && n.ending.Load() {
 				t.askedAt = now // the jobs are still to be given away
 			}
-			done = done && !(s.MayHaveJobsInTransit(name) && now < t.askedAt+transitWait)
+			done = done && !(s.MayHaveJobsInTransit(now, name) && now < t.askedAt+transitWait)
 		})
 		if !done {
 			left = append(left, name)
@@ -172,14 +175,19 @@ func (n *Node) yield(t *task) bool {
 
 func (n *Node) nameQueues(t *task) {
 	m, bytes := &wire.Gather{Step: wire.Named, Round: t.question.Round}, 0
+	add := func(name string) bool {
+		m.Names, bytes = append(m.Names, []byte(name)), bytes+len(name)
+		return bytes < maxKeptFrame
+	}
 	n.shards[t.shard].read(func(s *store.Shard) {
-		t.pos, _ = s.ScanLists(t.pos, namesBatch, func(name string) bool {
-			m.Names, bytes = append(m.Names, []byte(name)), bytes+len(name)
-			return bytes < maxKeptFrame
-		})
+		if t.question.Keep {
+			t.pos, _ = s.ScanListsInTransit(n.clock.Now(), t.pos, namesBatch, add)
+		} else {
+			t.pos, _ = s.ScanLists(t.pos, namesBatch, add)
+		}
 	})
 	if len(m.Names) > 0 {
-		n.sendGather(store.SetOf(t.from), m, nil)
+		n.sendToAsker(t, m, nil)
 	}
 }
 

@@ -69,10 +69,16 @@ func (n *Node) Gather(names [][]byte, wake func()) *Round {
 	return r
 }
 
-// Census asks the followers which of their queues have jobs. For wake, see Gather.
-func (n *Node) Census(wake func()) *Round {
-	r := &Round{wake: wake, named: map[string]bool{}}
-	n.openRound(r, &wire.Gather{Step: wire.AskNames})
+// Census asks the followers which of their queues have jobs. forFlush adds the queues whose jobs are moving, and those of this node,
+// whose jobs may move next. For wake, see Gather.
+func (n *Node) Census(forFlush bool, wake func()) *Round {
+	r, question := &Round{wake: wake, named: map[string]bool{}}, &wire.Gather{Step: wire.AskNames, Keep: forFlush}
+	if forFlush {
+		r.waiting = store.SetOf(store.Self)
+	}
+	if n.openRound(r, question); forFlush {
+		n.answer(store.Self, question)
+	}
 	return r
 }
 

@@ -74,7 +74,7 @@ func (n *Node) ReadsAsList(name []byte) (list, gather bool) {
 // IsOnlyElsewhere reports whether a queue that a census has named has no jobs here, and has not been gathered since.
 func (n *Node) IsOnlyElsewhere(name []byte) bool {
 	_, gathered := n.listState(name)
-	return !gathered && n.QueueLen(name) == 0
+	return !gathered && !n.Rules().For(name).Limited() && n.QueueLen(name) == 0
 }
 
 func (n *Node) listState(name []byte) (inUse, gathered bool) {

@@ -311,7 +311,7 @@ func (s *Session) gather(r *request) bool {
 		}
 		w := s.needsOfRequest(r)
 		if w.census && !r.counted {
-			r.round = s.Node.Census(s.wake)
+			r.round = s.Node.Census(w.flushes, s.wake)
 			continue
 		}
 		for i := 0; w.flushes && i < len(r.census); i++ {

@@ -88,7 +88,7 @@ const (
 type Gather struct {
 	Step  Step
 	Round uint64 // of a question; its answers repeat it
-	Keep  bool   // of AskQueues: the receiver must remember the names
+	Keep  bool   // of AskQueues: the receiver must remember the names; of AskNames: also queues whose jobs are moving
 	Names [][]byte
 	IDs   []jobid.ID
 }

@@ -16,6 +16,15 @@ var modelCases = map[string]string{
 	"DBSIZE after FLUSHDB in an EXEC": `
 		A ADDJOB q j 0
 		B MULTI; FLUSHDB; DBSIZE; KEYS *; EXEC`,
+	"LRANGE after FLUSHDB in an EXEC": `
+		L ADDJOB q j 0
+		B MULTI; FLUSHDB; LRANGE q 0 -1; EXEC`,
+	"FLUSHDB while a job moves": strings.Repeat(`
+		A GETJOB NOHANG FROM q
+		wait 20ms
+		L ADDJOB q j 0 REPLICATE 1 RETRY 0; FLUSHDB
+		L LLEN q
+		wait 30s`, 3),
 	"WORKING for a queued job": `
 		A ADDJOB q j 0
 		B WORKING #j`,

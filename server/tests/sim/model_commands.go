@@ -47,7 +47,7 @@ func (c argv) lag() int64 {
 // seesTransit reports whether a command may miss a job that is between two nodes, or see one that has just ended.
 func (c argv) seesTransit() bool {
 	i := slices.IndexFunc(catalog.Commands, func(cmd catalog.Command) bool { return strings.EqualFold(cmd.Name, c[0]) })
-	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW")
+	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW") && !strings.HasPrefix(c[0], "FLUSH")
 }
 
 // readsAllNodes reports whether a command adds up what the nodes have, each at its own moment.
