@@ -43,10 +43,16 @@ func (h *heldHistory) estimate(total, held, peak int64) int64 {
 
 // unheld returns the jobs of a queue that only other nodes hold, as far as a quota needs them.
 func (n *Node) unheld(queue []byte) store.Load {
-	if all := n.quotas.unheld.Load(); all != nil {
-		return (*all)[string(queue)]
+	all := n.quotas.unheld.Load()
+	if all == nil || n.holdsAll(queue) {
+		return store.Load{}
 	}
-	return store.Load{}
+	return (*all)[string(queue)]
+}
+
+// holdsAll reports whether this node has a copy of each job of a queue, so that it needs no estimate.
+func (n *Node) holdsAll(queue []byte) bool {
+	return n.peers.view.Load().Role == store.Leader && n.Rules().For(queue).Limited() && n.MemoryLevel() == 0
 }
 
 // estimateQuotas is the upkeep of the quotas.

@@ -25,6 +25,13 @@ var modelCases = map[string]string{
 		L ADDJOB q j 0 REPLICATE 1 RETRY 0; FLUSHDB
 		L LLEN q
 		wait 30s`, 3),
+	"the leader counts a new quota exactly": `
+		A ADDJOB q j 0
+		wait 5s
+		A ACKJOB #j
+		L QSET q FAIR MAXJOBS 1
+		wait 200ms
+		B ADDJOB q k 0`,
 	"WORKING for a queued job": `
 		A ADDJOB q j 0
 		B WORKING #j`,
