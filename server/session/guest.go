@@ -241,12 +241,14 @@ func (g *Guest) Answer() (more bool) {
 	case s.waiter != nil && g.reported != g.commands:
 		g.reported = g.commands
 		g.stream.End(append(g.stream.Begin(), msgBlocked))
+		more = s.waiter.until != 0 && s.Node.Now() >= s.waiter.until // the gathering has used up its timeout
 	case s.waiter == nil && !s.WaitsForCopies() && g.resigned():
 		g.bounced = true
 		g.stream.End(append(g.stream.Begin(), msgBounce))
 	}
 	g.stream.Flush()
-	return wasFull && len(ready) > 0
+	resumes := wasFull && len(ready) > 0
+	return more || resumes
 }
 
 // sendChunk sends the next part of the replies, with the deliveries that end in it.
