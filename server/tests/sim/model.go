@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ type comparison struct {
 	delivered     []string         // jobs, the latest last
 	withTries     bool             // all consumers use WITHTRIES, or none: a plain job counts its tries at the nodes where one has
 	consumers     map[string]*twin // of the latest delivery of each job
+	wereLists     map[string]bool  // only the leader knows from which end their consumers took
 	words         int              // bodies and values so far
 	handovers     int              // that nodes of the cluster have received, or got back
 	totalsAreLate bool             // a command of this round may have changed the statistics
@@ -87,7 +89,7 @@ func (s *sim) compareWithOneNode() {
 }
 
 func newComparison(s *sim, rng *rand.Rand) *comparison {
-	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, consumers: map[string]*twin{}}
+	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, consumers: map[string]*twin{}, wereLists: map[string]bool{}}
 	m.one, m.cluster = m.newSide(1), m.newSide(2+rng.IntN(6))
 	return m
 }
@@ -145,13 +147,31 @@ func (m *comparison) runRound(at int64) {
 	if slices.ContainsFunc(allQueues, func(queue string) bool { return m.pausedIn(queue) || m.pausedIn("db1:"+queue) }) {
 		m.one.resumed, m.cluster.resumed = true, true
 	}
-	m.totalsAreLate = at == firstRound
+	m.totalsAreLate = m.deleteExpiring() || at == firstRound
 	m.compareAllJobs()
 	m.totalsAreLate = true
 	for i := 0; i < roundCommands && m.cluster.now < at+roundLength; i++ {
 		m.step()
 	}
 	m.compareAllJobs()
+}
+
+// deleteExpiring deletes the jobs that would expire during this round, and reports whether there were any. KICK renews a TTL by whole
+// minutes, so no choice of times avoids that.
+func (m *comparison) deleteExpiring() bool {
+	del, one := argv{"DELJOB"}, m.one.procs[0]
+	for _, name := range slices.Sorted(maps.Keys(m.one.ids)) {
+		id, _, _ := node.ParseID([]byte(m.one.ids[name]))
+		one.node.Get(&id, func(j *store.Job) {
+			if j.Expires < one.clock()+answerTime {
+				del = append(del, name)
+			}
+		})
+	}
+	if len(del) > 1 {
+		m.compare(m.clients[0], append(del, "CLUSTER"))
+	}
+	return len(del) > 1
 }
 
 func (m *comparison) advance(to int64) {
@@ -235,7 +255,8 @@ func (m *comparison) compareGet(c *twin, get argv) {
 	from := slices.Index(get, "FROM")
 	orderIsOpen := slices.ContainsFunc(get[from+1:], func(queue string) bool {
 		name, one := c.fullName(queue), m.one.procs[0].node
-		spread := !m.leaderServes(name) && c.cluster.p.node.QueueLen(name) != one.QueueLen(name)
+		mayDiffer := m.wereLists[queue] || c.cluster.p.node.QueueLen(name) != one.QueueLen(name)
+		spread := mayDiffer && !m.leaderServes(name)
 		return spread || queue == scheduledQueue || one.Rules().For(name).HasGroups()
 	})
 	if !orderIsOpen {

@@ -232,6 +232,7 @@ func (m *comparison) expand(c *twin, name, word string) []string {
 		if word = m.oneOf(listQueues...); m.rng.IntN(12) == 0 {
 			word = m.oneOf(allQueues...)
 		}
+		m.wereLists[word] = true
 	case "$body", "$new":
 		m.words++
 		word = fmt.Sprint("j", m.words)
@@ -325,6 +326,9 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 			return cmd.withOneJob().with("DELAY", "4")
 		}
 	case "ADDJOB":
+		if mayGetLimits := slices.Contains(limitedQueues, cmd[1]) && string(c.fullName(cmd[1])) != alwaysLimited; mayGetLimits && cmd.atMostOnce() {
+			cmd = cmd.with("RETRY", "5") // new limits would not count it at a follower
+		}
 		return fitAdd(cmd.withLease(), local)
 	case "QSET":
 		return m.fitSettings(c, cmd)
@@ -355,9 +359,6 @@ func (c argv) atMostOnce() bool {
 
 // fitAdd is limitScope for ADDJOB.
 func fitAdd(cmd argv, local bool) argv {
-	if cmd.atMostOnce() && local && slices.Contains(limitedQueues, cmd[1]) { // later limits would not count it at a follower
-		cmd = cmd.with("RETRY", "5")
-	}
 	if cmd.atMostOnce() {
 		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2).without("FOR", 1)
 	}
