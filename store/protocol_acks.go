@@ -42,6 +42,7 @@ func (s *protocol) discard(now int64, h uint32, fx *Effects) {
 func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 	j := s.slots.get(h)
 	s.noteDeleted(now, h, fx)
+	s.freeKeyAtGivers(now, h, fx)
 	s.freeKey(&j.id, fx)
 	return s.markAcked(now, h, j, ID{}, fx)
 }

@@ -64,6 +64,15 @@ func (s *protocol) sendKey(now int64, o *keyOwner, r *KeyRound, fx *Effects) {
 	}
 }
 
+// freeKeyAtGivers is called before a job is deleted. Nodes that have passed an at-most-once job on are no holders, but FOR keeps
+// its key there.
+func (s *protocol) freeKeyAtGivers(now int64, h uint32, fx *Effects) {
+	j := s.slots.get(h)
+	if o := s.keys.byID[j.id]; o != nil && o.until > now && j.retry == 0 && s.others(h).Empty() && s.queues[j.queue].imported > 0 {
+		s.sendAfterLog(s.view.Known, &wire.DelJob{ID: j.id, Deleted: true, FreeKey: true}, fx)
+	}
+}
+
 // keepersOf returns which of some nodes should keep a key.
 func (s *protocol) keepersOf(o *keyOwner, nodes Set) (keepers Set) {
 	for keepers.Len() < int(o.copies) && !nodes.Empty() {

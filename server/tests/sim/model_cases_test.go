@@ -32,6 +32,10 @@ var modelCases = map[string]string{
 		L QSET q FAIR MAXJOBS 1
 		wait 200ms
 		B ADDJOB q k 0`,
+	"FLUSHDB frees the key of an at-most-once job": `
+		A ADDJOB q j 0 RETRY 0 REPLICATE 1 UNIQUE key FOR 100
+		B FLUSHDB
+		B ADDJOB q k 0 UNIQUE key`,
 	"WORKING for a queued job": `
 		A ADDJOB q j 0
 		B WORKING #j`,

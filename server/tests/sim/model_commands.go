@@ -360,7 +360,7 @@ func (c argv) atMostOnce() bool {
 // fitAdd is limitScope for ADDJOB.
 func fitAdd(cmd argv, local bool) argv {
 	if cmd.atMostOnce() {
-		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2).without("FOR", 1)
+		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2)
 	}
 	if !cmd.has("UNIQUE") {
 		cmd = cmd.without("FOR", 1)
