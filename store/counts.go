@@ -67,7 +67,7 @@ func (s *jobTable) count(h uint32, n int) {
 			break
 		}
 		if s.withConsumer(h, j) {
-			s.queues[j.queue].leased += n
+			s.queues[j.queue].leased += int32(n)
 		}
 		if c != nil {
 			s.countStandby(j, c, n)
@@ -92,7 +92,7 @@ func (q *queue) countsOf() Counts {
 	if q.dead != nil {
 		c.Jobs[ClassDead] = q.dead.Len()
 	}
-	c.fillActive(q.refs)
+	c.fillActive(int(q.refs))
 	return c
 }
 

@@ -25,7 +25,8 @@ type queue struct {
 	name       string
 	num        uint32 // its index in jobTable.queues
 	recordedIn uint32 // the log segment with its pause, or a later one; 0: none
-	refs       int    // jobs that belong to it, in whatever state
+	refs       int32  // jobs that belong to it, in whatever state
+	leased     int32  // jobs that consumers of this node have
 	bytes      int64  // of the bodies of those that are not acknowledged
 	live       bool
 	unserved   bool // it may have both jobs and waiters, because Serve or ServeMover is about to be called
@@ -39,7 +40,6 @@ type queue struct {
 	atime      int64  // when a job was last queued or delivered
 	leftAt     int64  // when a job last left it for no consumer here, while it was no list
 	counts     Counts // of Jobs only some classes, see countsOf
-	leased     int    // jobs that consumers of this node have
 	inherited  Inherited
 	imported   uint64   // jobs that other nodes gave or refused
 	imports    *imports // jobs from other nodes; nil until this queue needs some
@@ -186,7 +186,7 @@ type QueueStat struct {
 func (s *jobTable) stat(now int64, q *queue) QueueStat {
 	st := QueueStat{
 		Name: q.name, Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
-		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: q.leased, DeadHere: int(q.deadHere), Imported: q.imported,
+		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: int(q.leased), DeadHere: int(q.deadHere), Imported: q.imported,
 		Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
 	}
 	if q.rules().HasGroups() {

@@ -154,7 +154,7 @@ type Load struct{ Jobs, Bytes int64 }
 func (l Load) Plus(o Load) Load { return Load{l.Jobs + o.Jobs, l.Bytes + o.Bytes} }
 
 // held returns the unfinished jobs of a queue that this node holds, in whatever state.
-func (q *queue) held() Load { return Load{int64(q.refs - q.counts.Jobs[ClassAcked]), q.bytes} }
+func (q *queue) held() Load { return Load{int64(int(q.refs) - q.counts.Jobs[ClassAcked]), q.bytes} }
 
 // TakePeak returns how many jobs of a queue this node holds, and the most that it has held since the last call.
 func (s *Shard) TakePeak(name []byte) (held, peak int64) {

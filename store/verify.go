@@ -47,7 +47,7 @@ func (s *Shard) VerifyCounts() error {
 			return err
 		}
 		named++
-		refs += q.refs
+		refs += int(q.refs)
 		least += queueCost(len(q.name))
 		if q.live {
 			live++

@@ -27,7 +27,7 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 		return badQueue(q, "it is at place %d, but its name belongs to another queue", num)
 	case q.refs < 0 || !q.live && q.refs == 0:
 		return badQueue(q, "it should be removed")
-	case q.live != (q.jobs != nil) || q.live && q.jobs.Len() > q.refs:
+	case q.live != (q.jobs != nil) || q.live && q.jobs.Len() > int(q.refs):
 		return badQueue(q, "it has no order, or more queued jobs than jobs")
 	case !q.live && (q.pause != 0 || w.len != 0) || q.pause > PauseIn|PauseOut:
 		return badQueue(q, "it is paused or has waiters, but is not visible")
@@ -63,10 +63,10 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if int(q.list.elements) != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
 			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
 		}
-		if q.refs != sum.refs[num] || q.bytes != int64(sum.bytes[num]) {
+		if int(q.refs) != sum.refs[num] || q.bytes != int64(sum.bytes[num]) {
 			return badQueue(q, "it has %d jobs with %d bytes", sum.refs[num], sum.bytes[num])
 		}
-		if leased, dead := sum.leased[num], sum.deadHere[num]; q.leased != leased || int(q.deadHere) != dead || dead > sum.classes[num][ClassDead] {
+		if leased, dead := sum.leased[num], sum.deadHere[num]; int(q.leased) != leased || int(q.deadHere) != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)
 		}
 		if q.inherited != sum.inherited[num] {
