@@ -100,7 +100,7 @@ func (s *jobTable) init(now int64) {
 // a line three quarters.
 const (
 	jobCost    = slotSize + 13 + 6
-	queueFixed = 656
+	queueFixed = 648
 	delayBytes = 4
 )
 
