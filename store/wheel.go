@@ -47,8 +47,8 @@ func (w *wheel) start(h uint32) {
 		w.push(dueBucket, h, s)
 		return
 	}
-	level := (bits.Len64(uint64(d^w.cur)) - 1) / wheelBits
-	b := level<<wheelBits | int(d>>(level*wheelBits))&wheelMask
+	level := uint32(bits.Len64(uint64(d^w.cur))-1) / wheelBits
+	b := int(level)<<wheelBits | int(d>>(level*wheelBits&63))&wheelMask
 	w.set[level] |= 1 << (b & wheelMask)
 	w.push(b, h, s)
 }

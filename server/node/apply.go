@@ -177,7 +177,16 @@ func (n *Node) carryOut(out *outcome) {
 	if n.timers.wakeAt.Load() == never && n.hasUpkeep() { // the timers had nothing to wait for
 		out.nextTimer = 0
 	}
-	n.timers.reschedule(out.nextTimer)
+	if n.timers.reschedule(out.nextTimer); !out.onlyTimers() {
+		n.notify(out)
+	}
+	if n.finishedBytes.Load() != 0 {
+		n.evictFinished()
+	}
+}
+
+// notify tells clients and other parts of the node what a change means for them.
+func (n *Node) notify(out *outcome) {
 	for _, w := range out.wakes {
 		if planted.Is(planted.LostWake) {
 			continue
@@ -193,9 +202,6 @@ func (n *Node) carryOut(out *outcome) {
 	}
 	if out.rare != nil {
 		n.settleRare(out.rare)
-	}
-	if n.finishedBytes.Load() != 0 {
-		n.evictFinished()
 	}
 }
 
@@ -260,15 +266,24 @@ type rareOutcome struct {
 // applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errLogChanged, nothing has
 // changed. If do panics, the lock is released, and the records that do made are appended.
 func (n *Node) applyLocked(sh, second *shard, j *journal, need reservation, do change, out *outcome) error {
-	lock(sh, second)
-	defer unlock(sh, second)
+	if second == nil {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+	} else {
+		lock(sh, second)
+		defer unlock(sh, second)
+	}
 	switch {
 	case sh.held, second != nil && second.held:
 		return errHeld
 	case n.journal.Load() != j:
 		return errLogChanged
 	}
-	defer func() { out.logged = n.logAndPost(&sh.fx, &sh.frame, j, need) }()
+	defer func() {
+		if j != nil || len(sh.fx.Outbox.Mail) > 0 {
+			out.logged = n.logAndPost(&sh.fx, &sh.frame, j, need)
+		}
+	}()
 	n.run(sh, second, j, do, out)
 	return nil
 }
@@ -310,7 +325,9 @@ func (n *Node) prepare(sh *shard, j *journal, now int64) {
 	} else {
 		sh.store.SetPressure(n.pressure())
 	}
-	n.thawIfFrozen(sh, now)
+	if now != sh.changedAt {
+		n.thawIfFrozen(sh, now)
+	}
 }
 
 // finish is called after a change of a shard. It returns when the next timer of the shard ends.
