@@ -390,7 +390,8 @@ func (s *Shard) WorkingOn(now int64, id *ID, token int64, fx *Effects) (retry ui
 		s.takeFromQueue(now, h, j)
 	}
 	c := s.slots.copies(h)
-	tell := c != nil && j.state == Active
+	onlyDelayed := c != nil && c.asked == askNever && j.flags&(flagDelay|flagQueuedOnce) == flagDelay // no consumer can have it
+	tell := c != nil && j.state == Active && !onlyDelayed
 	s.reschedule(h, func() {
 		j.qtime = max(j.qtime, now+int64(j.retry)*1000)
 		if j.flags&flagQueuedOnce != 0 { // a consumer has it, whichever node has delivered it

@@ -47,17 +47,29 @@ func (s *jobTable) extendLease(now int64, h uint32, j *slot, c *copies) bool {
 	return true
 }
 
-// Superseded reports whether the lease of a delivery by this node has ended, and another consumer got the job since.
+// Superseded reports whether the lease of a delivery by this node has ended, and another consumer got the job here since.
 // What the first consumer says comes too late then.
 func (s *jobTable) Superseded(id *ID, seq uint8) bool {
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state == Dead { // each holder of a dead job gives the same answer
+	if h == 0 {
 		return false
 	}
+	j := s.slots.get(h)
+	over := j.state == Dead || j.state == Acked // each holder gives the same answer then
+	return !over && j.flags>>seqShift != seq && s.expiredLeases.Has(id, seq)
+}
+
+// deliveredAgain reports whether another consumer has got a job after its lease ran out at some node. here says that it is this node.
+func (s *jobTable) deliveredAgain(h uint32, here bool) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	// Numbers repeat, so an earlier delivery with the number of the latest one may be among the expired leases.
-	replaced := c != nil && c.flags&flagLeaseIntact == 0 && c.location == locationLeased && c.node != Self
-	return (j.flags>>seqShift != seq || replaced) && s.expiredLeases.Has(id, seq)
+	if c == nil || j.state != Active || c.location != locationLeased {
+		return false
+	}
+	intact := c.flags&flagLeaseIntact != 0
+	if c.node != Self { // numbers repeat, so the lease that ran out here may be an earlier one with the same number
+		return !here || !intact
+	}
+	return !here && (intact || j.flags>>seqShift != 0) // WORKING alone makes a lease, too
 }
 
 // Deliveries remembers the last deliveriesMax deliveries that were added. The zero value is empty. An entry has 60

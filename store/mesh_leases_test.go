@@ -305,6 +305,7 @@ func TestDeliveryWithTheNumberOfAnExpiredOne(t *testing.T) {
 	require.Equal(t, first, deliver())
 	workingElsewhere()
 	require.False(t, a.s.Superseded(&id, first))
+	require.False(t, a.s.deliveredAgain(a.s.index.Find(&id), true))
 }
 
 // takeOnlySlot makes the first node deliver one of two jobs of a queue with ACTIVE 1. It returns that node and that job.

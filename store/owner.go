@@ -25,6 +25,8 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 			s.observer.Runs(o.Command, *t, s.lives(&t.ID))(0)
 		}
 		return wire.Receipt{Role: wire.Owner}, Self, nil
+	case o.Op == wire.OpLook && o.Round == 0 && h != 0 && s.isWithheld(&t.ID): // it has come here since the client's EXEC removed it
+		return wire.Receipt{Role: wire.Owner, Value: 1}, Self, nil
 	case refused != nil:
 		return r, Self, refused
 	case h != 0 && !owns && o.TakeOver:
@@ -81,7 +83,7 @@ func (s *protocol) comesTooLate(h uint32, op wire.Op, t *wire.Target) bool {
 	if t.Token != 0 {
 		return op != wire.OpAck && s.Outdated(&t.ID, t.Token) // AckDelivery knows better
 	}
-	return t.Lapsed && s.withConsumer(h, s.slots.get(h))
+	return t.Lapsed && s.deliveredAgain(h, t.HasSeq)
 }
 
 // takeOverFor is called before a holder runs a command in place of an owner that does not answer.

@@ -74,6 +74,7 @@ type protocol struct {
 	watches       watches
 	ending        ending
 	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
+	lastPurge     lastPurge
 	catchUp       catchUp
 	expiry        entryExpiry
 	strays        []*queue   // queues whose jobs must go to the leader

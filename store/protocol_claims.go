@@ -430,6 +430,9 @@ func (s *protocol) withKey(now int64, m *wire.Copy, fx *Effects, take func() err
 		return err
 	}
 	refused := s.index.Find(&m.ID) == 0
+	if refused && o == nil && err != nil { // this node would not hear if the job is deleted
+		s.freeKey(&m.ID, fx)
+	}
 	if refused && justLeft {
 		s.handOverKey(now, &m.ID)
 	}

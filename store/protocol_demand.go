@@ -216,7 +216,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *protocol) canServe(now int64, q *queue) bool {
 	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.gate != nil || q.list.mark.isAsked(now))
-	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList
+	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList && !s.awaitsPurge(q)
 }
 
 // demandKey returns the key of a queue in protocol.demand. A long name has a short one.

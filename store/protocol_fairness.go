@@ -225,7 +225,7 @@ func (s *protocol) nextEarlier(now int64, r *earlierRequest, kept int) uint32 {
 	if r.left == 0 || now > r.until || !q.live || !s.canServe(now, q) || s.isList(q) || !s.view.Linked.Has(r.node) {
 		return 0
 	}
-	if h, ok := q.jobs.GetAt(kept); ok && s.rankOf(h).before(r.horizon) && !s.awaitsPurge(q) {
+	if h, ok := q.jobs.GetAt(kept); ok && s.rankOf(h).before(r.horizon) {
 		return h
 	}
 	return 0

@@ -11,7 +11,7 @@ import (
 // handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
 // job again, unless the other node answers that it did not take it.
 func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
-	j, holdsCopy := s.slots.get(h), s.probableHolders(h).Has(to)
+	j, holdsCopy, queuedAt := s.slots.get(h), s.probableHolders(h).Has(to), s.queuedAt(now, h)
 	s.takeFromQueue(now, h, j)
 	var c *copies
 	s.reschedule(h, func() {
@@ -31,7 +31,7 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 		}
 	})
 	s.logStateAndHolders(h, j.retry == 0, fx)
-	s.sendHandover(now, h, to, holdsCopy, fx)
+	s.sendHandover(now, h, to, holdsCopy, queuedAt, fx)
 	if s.view.Ending && j.retry > 0 {
 		c.flags |= flagHandingOver
 		s.forwardLocation(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
@@ -39,9 +39,9 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 }
 
 // sendHandover sends the YOURJOB of the latest handover of a job.
-func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, fx *Effects) {
+func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, queuedAt int64, fx *Effects) {
 	j := s.slots.get(h)
-	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Stopping: s.view.Ending}
+	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Stopping: s.view.Ending, QueuedAt: queuedAt}
 	m.ForLeader = s.follows(to) && s.isList(s.queues[j.queue])
 	if holdsCopy && !m.ForLeader && !s.bodiless(h, SetOf(to)).Empty() { // the leader needs the job before the next message
 		m.Job.Body, m.WithoutBody = nil, true
@@ -99,6 +99,7 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 		s.hasNone(now, h, from, false, fx)
 	}
 	s.cancelHandover(now, h, fx)
+	s.purgeArrival(now, &m.ID, m.QueuedAt, fx)
 }
 
 var errNotNeeded = errors.New("store: no consumer needs the job")
@@ -111,19 +112,20 @@ func (s *protocol) onYourJob(now int64, from uint16, m *wire.YourJob, fx *Effect
 	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
 		return nil
 	}
-	err := s.takeJob(now, from, m, fx)
-	if err != nil {
+	if err := s.takeJob(now, from, m, fx); err != nil {
 		s.refuseHandover(now, from, m, fx)
 		s.leaveTo(now, from, &m.Copy, fx)
+		return err
 	}
-	return err
+	s.purgeArrival(now, &m.ID, m.QueuedAt, fx)
+	return nil
 }
 
 // refuseHandover answers a YOURJOB whose job this node does not take.
 func (s *protocol) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *Effects) {
 	s.endRequestTo(m.Job.Queue, from)
 	s.refuseImport(now, m.Job.Queue)
-	s.send(SetOf(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0}, fx)
+	s.send(SetOf(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0, QueuedAt: m.QueuedAt}, fx)
 }
 
 // introduceAfter is how long a node that has become a holder by a handover waits before it tells the other holders, in
@@ -156,7 +158,6 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		if !once {
 			holders = m.Holders.With(from).With(Self)
 		}
-		m.Job.DelayLeft = 0
 		var err error
 		if h, err = s.addCopy(now, &m.Copy, holders, from, fx); err != nil {
 			return err

@@ -74,7 +74,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		s.answerSearch(now, h, from, fx)
 	case m.Search && c.location == locationQueued && s.pending(h).Has(c.node):
 		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
-	case s.delayEndsSoon(now, h): // then this node may queue the job without telling anybody
+	case s.delayEndsSoon(now, h), (m.Patrol || m.Takeover) && s.isDequeued(now, h): // this node will queue it
 		c.observe(m.Number)
 		c.number++
 		s.sendQueued(h, SetOf(from), false, fx)
@@ -107,10 +107,19 @@ func (s *protocol) overtaken(now int64, c *copies, from uint16, number uint32) b
 	return s.atThirdNode(now, c, from) && later(c.number, number)
 }
 
-// delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so.
+// delayEndsSoon reports whether this node may queue a delayed job before a holder that asks now has done so. WORKING may have
+// prolonged the delay.
 func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
 	j := s.slots.get(h)
-	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && j.qtime <= now+2*deferMax && s.queues[j.queue].pause&PauseIn == 0
+	soon := j.qtime <= now+max(2*deferMax, int64(j.retry)*1000)
+	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && soon && s.queues[j.queue].pause&PauseIn == 0
+}
+
+// isDequeued reports whether DEQUEUE has taken a job out of the queue here, and it has yet to return.
+func (s *protocol) isDequeued(now int64, h uint32) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	returns := now < j.qtime && j.qtime <= now+int64(j.retry)*1000
+	return s.isStandby(h) && c.isSetAside() && c.flags&flagsOfStandby == 0 && returns && !s.isHeldByPause(h)
 }
 
 // deferMax is how long a node waits for other holders at most, in milliseconds.

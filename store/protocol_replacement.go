@@ -141,5 +141,13 @@ func (s *Shard) Release(now int64, ids []ID, fx *Effects) {
 	}
 }
 
+// WithheldAck returns the token with which a job was acknowledged that this node does not know, if that is withheld.
+func (s *Shard) WithheldAck(id *ID) (token int64, ok bool) {
+	if o := s.orphanAcks[*id]; o != nil && s.isWithheld(id) {
+		return o.token, true
+	}
+	return 0, false
+}
+
 // Withholds reports whether the removal of some job is withheld.
 func (s *Shard) Withholds() bool { return len(s.replacements.withheld) > 0 }

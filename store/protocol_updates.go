@@ -243,6 +243,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 	}
 	if c != nil && wasKicked && j.state == Active && j.retry > 0 {
 		c.node = from // it knows better than this node where the job is
+		c.number = 0  // it may have missed the last numbers of the earlier generation
 	}
 	if wasKicked {
 		s.renewTTL(now, h, fx)
@@ -266,13 +267,7 @@ func (s *protocol) forgetLocation(now int64, h uint32, j *slot, c *copies) {
 
 // mergeAttributes takes over newer attributes of the same generation.
 func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
-	its, a := r.attributes, s.slots.attributes(h)
-	if a == nil {
-		if its.Plain() {
-			return
-		}
-		a = s.addAttributes(h)
-	}
+	its, a := r.attributes, s.addAttributes(h) // even the defaults say something: WITHTRIES has begun to count
 	was := *a
 	if v := a.view(&s.arena); its.Extended() { // this copy may have come from version 0.2, or the job may have died at two nodes
 		s.setExtension(h, a, max(v.Keep, its.Keep), max(v.DiedAt, its.DiedAt))

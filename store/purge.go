@@ -151,7 +151,7 @@ func oldestInOrder(q *queue, matches func(h uint32) bool) uint32 {
 }
 
 // purgeJob deletes one of possibly very many jobs.
-func (s *Shard) purgeJob(now int64, h uint32, q *queue, fx *Effects) {
+func (s *protocol) purgeJob(now int64, h uint32, q *queue, fx *Effects) {
 	s.countEvent(q, EventPurged)
 	if s.markDiscarded(now, h, fx) {
 		s.collectInTurn(now, h, fx)

@@ -83,6 +83,7 @@ func (s *Shard) PurgeLater(now int64, from uint16, m *wire.Purge, emptyAt int64)
 	if m.Fresh && now-m.Until <= promptPurge {
 		p.hindsight = allJobs
 		s.noteUndated(now, p)
+		s.PurgeArrivals(now, p)
 	}
 	s.setPurge(key, p)
 	s.createAfter(min(now, m.Until))
@@ -134,6 +135,9 @@ func (s *Shard) ContinuePurges(now int64, n int, fx *Effects) (deleted int) {
 		s.NotePurge([]byte(p.Queue), p.Classes, p.ToldAt, fx)
 		if s.dropPurge(key); p.spared {
 			s.planSecondPass(now, p)
+		}
+		if q := s.names[p.Queue]; q != nil && q.live && q.waiters.len == 0 {
+			s.serveDemand(now, q, fx) // see awaitsPurge
 		}
 	}
 	return p.Deleted + p.Freed - before

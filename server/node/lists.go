@@ -173,7 +173,12 @@ func (n *Node) DeleteLists(names [][]byte) (deleted int, err error) {
 	for i := 0; i < len(names) && err == nil; i++ {
 		if length := n.QueueLen(names[i]); length > 0 {
 			deleted++
-			err = n.Trim(names[i], length, 0)
+			if n.ExpiresAt(names[i]) != 0 { // jobs that return to the list must not inherit the time
+				err = n.SetExpiry(names[i], 0)
+			}
+			if err == nil {
+				err = n.Trim(names[i], length, 0)
+			}
 		}
 	}
 	return deleted, err

@@ -28,6 +28,7 @@ func (n *Node) Purge(name []byte, classes store.Classes, bcast bool, logged *Log
 		}
 		if refused = s.MaySet(name); refused == nil {
 			s.PurgeElsewhere(name, classes, now, fx)
+			s.PurgeArrivals(now, p)
 		}
 	})
 	if err = firstError(err, refused); err != nil {

@@ -16,6 +16,12 @@ func (n *Node) Get(id *store.ID, look func(*store.Job)) (ok bool) {
 	return ok
 }
 
+// WithheldAck is store.Shard.WithheldAck.
+func (n *Node) WithheldAck(id *store.ID) (token int64, ok bool) {
+	n.byHash(id.Hash()).read(func(s *store.Shard) { token, ok = s.WithheldAck(id) })
+	return token, ok
+}
+
 // OrphanAck reports whether the node keeps an acknowledgement of a job that it does not know, and until when.
 func (n *Node) OrphanAck(id *store.ID) (expires int64, ok bool) {
 	n.byHash(id.Hash()).read(func(s *store.Shard) { expires, ok = s.OrphanAck(id) })

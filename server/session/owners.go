@@ -145,11 +145,16 @@ func (s *Session) finishErrands() {
 // removeAndLook is runOrder for a removal in an EXEC that also adds jobs. The owners must not remove a job before those are safe. So
 // this node takes the removal and withholds it. The owners are only asked about the jobs that it does not know, for the reply.
 func (s *Session) removeAndLook(o *wire.Order, done int) {
-	look, named := &wire.Order{Command: wire.Command{Op: wire.OpLook}}, map[node.ID]bool{}
+	look, places := &wire.Order{Command: wire.Command{Op: wire.OpLook}}, map[node.ID]int{}
+	o.Jobs = slices.DeleteFunc(o.Jobs, s.isRemoved)
 	for _, t := range o.Jobs {
 		known, _ := s.Node.InList(&t.ID)
-		if _, removed := s.Node.OrphanAck(&t.ID); !known && !removed && !named[t.ID] {
-			look.Jobs, named[t.ID] = append(look.Jobs, t), true
+		switch i, named := places[t.ID]; {
+		case known:
+		case !named:
+			places[t.ID], look.Jobs = len(look.Jobs), append(look.Jobs, t)
+		case t.Token == 0, look.Jobs[i].Token != 0 && t.Token > look.Jobs[i].Token: // it counts whenever the earlier one does
+			look.Jobs[i] = t
 		}
 	}
 	o.TakeOver = true
@@ -158,6 +163,21 @@ func (s *Session) removeAndLook(o *wire.Order, done int) {
 	} else {
 		s.runOrder(look, false, done+tally.Sum)
 	}
+}
+
+// isRemoved reports whether a withheld removal has ended a job that this node does not know. If that had a token, only the owner can tell.
+func (s *Session) isRemoved(t wire.Target) bool {
+	token, withheld := s.Node.WithheldAck(&t.ID)
+	if token == 0 || s.holds() { // mustPostpone keeps a second command for a job out of the hold
+		return withheld && token == 0
+	}
+	look := &wire.Order{Command: wire.Command{Op: wire.OpLook}, Jobs: []wire.Target{{ID: t.ID, Token: token}}}
+	tally, e := s.Node.Run(look, s.wake, &s.Logged)
+	if e != nil {
+		e.Finish(&s.Logged)
+		tally = e.Tally
+	}
+	return tally.Sum > 0
 }
 
 func (s *Session) replyTally(sum int, err error) {

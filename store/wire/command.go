@@ -55,7 +55,7 @@ type Target struct {
 
 // Order is the question.
 type Order struct {
-	Round uint64 // the answer repeats it
+	Round uint64 // the answer repeats it; 0: the order is for the client's own node
 	Command
 	TakeOver bool // no node owns the jobs, so the receiver does from now on
 	Jobs     []Target

@@ -88,14 +88,25 @@ type YourJob struct {
 	Copy
 	Handover uint8 // how often the sender has handed this job over; the answer repeats it
 	Stopping bool
+
+	// QueuedAt is a time since which the job is queued, by the sender's clock; 0: not known. It takes the place of Job.DelayLeft, which
+	// version 0.3 ignores here.
+	QueuedAt int64
 }
 
 const yourJobStopping = 1 << 4
 
 func (m *YourJob) pack() packet {
-	p := m.packAs(KindYourJob)
+	p, job := m.packAs(KindYourJob), m.Job
+	p.job, job.DelayLeft = &job, m.QueuedAt
 	p.serial, p.flags = m.Handover, p.flags|bit(m.Stopping, yourJobStopping)
 	return p
+}
+
+func (p *packet) yourJob() *YourJob {
+	m := &YourJob{Copy: p.copy(), Handover: p.serial, Stopping: p.has(yourJobStopping)}
+	m.QueuedAt, m.Job.DelayLeft = m.Job.DelayLeft, 0
+	return m
 }
 
 // GotJob confirms that the sender has the job in its log.
@@ -111,12 +122,16 @@ type Refused struct {
 	ID        jobid.ID
 	Handover  uint8
 	HoldsCopy bool
+	QueuedAt  int64 // that of the YourJob
 }
 
 const refusedHoldsCopy = 1 << 0
 
 func (m *Refused) pack() packet {
-	return packet{kind: KindRefused, id: m.ID, serial: m.Handover, flags: bit(m.HoldsCopy, refusedHoldsCopy)}
+	return packet{
+		kind: KindRefused, id: m.ID, serial: m.Handover, flags: bit(m.HoldsCopy, refusedHoldsCopy),
+		parts: bit(m.QueuedAt != 0, partTime), time: m.QueuedAt,
+	}
 }
 
 // NeedBody answers a ReplJob or YourJob without a body: the sender does not hold the job.

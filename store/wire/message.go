@@ -90,14 +90,14 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindReplJob:
 		return r.ReplJob(ReplJob{p.copy()})
 	case KindYourJob:
-		return &YourJob{Copy: p.copy(), Handover: p.serial, Stopping: p.has(yourJobStopping)}
+		return p.yourJob()
 	case KindGotJob:
 		return r.GotJob(GotJob{ID: p.id, Handover: p.serial})
 	case KindRefused:
 		if p.has(refusedNeedBody) {
 			return &NeedBody{ID: p.id, Handover: p.serial, OfYourJob: p.has(refusedOfYourJob)}
 		}
-		return &Refused{ID: p.id, Handover: p.serial, HoldsCopy: p.has(refusedHoldsCopy)}
+		return &Refused{ID: p.id, Handover: p.serial, HoldsCopy: p.has(refusedHoldsCopy), QueuedAt: p.time}
 	case KindHolders:
 		switch {
 		case p.has(holdersDoubt):

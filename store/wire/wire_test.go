@@ -41,8 +41,10 @@ func examples() []Message {
 	lease := Location{ID: id, Node: 2, Number: 25, Left: 26}
 	news := Update{ID: id, Counts: counts, Attributes: attributes, Holders: holders}
 	element := Job{Queue: "q", Created: 17, Pushed: 38, TTLLeft: 18, Retry: 21, Repl: 22}
+	queued := full
+	queued.Job.DelayLeft = 0
 	return []Message{
-		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: full, Handover: 27, Stopping: true}, &GotJob{ID: id, Handover: 27},
+		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: queued, Handover: 27, Stopping: true, QueuedAt: 19}, &GotJob{ID: id, Handover: 27},
 		&Refused{ID: id, Handover: 27, HoldsCopy: true}, &Holders{ID: id, Holders: holders}, &CheckCopy{ID: id},
 		&DoubtCopies{ID: id, Nodes: holders}, &Dropped{ID: id, Holders: holders, LogIncomplete: true}, &Dropped{ID: id, Asked: true},
 		&Surplus{ID: id, Holders: holders}, &Moved{ID: id, OldID: other, Job: job, Holders: holders},
@@ -79,6 +81,7 @@ func examples() []Message {
 		&Rules{Name: queue, Text: "text", At: 49}, &Rules{Name: queue, At: 49},
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Group: []byte("group"), Reason: []byte("why"), WaitsElsewhere: true, RestsGroup: true}, Key: "key"}},
 		&Finished{ID: id, Job: job, Attributes: &Attributes{Keep: 45, Reason: []byte("why"), Group: []byte("group")}, Holders: holders, End: End{At: 47, Left: 48}},
+		&Refused{ID: id, QueuedAt: 19},
 	}
 }
 

@@ -71,6 +71,106 @@ var modelCases = map[string]string{
 		A ADDJOB q j 0 UNIQUE key
 		A GETJOB FROM q
 		B MULTI; RPUSH l e; WORKING #j; ACKJOB #j; ADDJOB q k 0 UNIQUE key; LLEN l; EXEC`,
+	"QPURGE while a job moves": `
+		A GETJOB NOHANG FROM q
+		wait 20ms
+		L ADDJOB q j 0 ASYNC; QPURGE q STATE QUEUED BCAST`,
+	"QPURGE while a job is refused": `
+		A GETJOB NOHANG FROM q
+		wait 1s
+		L ADDJOB q j 0 ASYNC; QPURGE q STATE QUEUED BCAST`,
+	"QPURGE spares a job that returns and moves after it": `
+		L ADDJOB q j 0
+		L GETJOB FROM q
+		A GETJOB NOHANG FROM q
+		wait 20ms
+		L QPURGE q STATE QUEUED BCAST; NACK #j FREE`,
+	"FLUSHALL while a job is refused": `
+		A GETJOB NOHANG FROM q
+		wait 1s
+		B ADDJOB q j 0 ASYNC; FLUSHALL`,
+	"a job moves after KICK at a holder that has missed announcements": `
+		A ADDJOB q j 0 MAXTRIES 1
+		A GETJOB FROM q; NACK #j
+		wait 20ms
+		L GETJOB NOHANG FROM q
+		wait 20ms
+		B KICK q
+		wait 20ms
+		A GETJOB TIMEOUT 1000 FROM q`,
+	"a node that has refused a job keeps no key": `
+		A GETJOB NOHANG FROM q
+		wait 1s
+		B ADDJOB q j 0 REPLICATE 1 UNIQUE key FOR 100
+		wait 20ms
+		B DELJOB #j CLUSTER
+		wait 20ms
+		B ADDJOB q k 0 UNIQUE key`,
+	"a late consumer counts after its job has moved": `
+		A ADDJOB q j 0 RETRY 5
+		A GETJOB FROM q
+		wait 7s
+		L RPUSH q e
+		A WORKING #j
+		A WORKING #j
+		A NACK #j`,
+	"a late consumer does not count after another delivery": `
+		A ADDJOB q j 0 RETRY 5
+		A GETJOB FROM q
+		wait 7s
+		B GETJOB FROM q
+		A NACK #j
+		B NACK #j DELAY 100
+		A BURY #j`,
+	"a late WORKING for a job that has just ended": `
+		A ADDJOB q j 0 RETRY 5
+		A GETJOB FROM q
+		wait 7s
+		A ACKJOB #j; WORKING #j`,
+	"WORKING for a job that a follower delays takes no slot": `
+		A ADDJOB q j 0 DELAY 10 RETRY 20
+		L QSET q ACTIVE 1
+		L ADDJOB q k 0
+		A WORKING #j
+		wait 1s
+		A GETJOB NOHANG FROM q
+		wait 15s
+		A WORKING #j
+		wait 17s`,
+	"all holders count tries after WITHTRIES": `
+		A ADDJOB q j 0
+		A GETJOB WITHTRIES FROM q
+		A NACK #j FREE
+		A DEQUEUE #j
+		A NACK #j
+		B GETJOB WITHTRIES FROM q`,
+	"no holder takes a dequeued job over": `
+		A ADDJOB q j 0 RETRY 10
+		wait 11s
+		A DEQUEUE #j
+		wait 8s
+		B LLEN q
+		wait 3s`,
+	"two acknowledgements beside an ADDJOB": `
+		A ADDJOB q j 0 REPLICATE 1 KEEP 100; ADDJOB q k 0 REPLICATE 1; ADDJOB q l 0 REPLICATE 1
+		A GETJOB WITHTOKEN COUNT 3 FROM q
+		A NACK #j #k #l
+		A GETJOB WITHTOKEN COUNT 3 FROM q
+		B MULTI; ACKJOB #j:0; ACKJOB #j RESULT late; ACKJOB #k:1; ACKJOB #k; ACKJOB #l:1 #l:0; ADDJOB q m 0; EXEC
+		wait 20ms`,
+	"ACKJOB beside an ADDJOB while its job arrives": `
+		A ADDJOB q j 0 REPLICATE 1 DELAY 100
+		B GETJOB NOHANG FROM q
+		wait 20ms
+		A ENQUEUE #j
+		B MULTI; ACKJOB #j; ADDJOB p k 0; EXEC`,
+	"a deleted list loses its expiry time": `
+		A ADDJOB q j 0 REPLICATE 1
+		A GETJOB FROM q
+		L RPUSH q e; EXPIRE q 100; FLUSHDB
+		wait 20ms
+		A NACK #j
+		L TTL q`,
 	"held returns count across nodes": `
 		A ADDJOB q j 0` + strings.Repeat(`
 		A GETJOB HELD FROM q

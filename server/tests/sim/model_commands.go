@@ -121,9 +121,9 @@ var generators = map[string]generator{
 }
 
 // optionValues has the arguments of each option that takes some. Each time, and each sum of a lease and a back-off, ends at least
-// three seconds after the beginning of a round, and as long before the next one.
+// three seconds after the beginning of a round, and as long before the next one. No TTL ends within the jitter of a back-off.
 var optionValues = map[string]string{
-	"REPLICATE": "1|" + manyCopies, "SYNC": "1", "DELAY": "4|24", "RETRY": "5|5|25|25|0", "TTL": "70|110", "MAXLEN": "3", "PRIORITY": "1|2000",
+	"REPLICATE": "1|" + manyCopies, "SYNC": "1", "DELAY": "4|24", "RETRY": "5|5|25|25|0", "TTL": "63|103", "MAXLEN": "3", "PRIORITY": "1|2000",
 	"MAXTRIES": "1|2|3", "BACKOFF": "5,6|27,27", "UNIQUE": "k1|k2", "FOR": "10|30", "KEEP": "25|1000", "GROUP": "g1|g2",
 	"TIMEOUT": "20", "COUNT": "1|2|5", "REASON": "r1|r2", "QUEUE": "$queue", "MATCH": "*1*", "MINLEN": "1|2", "IMPORTRATE": "1", "AFTER": "g1",
 	"MAXJOBS": "6", "MAXBYTES": "24", "GROUPMAXJOBS": "3", "RATE": "1,5", "BURST": "2", "ACTIVE": "1|2", "BREAKER": "2,5",

@@ -124,9 +124,9 @@ func (r *routine) whenLogged(wait func() error, answer func() (more bool), due f
 		more := answer()
 		if r.running = false; more || r.woken {
 			r.wake()
-		} else if at := due(); at > r.p.clock() && at != r.alarm {
+		} else if at := due(); at != 0 && at != r.alarm { // it may have passed during the wait
 			r.alarm = at
-			r.p.in(r.p.simTime(at)+2-r.p.s.now, r.wake)
+			r.p.in(max(0, r.p.simTime(at)-r.p.s.now)+2, r.wake)
 		}
 	})
 }
