@@ -16,7 +16,8 @@ import (
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
 // a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover.
 //
-// If their queue has a gate, the leader gets a copy of each at once, and hears of all leases: its limits count them.
+// If their queue has a gate, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
+// job has no copies, so it moves to the leader, in the same way as from a node that leaves.
 
 // isGathered reports whether a job changes its node by gathering.
 func (s *jobTable) isGathered(h uint32) bool {
@@ -96,7 +97,9 @@ func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool
 // shareWithLeader makes the leader a holder of a job that it must not queue, and reports whether to offer the job.
 func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
 	c, leader := s.slots.copies(h), s.view.Leader
-	if s.slots.get(h).retry == 0 || s.isExternal(h) || step == wire.AskStrays && c != nil && c.node == leader {
+	once := s.slots.get(h).retry == 0
+	leaderHasIt := !once && step == wire.AskStrays && c != nil && c.node == leader
+	if once && !s.movesToLeader(h) || s.isExternal(h) || leaderHasIt {
 		return false
 	}
 	var newHolder bool
@@ -104,6 +107,39 @@ func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
 		s.logStateAndHolders(h, false, fx)
 	}
 	return true
+}
+
+// movesToLeader reports whether this node has an at-most-once job that is delayed, delivered or dead, and that the leader's limits must count.
+func (s *protocol) movesToLeader(h uint32) bool {
+	j, v := s.slots.get(h), s.view
+	if j.retry > 0 || s.queues[j.queue].gate == nil || !s.follows(v.Leader) || v.Outdated.Has(v.Leader) || v.Leaving || v.LeaderEnds {
+		return false
+	}
+	return j.state == Dead || s.class(h) == ClassDelayed || s.withConsumer(h, j)
+}
+
+// moveToLeader sends the leader a copy of such a job. completeDrain goes on.
+func (s *protocol) moveToLeader(now int64, h uint32, fx *Effects) {
+	c, leader := s.slots.copies(h), s.view.Leader
+	s.reschedule(h, func() {
+		if c.flags, c.actAt = c.flags|flagDraining, now+drainWait; s.withConsumer(h, s.slots.get(h)) {
+			c.setOwn(locationLeased)
+		}
+	})
+	s.setPending(h, s.pending(h).With(leader))
+	c.noteGiven(leader)
+	s.sendCopy(now, h, SetOf(leader), fx)
+}
+
+// inheritDelivery is called when another node has left a job to this one. If that is a delivered at-most-once job, this node owns it now.
+func (s *protocol) inheritDelivery(h uint32, fx *Effects) {
+	if c := s.slots.copies(h); s.handedOver(h) && c.flags&flagMayBeLeased != 0 {
+		s.reschedule(h, func() {
+			c.flags, c.actAt = c.flags&^flagMoved, 0
+			c.setOwn(locationLeased)
+		})
+		s.logStateAndHolders(h, false, fx)
+	}
 }
 
 // leaveToLeader notes that an element waits at the leader from now on.
@@ -156,7 +192,11 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
 	for ; done < len(ids) && len(fx.Outbox.Buf) < bulkBytes; done++ {
 		if leader := s.view.Leader; s.follows(leader) && s.lives(&ids[done]) {
-			if h := s.index.Find(&ids[done]); s.holders(h).Has(leader) {
+			switch h := s.index.Find(&ids[done]); {
+			case !s.holders(h).Has(leader):
+			case s.movesToLeader(h):
+				s.moveToLeader(now, h, fx)
+			case s.slots.get(h).retry > 0:
 				s.slots.copies(h).noteGiven(leader)
 				s.sendCopy(now, h, SetOf(leader), fx)
 			}

@@ -68,7 +68,7 @@ func (s *protocol) sendKey(now int64, o *keyOwner, r *KeyRound, fx *Effects) {
 // its key there.
 func (s *protocol) freeKeyAtGivers(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
-	if o := s.keys.byID[j.id]; o != nil && o.until > now && j.retry == 0 && s.queues[j.queue].imported > 0 {
+	if o := s.keys.byID[j.id]; o != nil && o.until > now && j.retry == 0 {
 		s.sendAfterLog(s.view.Known.Minus(s.others(h)), &wire.DelJob{ID: j.id, Deleted: true, FreeKey: true}, fx)
 	}
 }

@@ -73,6 +73,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	delayed := s.class(h) == ClassDelayed
 	leased := c.leased(j, now) && !delayed
 	switch {
+	case s.follows(to) && s.movesToLeader(h):
 	case !s.view.Leaving, leased && !s.view.Ending:
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile

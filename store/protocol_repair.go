@@ -368,6 +368,9 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	if !s.slots.has(h) {
 		return
 	}
+	if m.Holders.Has(Self) {
+		s.inheritDelivery(h, fx)
+	}
 	c := s.slots.copies(h)
 	if c != nil && m.LogIncomplete && c.flags&flagUnlocated != 0 {
 		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over

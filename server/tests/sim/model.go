@@ -239,14 +239,30 @@ func (m *comparison) compare(c *twin, commands ...argv) {
 	mayResume := first.is("PAUSE") && m.pausedIn(string(c.fullName(first[1])))
 	handovers := m.handovers
 	want, got := m.exchange(m.one, c.one, commands), m.exchange(m.cluster, c.cluster, commands)
-	if first.readsAllNodes() && fmt.Sprint(want) != fmt.Sprint(got) {
+	if slices.ContainsFunc(commands, argv.readsAllNodes) && fmt.Sprint(want) != fmt.Sprint(got) {
 		if m.advance(m.cluster.now + spreadTime); m.handovers > handovers { // a job has moved during the read
-			got = m.exchange(m.cluster, c.cluster, commands)
+			got = m.readAgain(c, commands, want, got)
 		}
 	}
 	if m.require(c, commands, reply{parts: want}, reply{parts: got}); mayResume {
 		m.advance(m.cluster.now + resumeTime)
 	}
+}
+
+// readAgain repeats a read at the cluster. An EXEC cannot be repeated, so only its other commands are compared.
+func (m *comparison) readAgain(c *twin, commands []argv, want, got []reply) []reply {
+	last := len(commands) - 1
+	if last == 0 {
+		return m.exchange(m.cluster, c.cluster, commands)
+	}
+	if model, parts := want[last].parts, got[last].parts; commands[last].is("EXEC") && len(parts) == len(model) {
+		for k, cmd := range commands[last-len(parts) : last] {
+			if cmd.readsAllNodes() && !slices.ContainsFunc(commands, argv.flushes) {
+				parts[k] = model[k]
+			}
+		}
+	}
+	return got
 }
 
 // compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups and

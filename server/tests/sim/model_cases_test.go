@@ -90,14 +90,14 @@ var modelCases = map[string]string{
 		wait 1s
 		B ADDJOB q j 0 ASYNC; FLUSHALL`,
 	"a job moves after KICK at a holder that has missed announcements": `
-		A ADDJOB q j 0 MAXTRIES 1
-		A GETJOB FROM q; NACK #j
-		wait 20ms
-		L GETJOB NOHANG FROM q
+		A GETJOB NOHANG FROM q
+		L ADDJOB q j 0 MAXTRIES 1
+		wait 10ms
+		L GETJOB FROM q; NACK #j
 		wait 20ms
 		B KICK q
 		wait 20ms
-		A GETJOB TIMEOUT 1000 FROM q`,
+		L GETJOB TIMEOUT 1000 FROM q`,
 	"a node that has refused a job keeps no key": `
 		A GETJOB NOHANG FROM q
 		wait 1s
@@ -159,10 +159,10 @@ var modelCases = map[string]string{
 		B MULTI; ACKJOB #j:0; ACKJOB #j RESULT late; ACKJOB #k:1; ACKJOB #k; ACKJOB #l:1 #l:0; ADDJOB q m 0; EXEC
 		wait 20ms`,
 	"ACKJOB beside an ADDJOB while its job arrives": `
-		A ADDJOB q j 0 REPLICATE 1 DELAY 100
+		A ADDJOB q j 0 REPLICATE 1 DELAY 1
+		wait 900ms
 		B GETJOB NOHANG FROM q
-		wait 20ms
-		A ENQUEUE #j
+		wait 97ms
 		B MULTI; ACKJOB #j; ADDJOB p k 0; EXEC`,
 	"a deleted list loses its expiry time": `
 		A ADDJOB q j 0 REPLICATE 1
@@ -171,6 +171,18 @@ var modelCases = map[string]string{
 		wait 20ms
 		A NACK #j
 		L TTL q`,
+	"new limits count the at-most-once jobs of a follower": `
+		A ADDJOB q j 0 RETRY 0 REPLICATE 1 KEEP 1000; ADDJOB q k 0 RETRY 0 REPLICATE 1 DELAY 100; ADDJOB q dead 0 RETRY 0 REPLICATE 1
+		A GETJOB FROM q; BURY #dead
+		L QSET q ORDERED MAXJOBS 3
+		B ADDJOB q l 0
+		wait 70s
+		B ADDJOB q m 0
+		A ACKJOB #j
+		B ADDJOB q n 0
+		B GETJOB NOHANG FROM q
+		wait 40s
+		B GETJOB NOHANG FROM q`,
 	"held returns count across nodes": `
 		A ADDJOB q j 0` + strings.Repeat(`
 		A GETJOB HELD FROM q

@@ -47,8 +47,10 @@ func (c argv) lag() int64 {
 // seesTransit reports whether a command may miss a job that is between two nodes, or see one that has just ended.
 func (c argv) seesTransit() bool {
 	i := slices.IndexFunc(catalog.Commands, func(cmd catalog.Command) bool { return strings.EqualFold(cmd.Name, c[0]) })
-	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW") && !strings.HasPrefix(c[0], "FLUSH")
+	return catalog.Commands[i].Flags&(catalog.ReadOnly|catalog.AllQueues) != 0 && !c.is("SHOW") && !c.flushes()
 }
+
+func (c argv) flushes() bool { return strings.HasPrefix(c[0], "FLUSH") }
 
 // readsAllNodes reports whether a command adds up what the nodes have, each at its own moment.
 func (c argv) readsAllNodes() bool {
@@ -326,9 +328,6 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 			return cmd.withOneJob().with("DELAY", "4")
 		}
 	case "ADDJOB":
-		if mayGetLimits := slices.Contains(limitedQueues, cmd[1]) && string(c.fullName(cmd[1])) != alwaysLimited; mayGetLimits && cmd.atMostOnce() {
-			cmd = cmd.with("RETRY", "5") // new limits would not count it at a follower
-		}
 		return fitAdd(cmd.withLease(), local)
 	case "QSET":
 		return m.fitSettings(c, cmd)
