@@ -43,7 +43,6 @@ type comparison struct {
 	clients       []*twin
 	jobs, values  []string         // that commands have added, the latest last
 	delivered     []string         // jobs, the latest last
-	withTries     bool             // all consumers use WITHTRIES, or none: a plain job counts its tries at the nodes where one has
 	consumers     map[string]*twin // of the latest delivery of each job
 	wereLists     map[string]bool  // only the leader knows from which end their consumers took
 	words         int              // bodies and values so far
@@ -89,7 +88,7 @@ func (s *sim) compareWithOneNode() {
 }
 
 func newComparison(s *sim, rng *rand.Rand) *comparison {
-	m := &comparison{s: s, rng: rng, withTries: rng.IntN(3) > 0, consumers: map[string]*twin{}, wereLists: map[string]bool{}}
+	m := &comparison{s: s, rng: rng, consumers: map[string]*twin{}, wereLists: map[string]bool{}}
 	m.one, m.cluster = m.newSide(1), m.newSide(2+rng.IntN(6))
 	return m
 }

@@ -133,7 +133,7 @@ var optionValues = map[string]string{
 }
 
 // optionChances has how often an option is drawn, in per cent, where that is not 25.
-var optionChances = map[string]int{"RETRY": 85, "MAXTRIES": 45, "WITHTOKEN": 50, "HELD": 15, "GROUP": 18, "ASYNC": 10, "MAXLEN": 10}
+var optionChances = map[string]int{"RETRY": 85, "MAXTRIES": 45, "WITHTOKEN": 50, "WITHTRIES": 60, "HELD": 15, "GROUP": 18, "ASYNC": 10, "MAXLEN": 10}
 
 var optionPattern = regexp.MustCompile(`\[([A-Z][^]]*)]`)
 
@@ -311,9 +311,6 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		}
 		return cmd.with("BUSYLOOP").with("CLUSTER")
 	case "GETJOB":
-		if cmd = cmd.without("WITHTRIES", 0); m.withTries {
-			cmd = slices.Insert(cmd, 1, "WITHTRIES")
-		}
 		if !cmd.has("TIMEOUT") && !cmd.has("NOHANG") {
 			return slices.Insert(cmd, 1, "NOHANG")
 		}

@@ -39,8 +39,7 @@ func TestEachCommandHasAGenerator(t *testing.T) {
 	m.advance(firstRound)
 	c, drawn := m.connect(false), map[string]bool{}
 	m.compare(c, argv{"QSET", "*:limited", "FAIR"}) // local commands are drawn only for the queues of the leader
-	for i := range 50_000 {
-		m.withTries = i%2 == 0
+	for range 50_000 {
 		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere)) {
 			for _, word := range cmd {
 				drawn[cmd[0]+" "+word] = true
