@@ -294,6 +294,9 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	} else {
 		s.logState(h, true, fx)
 	}
+	if why == byMove { // the caller goes on with endMove
+		return true
+	}
 	if s.serveWaiters(now, q, fx); inPassing && j.state != Queued {
 		s.announce(now, others, h, fx)
 	}

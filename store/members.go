@@ -185,7 +185,7 @@ func (s *Shard) TakeBack(now, pos int64, n int, fx *Effects) (next int64) {
 			return
 		}
 		if c.flags &^= flagDraining; c.flags&flagHandingOver != 0 {
-			s.cancelHandover(now, h, fx)
+			s.cancelHandover(now, h, 0, fx)
 		}
 	})
 }

@@ -98,8 +98,7 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 	if !m.HoldsCopy {
 		s.hasNone(now, h, from, false, fx)
 	}
-	s.cancelHandover(now, h, fx)
-	s.purgeArrival(now, &m.ID, m.QueuedAt, fx)
+	s.cancelHandover(now, h, m.QueuedAt, fx)
 }
 
 var errNotNeeded = errors.New("store: no consumer needs the job")
@@ -117,7 +116,7 @@ func (s *protocol) onYourJob(now int64, from uint16, m *wire.YourJob, fx *Effect
 		s.leaveTo(now, from, &m.Copy, fx)
 		return err
 	}
-	s.purgeArrival(now, &m.ID, m.QueuedAt, fx)
+	s.endMove(now, &m.ID, m.QueuedAt, fx)
 	return nil
 }
 
@@ -168,11 +167,10 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		if holders.Len() > 2 { // only the giver knows of this copy
 			s.reschedule(h, func() { s.slots.copies(h).actAt = now + introduceAfter })
 		}
-		q = s.putInQueue(now, h, s.slots.get(h))
+		s.putInQueue(now, h, s.slots.get(h))
 		s.logJob(h, fx)
 		s.announceSoon(now, h)
 		s.countImport(now, s.slots.get(h), from)
-		s.serveWaiters(now, q, fx)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
 		if once || s.slots.get(h).state == Acked { // SETACK is the answer for an acknowledged job
 			return nil
@@ -227,9 +225,10 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 }
 
 // cancelHandover queues a job again that was given to a node that has refused it, or has not answered.
-func (s *protocol) cancelHandover(now int64, h uint32, fx *Effects) {
+func (s *protocol) cancelHandover(now int64, h uint32, queuedAt int64, fx *Effects) {
 	s.slots.copies(h).flags &^= flagHandingOver
 	j := s.slots.get(h)
 	s.queues[j.queue].countArrival(j)
 	s.enqueue(now, h, j, byMove, fx)
+	s.endMove(now, &j.id, queuedAt, fx)
 }

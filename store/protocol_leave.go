@@ -171,7 +171,7 @@ func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first boo
 		}
 		if now-(c.until-int64(j.retry)*1000) > wait { // since handOver, within its jitter
 			s.noteRefusal(now, c.node)
-			s.cancelHandover(now, h, fx) // the next round gives it to another node
+			s.cancelHandover(now, h, 0, fx) // the next round gives it to another node
 		}
 		return true
 	case !first:

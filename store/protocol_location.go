@@ -372,6 +372,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 	}
 	if paused := j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0; m.DelayLeft <= 0 && !paused {
 		s.enqueue(now, h, j, byMove, fx)
+		s.endMove(now, &m.ID, 0, fx)
 		return
 	}
 	if a := m.Attributes; a != nil && a.BackingOff && s.slots.attributes(h) != nil && m.DelayLeft > 0 {

@@ -32,17 +32,21 @@ func (s *protocol) queuedAt(now int64, h uint32) int64 {
 	return min(max(since, s.settings.QueueOf(q.name).Purged[ClassQueued]+1), maxTime-1)
 }
 
-// purgeArrival is called when a handover has ended here. It deletes the job if a purge has missed it.
-func (s *protocol) purgeArrival(now int64, id *ID, queuedAt int64, fx *Effects) {
+// endMove is called when a job has come to its queue from another node. It serves the queue, unless a purge has missed the job.
+func (s *protocol) endMove(now int64, id *ID, queuedAt int64, fx *Effects) {
 	h := s.index.Find(id)
-	if queuedAt == 0 || h == 0 || s.slots.get(h).state != Queued {
+	if h == 0 || s.slots.get(h).state != Queued {
 		return
 	}
 	j, p := s.slots.get(h), &s.lastPurge
-	switch q := s.queues[j.queue]; {
+	q := s.queues[j.queue]
+	switch {
+	case queuedAt == 0:
 	case now < p.until && queuedAt <= p.statesAt && j.added() <= p.createdUntil && p.queue == demandKey(q.name):
 		s.purgeJob(now, h, q, fx)
+		return
 	case j.retry > 0: // a purge may be on its way, too; see inStateSince
 		s.reschedule(h, func() { j.qtime = min(j.qtime, max(queuedAt, now-transitTime)+int64(j.retry)*1000) })
 	}
+	s.serveWaiters(now, q, fx)
 }

@@ -77,7 +77,9 @@ func (s *jobTable) HasDelivery(id *ID, token int64) bool {
 	h := s.index.Find(id)
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	givenBack := a != nil && a.flags&attrsOfBackOff != 0 || c != nil && c.location == locationQueued
-	return !givenBack
+	j := s.slots.get(h)
+	dequeued := c == nil && j.flags&flagDelivered == 0 || c != nil && j.retry > 0 && c.isSetAside()
+	return !givenBack && !dequeued
 }
 
 // logToken writes the record of a token.

@@ -159,11 +159,11 @@ var modelCases = map[string]string{
 		B MULTI; ACKJOB #j:0; ACKJOB #j RESULT late; ACKJOB #k:1; ACKJOB #k; ACKJOB #l:1 #l:0; ADDJOB q m 0; EXEC
 		wait 20ms`,
 	"ACKJOB beside an ADDJOB while its job arrives": `
-		A ADDJOB q j 0 REPLICATE 1 DELAY 1
-		wait 900ms
 		B GETJOB NOHANG FROM q
-		wait 97ms
-		B MULTI; ACKJOB #j; ADDJOB p k 0; EXEC`,
+		wait 20ms
+		A ADDJOB q i 0 REPLICATE 1; ADDJOB q j 0 REPLICATE 1
+		wait 20ms
+		B GETJOB FROM q; MULTI; ACKJOB #j; ADDJOB p k 0; EXEC`,
 	"a deleted list loses its expiry time": `
 		A ADDJOB q j 0 REPLICATE 1
 		A GETJOB FROM q
@@ -183,6 +183,18 @@ var modelCases = map[string]string{
 		B GETJOB NOHANG FROM q
 		wait 40s
 		B GETJOB NOHANG FROM q`,
+	"QPURGE while a job moves twice": `
+		A GETJOB NOHANG FROM q
+		wait 20ms
+		B GETJOB TIMEOUT 20 FROM q
+		L ADDJOB q j 0 ASYNC; QPURGE q STATE QUEUED BCAST`,
+	"a dequeued job is not held any more": `
+		A ADDJOB q j 0
+		A GETJOB HELD FROM q
+		B GETJOB NOHANG FROM q
+		wait 20ms
+		A ENQUEUE #j; DEQUEUE #j
+		A reconnects`,
 	"held returns count across nodes": `
 		A ADDJOB q j 0` + strings.Repeat(`
 		A GETJOB HELD FROM q
