@@ -45,6 +45,7 @@ type comparison struct {
 	delivered     []string         // jobs, the latest last
 	consumers     map[string]*twin // of the latest delivery of each job
 	wereLists     map[string]bool  // only the leader knows from which end their consumers took
+	besidePushes  []argv           // the ADDJOB of each transaction that also pushes
 	words         int              // bodies and values so far
 	handovers     int              // that nodes of the cluster have received, or got back
 	totalsAreLate bool             // a command of this round may have changed the statistics

@@ -186,6 +186,9 @@ func (m *comparison) drawTransaction(c *twin) []argv {
 			lists = append(lists, cmd)
 		}
 	}
+	if slices.ContainsFunc(lists, func(cmd argv) bool { return strings.Contains(cmd[0], "PUSH") || strings.HasSuffix(cmd[0], "MOVE") }) {
+		m.besidePushes = append(m.besidePushes, add...)
+	}
 	if jobs = append(jobs, acks...); m.rng.IntN(2) == 0 {
 		jobs = append(jobs, argv{"LLEN", "a:unused"})
 	}
@@ -319,6 +322,10 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 			if m.one.procs[0].clock()-m.addedAt(cmd[i]) > roundLength {
 				cmd[i] = "#none" // it would return after whole periods of RETRY, so at any time
 			}
+		}
+	case "RENAME", "RENAMENX": // jobs that two queues got in the same millisecond have no order, even at a single node
+		if slices.ContainsFunc(m.besidePushes, func(add argv) bool { return cmd.has(add[1]) && m.addedAt("#"+add[2]) != 0 }) {
+			cmd[2] = cmd[1]
 		}
 	case "NACK":
 		if cmd.has("GROUP") {
