@@ -27,6 +27,7 @@ type httpConns struct {
 	idle     list.List                  // connections without a request; the first has been idle for the longest time
 	waiting  int                        // number of requests that wait
 	hijacked map[net.Conn]struct{}      // held by requests that are WebSockets now; http.Server does not close them
+	closing  bool                       // closeHijacked was called
 }
 
 // newHTTPConns returns the connections for a process that may open the given number of files; 0 means no limit. HTTP
@@ -71,6 +72,9 @@ func (l *httpConns) changed(nc net.Conn, state http.ConnState) {
 		}
 	case state == http.StateHijacked:
 		l.hijacked[nc] = struct{}{}
+		if l.closing {
+			_ = nc.Close()
+		}
 	case state == http.StateClosed:
 		l.remove(nc)
 	case place != nil:
@@ -146,10 +150,11 @@ func (l *httpConns) release(nc net.Conn, waits bool) {
 	l.all[nc] = l.idle.PushBack(nc)
 }
 
-// closeHijacked closes the WebSockets.
+// closeHijacked closes the WebSockets, and those whose handshake ends later.
 func (l *httpConns) closeHijacked() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.closing = true
 	for nc := range l.hijacked {
 		_ = nc.Close()
 	}

@@ -159,6 +159,11 @@ func TestHijackedConnectionsCount(t *testing.T) {
 	has(1)
 	l.closeHijacked()
 	has(0)
+
+	late := open()
+	require.NoError(t, late.SetReadDeadline(time.Now().Add(waitFor)))
+	_, err := late.Read(make([]byte, 1))
+	require.ErrorIs(t, err, io.EOF, "a connection that is hijacked afterwards is closed too")
 }
 
 // HTTP connections may use half of the files that the process may open. Without such a limit, 2,048 long polls are
