@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance profile pictures notices release ci clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios profile pictures notices release ci clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -17,7 +17,7 @@ image: build ## build the image disqo from ./bin/disqo
 	docker build -t disqo -f Dockerfile.prebuilt .
 
 run: ## run a broker on port 7711
-	go run ./cmd/disqo
+	CGO_ENABLED=0 go run ./cmd/disqo
 
 test: ## run the tests that need only Go (two minutes)
 	go test ./...
@@ -41,14 +41,14 @@ vulnerabilities: ## look for known vulnerabilities in what the programs call; ne
 fuzz: ## fuzz every target for FUZZSECONDS (600)
 	bash .ci/fuzz $(FUZZSECONDS)
 
-sim: ## simulate clusters for SIMTIME (60m) on all processors, and add the cluster-hours to the record
+sim: ## simulate clusters for SIMTIME (60m) on all processors
 	CGO_ENABLED=0 go build -trimpath -tags invariants -o bin/ ./cmd/disqo-bench
-	bin/disqo-bench sim -for $(SIMTIME) -record server/tests/sim/hours.tsv
+	bin/disqo-bench sim -for $(SIMTIME)
 
 torture: build ## the long tests: every crash state, 200 histories, 100,000 moves, 200 kills, 10 million jobs, a cluster with faults (an hour, 8 GiB, root)
 	go test -tags integration ./aof -v -skip 'Long$$' -crash.full -timeout 60m
 	go test -tags torture ./server/tests/torture -v -run Linearizable -linear.runs 200 -timeout 60m
-	go test ./server/node -v -run Holds -holds.jobs 10000000
+	go test ./server/node/persistence -v -run Holds -holds.jobs 10000000
 	go test ./store -run RandomMoves -moves.seeds 100000 -timeout 60m
 	$(TORTURE) kill -server bin/disqo -cycles 200
 	$(MAKE) strikes
@@ -66,6 +66,9 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 
 performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
+
+ratios: build ## measure only the table of ratios in docs/performance.md; OLDER=0.3:disqo=path/to/disqo (5 minutes)
+	bash .ci/performance --ratios "$(OLDER)"
 
 profile: build ## write bench/profile.tsv: where the CPU time of a job goes (3 minutes, root, perf)
 	bash .ci/profile

@@ -4,7 +4,7 @@ package aof
 // reserved bytes. If the records are larger, the buffer grows beyond its limit.
 //
 // Append copies buf and never waits for I/O, so callers may hold the locks that order their records. It
-// returns the position after the records. If the log has failed or was closed, the records are dropped, and
+// returns the position after the records. If the AOF has failed or was closed, the records are dropped, and
 // Commit of that position fails.
 func (l *Log) Append(buf []byte, ends []int, reserved int) Pos {
 	size := len(ends) * RecordOverhead
@@ -32,6 +32,7 @@ func (l *Log) Append(buf []byte, ends []int, reserved int) Pos {
 			l.grant()
 		}
 	}
+	l.hurryIfAwaited()
 	l.mu.Unlock()
 	if asleep {
 		wake(l.wakeSyncer)

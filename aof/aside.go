@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// asidePrefix begins the name of a subdirectory with the segments of a log that was replaced because it was damaged.
+// asidePrefix begins the name of a subdirectory with the segments of an AOF that was replaced because it was damaged.
 const asidePrefix = "damaged-"
 
 // chooseAside returns an unused name for such a subdirectory. now is in milliseconds since 1970.

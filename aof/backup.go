@@ -11,21 +11,21 @@ import (
 // Backup describes a backup that was made.
 type Backup struct {
 	Segments int   // number of files
-	Bytes    int64 // size of all files; the sealed ones share their space with the log until it drops them
+	Bytes    int64 // size of all files; the sealed ones share their space with the AOF until it drops them
 }
 
-// Backup makes a copy of the log in another directory: everything that was appended so far. The directory is
+// Backup makes a copy of the AOF in another directory: everything that was appended so far. The directory is
 // made if it does not exist, and it must be empty. It must be on the same file system, because the sealed
-// segments are linked, not copied. Afterwards the backup is durable and independent of this log. It can be
+// segments are linked, not copied. Afterwards the backup is durable and independent of this AOF. It can be
 // opened where it is, or be copied elsewhere. Its last batch does not say that nothing is missing, because
 // later records are.
 //
 // Records can be appended during a backup, but no segment is removed. An unfinished backup does not open, or has no
 // records. After an error its files are removed if possible, and the directory stays. Backup stops early if
-// ctx is done or the log ends.
+// ctx is done or the AOF ends.
 //
 // Errors: ErrBackup, ErrNotEmpty, ErrUnfinished, *FullError if there is no space for a new head, the error of
-// ctx, the error that ended the log, and those of the file system, such as EXDEV.
+// ctx, the error that ended the AOF, and those of the file system, such as EXDEV.
 func (l *Log) Backup(ctx context.Context, dir string) (*Backup, error) {
 	if !l.backingUp.CompareAndSwap(false, true) {
 		return nil, ErrBackup
@@ -80,7 +80,7 @@ type backupWriter struct {
 }
 
 // sealForBackup seals everything that was appended so far. It also prepares the head of the backup, which has
-// the same number as the new head of the log. The caller holds dropMu.
+// the same number as the new head of the AOF. The caller holds dropMu.
 func (l *Log) sealForBackup() (*backupWriter, error) {
 	now := l.opts.Now()
 	if err := l.acquire(); err != nil {
@@ -144,7 +144,7 @@ func (w *backupWriter) checkEnded(ctx context.Context) error {
 	return w.log.err
 }
 
-// makeHead makes the head of the backup and syncs it. It is not a file of the log. Whoever opens the backup
+// makeHead makes the head of the backup and syncs it. It is not a file of the AOF. Whoever opens the backup
 // writes only to this file.
 func (w *backupWriter) makeHead() error {
 	b := append(w.head.encode(), make([]byte, BatchHeader)...)

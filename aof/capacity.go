@@ -1,7 +1,7 @@
 package aof
 
 // Every segment keeps some bytes free at its end. sealSpace is for the batches that close and seal it:
-// without them the log cannot go on in the next segment. dropSpace is for the batches of some Drops: without
+// without them the AOF cannot go on in the next segment. dropSpace is for the batches of some Drops: without
 // them a full disk would stay full.
 const (
 	sealSpace = 2 * BatchHeader

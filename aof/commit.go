@@ -5,7 +5,7 @@ import (
 )
 
 // Commit waits until everything before pos is in the kernel, and under Always until it is durable. It returns
-// the error that ended the log, if there is one. The first waiter writes the records of all others too.
+// the error that ended the AOF, if there is one. The first waiter writes the records of all others too.
 func (l *Log) Commit(pos Pos) error {
 	return l.awaitPos(pos, l.always())
 }

@@ -13,7 +13,8 @@ const whyCut = "the file was cut short"
 // noteCut treats an early end of a file as damage. x is what was read from it.
 func noteCut(f *file, x *contents) {
 	complete := x.last.flags&(FlagSeal|FlagOff) != 0 || isBackupHead(f, x)
-	if !complete && (x.damage == whyBatchCut || f.size < x.validEnd+BatchHeader) {
+	endsEarly := x.damage == whyBatchCut || f.size < x.validEnd+BatchHeader
+	if !complete && endsEarly {
 		x.damage = whyCut
 	}
 }
@@ -41,7 +42,7 @@ func cutError(f *file) error {
 	return &CorruptError{f.name, f.size, whyCut, "the rest of this segment, and any later ones"}
 }
 
-// checkNoLog checks a directory whose files hold no complete log. A crash leaves such files while the first log is
+// checkNoLog checks a directory whose files hold no complete AOF. A crash leaves such files while the first AOF is
 // begun, but not once there was one.
 func (v *survey) checkNoLog() error {
 	for _, files := range [][]*file{v.files, v.damaged} {
@@ -50,8 +51,8 @@ func (v *survey) checkNoLog() error {
 				return cutError(f)
 			}
 			if Expected(v.fs, v.dir) {
-				why := fmt.Sprintf("no complete log is left, but %s says that there was one", expectedPath(v.dir))
-				return &CorruptError{f.name, 0, why, "the whole log"}
+				why := fmt.Sprintf("no complete AOF is left, but %s says that there was one", expectedPath(v.dir))
+				return &CorruptError{f.name, 0, why, "the whole AOF"}
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 // Drop removes all segments with a lower number than below. The caller must not need any record in them.
 // First it makes everything durable that was appended so far, together with a batch that names the new oldest
 // segment. It never removes the head, and nothing before Image was called. After a *FullError the segments
-// are still there, and the log still works.
+// are still there, and the AOF still works.
 func (l *Log) Drop(below uint32) error {
 	l.dropMu.Lock()
 	defer l.dropMu.Unlock()
@@ -47,7 +47,7 @@ func (l *Log) forgetSealed(below uint32) (names []string) {
 	return names
 }
 
-// removeSegments removes files that are no longer part of the log, durably. If there is no disk space for
+// removeSegments removes files that are no longer part of the AOF, durably. If there is no disk space for
 // that, the next call tries again. The caller holds dropMu.
 func (l *Log) removeSegments(names []string) error {
 	l.unremoved = append(l.unremoved, names...)
@@ -64,7 +64,7 @@ func (l *Log) removeSegments(names []string) error {
 }
 
 // Image says that all live records were appended since Begin. It makes this durable and removes the files of
-// older epochs. From then on, this epoch is the log.
+// older epochs. From then on, this epoch is the AOF.
 func (l *Log) Image() error {
 	l.dropMu.Lock()
 	defer l.dropMu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/store/planted"
 )
 
-// useEpoch makes an epoch the log. It finds the head, the oldest segment and the spares, and checks that no
+// useEpoch makes an epoch the AOF. It finds the head, the oldest segment and the spares, and checks that no
 // segment is missing. It visits no batch.
 func (v *survey) useEpoch(epoch []*file) error {
 	last := -1
@@ -73,7 +73,7 @@ func (v *survey) checkUnusedEpoch(epoch []*file) error {
 	return nil
 }
 
-// firstSegment returns the oldest segment of the log, from the last valid batch. If there is no batch, it is
+// firstSegment returns the oldest segment of the AOF, from the last valid batch. If there is no batch, it is
 // the first segment of the epoch.
 func (v *survey) firstSegment(epoch []*file) (uint32, error) {
 	if v.head.batches > 0 {
@@ -108,7 +108,7 @@ func (v *survey) judgeEnd(head *file, followed bool) error {
 	return nil
 }
 
-// findSpare returns the file with this number if it can be a spare of the log, or nil.
+// findSpare returns the file with this number if it can be a spare of the AOF, or nil.
 func (v *survey) findSpare(number uint32) *file {
 	for _, f := range v.files {
 		if f.number == number && f.header.epoch == v.report.Epoch {
@@ -123,11 +123,14 @@ func (v *survey) findSpare(number uint32) *file {
 	return nil
 }
 
-// checkSequence checks that the segments of the log follow each other without a gap.
+// checkSequence checks that the segments of the AOF follow each other without a gap.
 func (v *survey) checkSequence() error {
 	head := v.segments[len(v.segments)-1]
 	for _, f := range v.damaged {
-		if f.number >= v.first && (f.hasData || f.number <= head.number) {
+		if f.number < v.first {
+			continue
+		}
+		if f.hasData || f.number <= head.number {
 			return v.headerError(f, len(v.segments))
 		}
 	}
@@ -136,7 +139,9 @@ func (v *survey) checkSequence() error {
 		if f.number != want {
 			return v.missingError(want, len(v.segments)-i)
 		}
-		if p := f.header.previous; i > 0 && p != want-1 || i == 0 && p != 0 && p != want-1 {
+		p := f.header.previous
+		beginsChain := i == 0 && p == 0
+		if p != want-1 && !beginsChain {
 			return &CorruptError{f.name, 0, "by its header it does not follow " + segmentName(want-1), "unknown"}
 		}
 		want++

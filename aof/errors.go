@@ -5,15 +5,17 @@ import (
 	"fmt"
 	"io/fs"
 	"syscall"
+
+	"github.com/disqo/disqo/aof/disk"
 )
 
 var (
 	// ErrBusy means that a reservation was not granted before its deadline.
 	ErrBusy = errors.New("aof: the reservation was not granted before the deadline")
-	// ErrClosed means that the log was closed, switched off or abandoned.
-	ErrClosed = errors.New("aof: the log is closed")
-	// ErrUnfinished means that the log has no complete image yet, so there is nothing to back up.
-	ErrUnfinished = errors.New("aof: the log is not complete yet")
+	// ErrClosed means that the AOF was closed, switched off or abandoned.
+	ErrClosed = errors.New("aof: the AOF is closed")
+	// ErrUnfinished means that the AOF has no complete image yet, so there is nothing to back up.
+	ErrUnfinished = errors.New("aof: the AOF is not complete yet")
 	// ErrBackup means that another backup is running.
 	ErrBackup = errors.New("aof: a backup is under way")
 	// ErrNotEmpty means that the directory for a backup is not empty.
@@ -22,10 +24,10 @@ var (
 	ErrTooLarge = errors.New("aof: records too large for one batch")
 )
 
-// errNumbers ends a log after about four billion segments.
+// errNumbers ends an AOF after about four billion segments.
 var errNumbers = errors.New("aof: the numbers of segments are used up")
 
-// FullError means that the log cannot take more data for now. Either a new segment cannot be made, for lack
+// FullError means that the AOF cannot take more data for now. Either a new segment cannot be made, for lack
 // of disk space, file descriptors or permission. Or an existing segment cannot be written, for lack of disk
 // space.
 type FullError struct {
@@ -63,11 +65,11 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("aof: %s is corrupt at offset %d: %s; at stake: %s", e.File, e.Offset, e.Why, e.Lost)
 }
 
-// TornError describes the torn end of a log after a crash: data that was written, but never known to be
+// TornError describes the torn end of an AOF after a crash: data that was written, but never known to be
 // durable.
 type TornError struct {
 	File    string // name in the directory
-	Offset  int64  // where the log ends now, in bytes
+	Offset  int64  // where the AOF ends now, in bytes
 	Bytes   int64  // from Offset to the last byte that is not zero
 	Batches int    // valid batches after the damage; they are dropped
 	Records int    // records in those batches
@@ -107,7 +109,7 @@ func isFull(err error) bool {
 
 // noSpace reports whether err means that the disk is full. A full btrfs sometimes returns EAGAIN.
 func noSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EAGAIN)
+	return disk.IsFull(err)
 }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

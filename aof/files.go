@@ -27,7 +27,7 @@ func syncDir(fs FS, dir string) error {
 	return nil
 }
 
-// removeAll removes every segment in a directory. The file called last says that the log is empty, so it is
+// removeAll removes every segment in a directory. The file called last says that the AOF is empty, so it is
 // removed after the others are durably gone. The sync is necessary even if there are no others: a process
 // that was killed may have removed them without a sync.
 func removeAll(fs FS, dir, last string) error {

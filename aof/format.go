@@ -29,11 +29,11 @@ const (
 type Flags uint16
 
 const (
-	FlagImage  Flags = 1 << iota // all live records are in the log, up to this batch
+	FlagImage  Flags = 1 << iota // all live records are in the AOF, up to this batch
 	FlagAlways                   // written under Always, and nothing before it is missing
 	FlagSeal                     // the last batch of a segment; the next segment exists
-	FlagClose                    // the log was stopped cleanly
-	FlagOff                      // the log was switched off, and is empty
+	FlagClose                    // the AOF was stopped cleanly
+	FlagOff                      // the AOF was switched off, and is empty
 	knownFlags = 1<<iota - 1
 )
 
@@ -117,7 +117,7 @@ type batchHeader struct {
 	length  uint32 // of the payload, in bytes
 	seq     uint64
 	segment uint32
-	first   uint32 // the oldest segment of the log
+	first   uint32 // the oldest segment of the AOF
 	synced  uint32 // everything before this offset of the segment was durable
 	flags   Flags
 	time    int64 // milliseconds since 1970

@@ -8,7 +8,7 @@ import (
 // ErrLocked means that another process has the directory open.
 var ErrLocked = errors.New("aof: the directory is in use by another process")
 
-// FS is the part of a file system that the log uses. OS returns the real one. Paths are those of the
+// FS is the part of a file system that the AOF uses. OS returns the real one. Paths are those of the
 // operating system.
 //
 // Errors wrap those of io/fs and syscall. Any method that changes something may return ENOSPC or EDQUOT: the

@@ -8,17 +8,17 @@ import (
 	"sync/atomic"
 )
 
-// Pos is a position in the log: the number of bytes appended since it was opened, with the headers of
+// Pos is a position in the AOF: the number of bytes appended since it was opened, with the headers of
 // records. 0 is before everything.
 type Pos uint64
 
-// neverReached is a position that no log reaches.
+// neverReached is a position that no AOF reaches.
 const neverReached = ^Pos(0)
 
 // maxBuffered limits the bytes that are reserved or appended, but not yet written.
 const maxBuffered = 8 << 20
 
-// Log is an open log. All methods are safe for concurrent use.
+// Log is an open AOF. All methods are safe for concurrent use.
 //
 // The token is the right to write to the head. Only one goroutine has it at a time (token.go). Locks are
 // taken in this order: dropMu, the token, allocMu, syncMu, mu. There is no I/O under mu, because callers of
@@ -33,7 +33,7 @@ type Log struct {
 	lock        io.Closer
 
 	policy        atomic.Uint32
-	untrusted     atomic.Bool // records may be missing from the log that was opened; see Trust
+	untrusted     atomic.Bool // records may be missing from the AOF that was opened; see Trust
 	leavingAlways atomic.Bool // SetPolicy is changing from Always to a weaker policy
 	headNumber    atomic.Uint32
 
@@ -48,7 +48,7 @@ type Log struct {
 
 	mu           sync.Mutex
 	changed      sync.Cond // spares, spareBlocked, err, tokenTaken or closing changed
-	err          error     // why the log takes no more data: a failure, or ErrClosed
+	err          error     // why the AOF takes no more data: a failure, or ErrClosed
 	closing      bool
 	buffer       []byte // the next batch; its first bytes are for the header
 	otherBuffer  []byte // the buffer of the last batch, for reuse; nil while it is being written
@@ -83,7 +83,7 @@ type Log struct {
 	seq           uint64 // of the last batch
 	batchTime     int64  // of the last batch
 	verifiedTime  int64  // batchTime when a writer last checked the head
-	first         uint32 // the oldest segment of the log; it is written under mu too
+	first         uint32 // the oldest segment of the AOF; it is written under mu too
 	imageComplete bool
 	oldFiles      []string // files of older epochs, which Image removes
 
@@ -111,6 +111,7 @@ type Log struct {
 	syncMu  sync.Mutex // held while the head is synced or replaced
 
 	wakeAllocator, wakeSyncer chan struct{}
+	hurrySyncer               chan struct{} // see hurryIfAwaited
 	stopSyncer, stopAllocator chan struct{}
 	syncerDone, allocatorDone chan struct{}
 }
@@ -118,7 +119,7 @@ type Log struct {
 func newLog(o Options, lock io.Closer) *Log {
 	l := &Log{
 		opts: o, lock: lock, bufferLimit: min(maxBuffered, o.SegmentSize/8), buffer: make([]byte, BatchHeader),
-		wakeAllocator: make(chan struct{}, 1), wakeSyncer: make(chan struct{}, 1),
+		wakeAllocator: make(chan struct{}, 1), wakeSyncer: make(chan struct{}, 1), hurrySyncer: make(chan struct{}, 1),
 		stopSyncer: make(chan struct{}), stopAllocator: make(chan struct{}),
 		syncerDone: make(chan struct{}), allocatorDone: make(chan struct{}),
 	}
@@ -166,8 +167,8 @@ func (l *Log) First() uint32 {
 	return l.first
 }
 
-// Start returns the number of the first segment that was part of this log when it was opened. Lower numbers
-// belonged to older logs.
+// Start returns the number of the first segment that was part of this AOF when it was opened. Lower numbers
+// belonged to older AOFs.
 func (l *Log) Start() uint32 { return l.start }
 
 // Policy returns the sync policy.
@@ -177,8 +178,8 @@ func (l *Log) Policy() Policy { return Policy(l.policy.Load()) }
 // before.
 //
 // Before a weaker policy comes into force, a durable batch records the change. So if later data is lost, the
-// log does not look complete. SetPolicy returns a *FullError if there is no space for that batch, or the
-// error that ended the log. The policy is unchanged then.
+// AOF does not look complete. SetPolicy returns a *FullError if there is no space for that batch, or the
+// error that ended the AOF. The policy is unchanged then.
 func (l *Log) SetPolicy(p Policy) error {
 	if l.always() && p != Always {
 		l.leavingAlways.Store(true)
@@ -202,7 +203,7 @@ func (l *Log) writeDurableBatch() error {
 	return l.flushDurably(batchNote{})
 }
 
-// Trust says that the caller has dealt with records that may be missing from the opened log, and that the
+// Trust says that the caller has dealt with records that may be missing from the opened AOF, and that the
 // result is durable. From now on, batches may say again that nothing is missing.
 func (l *Log) Trust() { l.untrusted.Store(false) }
 
@@ -217,7 +218,7 @@ func (l *Log) Full() *FullError {
 // headBlocked returns why the head cannot be written or synced for now, or nil. The caller holds mu.
 func (l *Log) headBlocked() *FullError { return cmp.Or(l.writeBlocked, l.syncBlocked) }
 
-// Err returns the failure that ended the log, or nil.
+// Err returns the failure that ended the AOF, or nil.
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -227,7 +228,7 @@ func (l *Log) Err() error {
 	return l.err
 }
 
-// fail ends the log for good. Nothing is acknowledged after it. It returns the first failure, which may be an
+// fail ends the AOF for good. Nothing is acknowledged after it. It returns the first failure, which may be an
 // earlier one. The caller holds mu.
 func (l *Log) fail(err error) error {
 	if l.err != nil {

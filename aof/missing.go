@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// expectedName is an empty file that says that there is a complete log. It lies beside the directory of the log, so it
+// expectedName is an empty file that says that there is a complete AOF. It lies beside the directory of the AOF, so it
 // stays if that is removed.
 const expectedName = "aof-expected"
 
 func expectedPath(dir string) string { return join(filepath.Dir(filepath.Clean(dir)), expectedName) }
 
-// Expected reports whether dir should have a log: see SetExpected.
+// Expected reports whether dir should have an AOF: see SetExpected.
 func Expected(fsys FS, dir string) bool {
 	f, err := fsys.Open(expectedPath(dir), false)
 	if err == nil {
@@ -23,8 +23,8 @@ func Expected(fsys FS, dir string) bool {
 	return err == nil
 }
 
-// SetExpected records durably whether dir should have a log. The owner sets it when the log is complete, and clears it
-// before Off. While it is set, segments without a complete log are corrupt.
+// SetExpected records durably whether dir should have an AOF. The owner sets it when the AOF is complete, and clears it
+// before Off. While it is set, segments without a complete AOF are corrupt.
 func SetExpected(fsys FS, dir string, expected bool) error {
 	path := expectedPath(dir)
 	switch {

@@ -6,7 +6,7 @@ import (
 )
 
 // Copy-on-write file systems such as btrfs and ZFS need new space for every write, also to blocks that a file
-// already has. So any write or sync can find the disk full. That is not a failure: the log gives back a spare
+// already has. So any write or sync can find the disk full. That is not a failure: the AOF gives back a spare
 // and repeats the write or sync.
 
 // slackName is a file that holds the space that must stay free when a spare is made.
@@ -14,7 +14,7 @@ const slackName = "slack"
 
 // waitForSpace is called when a write or a sync found no disk space. It returns when the caller should try
 // again. The first time this is at once. From the second time on it makes the last spare smaller. Without a
-// spare it waits a second, so that others can free space; but if the log is being opened or closed, it fails.
+// spare it waits a second, so that others can free space; but if the AOF is being opened or closed, it fails.
 // It needs the token and mu.
 func (l *Log) waitForSpace(full *FullError) error {
 	retried := l.writeBlocked != nil
@@ -51,7 +51,8 @@ func (l *Log) shrinkLastSpare() bool {
 	defer l.allocMu.Unlock()
 	l.mu.Lock()
 	n := len(l.spares) - 1
-	if n < 0 || n == 0 && l.sealing {
+	becomesHead := n == 0 && l.sealing
+	if n < 0 || becomesHead {
 		return false
 	}
 	s := l.spares[n]

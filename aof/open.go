@@ -6,15 +6,15 @@ import (
 	"math"
 )
 
-// Open opens the log in a directory for writing. It locks the directory, visits every batch, repairs a torn
-// end and removes files that are not part of the log. Then it continues in the head, or in the next segment
-// if the log was closed.
+// Open opens the AOF in a directory for writing. It locks the directory, visits every batch, repairs a torn
+// end and removes files that are not part of the AOF. Then it continues in the head, or in the next segment
+// if the AOF was closed.
 //
-// If the directory is empty, Open begins a new log. It also does that if the log was switched off; then no
+// If the directory is empty, Open begins a new AOF. It also does that if the AOF was switched off; then no
 // batch is visited. The report is returned with an error too, if the scan had begun. Errors are those of
 // Scan, ErrLocked, *FullError, and *TornError if RefuseTorn is set.
 //
-// If the old log was neither closed nor written under Always, records may be missing. Then no batch gets
+// If the old AOF was neither closed nor written under Always, records may be missing. Then no batch gets
 // FlagAlways until Trust is called.
 func Open(o Options, visit func(*Batch) error) (*Log, *Report, error) {
 	l, err := newLocked(o)
@@ -38,7 +38,7 @@ func Open(o Options, visit func(*Batch) error) (*Log, *Report, error) {
 }
 
 // continueWithLessSpace calls continueLog. If the disk is full, it tries again with more slack, and without
-// the last spare if the log does not need it.
+// the last spare if the AOF does not need it.
 func (l *Log) continueWithLessSpace(v *survey) (*Log, error) {
 	err := l.continueLog(v)
 	for noSpace(err) && l.slack < l.opts.SegmentSize {
@@ -64,7 +64,7 @@ func (l *Log) continueWithLessSpace(v *survey) (*Log, error) {
 }
 
 // Begin starts a new epoch beside the files in the directory. It reads only their names and headers, to
-// choose higher numbers. The new epoch becomes the log when Image is called.
+// choose higher numbers. The new epoch becomes the AOF when Image is called.
 func Begin(o Options) (*Log, error) {
 	l, err := newLocked(o)
 	if err != nil {
@@ -78,7 +78,7 @@ func Begin(o Options) (*Log, error) {
 	return l, err
 }
 
-// newLocked locks the directory and returns a log without a segment.
+// newLocked locks the directory and returns an AOF without a segment.
 func newLocked(o Options) (*Log, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
@@ -95,11 +95,11 @@ func newLocked(o Options) (*Log, error) {
 			return nil, errors.Join(fmt.Errorf("aof: removing %s: %w", join(o.Dir, name), err), lock.Close())
 		}
 	}
-	o.OnFail = nil // while the log is being opened, errors are returned
+	o.OnFail = nil // while the AOF is being opened, errors are returned
 	return newLog(o, lock), nil
 }
 
-// finishOpen starts the goroutines of the log. If err is set, it closes everything instead.
+// finishOpen starts the goroutines of the AOF. If err is set, it closes everything instead.
 func (l *Log) finishOpen(o Options, r *Report, err error) (*Log, *Report, error) {
 	if err != nil {
 		l.closeFiles()
@@ -113,7 +113,7 @@ func (l *Log) finishOpen(o Options, r *Report, err error) (*Log, *Report, error)
 	return l, r, nil
 }
 
-// closeFiles closes the files of a log that could not be opened.
+// closeFiles closes the files of an AOF that could not be opened.
 func (l *Log) closeFiles() {
 	if l.head != nil {
 		_ = l.head.file.Close()

@@ -39,11 +39,11 @@ func (p Policy) String() string {
 	return fmt.Sprintf("policy %d", uint8(p))
 }
 
-// Options configure a log. Dir is required. The zero value of any other field means its default.
+// Options configure an AOF. Dir is required. The zero value of any other field means its default.
 type Options struct {
 	// FS is the file system. The default is OS().
 	FS FS
-	// Dir is the directory of the log. It is made if it does not exist. Nothing else may write to it.
+	// Dir is the directory of the AOF. It is made if it does not exist. Nothing else may write to it.
 	Dir string
 	// SegmentSize is the size of a segment in bytes, from 4 KiB to 1 GiB. The default is 32 MiB.
 	SegmentSize int64
@@ -57,10 +57,10 @@ type Options struct {
 	KeepOld bool
 	// OnSpace is called when the caller should look for segments to drop: when a segment was sealed, when a
 	// quarter of the head is used, and when a reservation waits because the disk is full. It must not block
-	// and must not call the log.
+	// and must not call the AOF.
 	OnSpace func()
-	// Alone reports whether the process serves only writers of this log, and no other nodes. It only affects speed. It must
-	// not block and must not call the log.
+	// Alone reports whether the process serves only writers of this AOF, and no other nodes. It only affects speed. It must
+	// not block and must not call the AOF.
 	Alone func() bool
 	// Now returns the wall time in milliseconds since 1970. It is written to the headers of batches and
 	// segments. The default is the system's clock.
@@ -74,8 +74,8 @@ type Options struct {
 	Manual bool
 	// RefuseTorn makes Open return a *TornError instead of cutting a torn end.
 	RefuseTorn bool
-	// OnFail is called once, when the log has failed for good. It runs in its own goroutine and without a
-	// lock. If Manual is set, it runs inside the call that failed, and must not call the log.
+	// OnFail is called once, when the AOF has failed for good. It runs in its own goroutine and without a
+	// lock. If Manual is set, it runs inside the call that failed, and must not call the AOF.
 	OnFail func(error)
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/disqo/disqo/aof/disk"
 	"github.com/disqo/disqo/aof/filelock"
 )
 
@@ -64,28 +65,21 @@ func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
 func (osFS) Link(from, to string) error   { return os.Link(from, to) }
 func (osFS) Remove(path string) error     { return os.Remove(path) }
 
-func (osFS) SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	err = d.Sync()
-	return errors.Join(err, d.Close())
-}
+func (osFS) SyncDir(dir string) error { return disk.SyncDir(dir) }
 
 func (osFS) Lock(path string) (io.Closer, error) {
 	lock, err := filelock.Lock(path)
 	if errors.Is(err, filelock.ErrHeld) {
 		return nil, ErrLocked
 	}
-	return lock, err // without locks, two processes could write the same log
+	return lock, err // without locks, two processes could write the same AOF
 }
 
 // osFile is an *os.File. Its ReadAt and WriteAt are complete or fail, and they retry after EINTR.
 type osFile struct{ *os.File }
 
 func openOS(path string, flags int) (File, error) {
-	f, err := os.OpenFile(path, flags, 0o600)
+	f, err := disk.Open(path, flags)
 	if err != nil {
 		return nil, err
 	}

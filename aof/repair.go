@@ -34,14 +34,14 @@ func Assess(o Options) (*Salvage, error) {
 	return v.report, err
 }
 
-// Repair replaces a damaged log by a new one that can be opened. It writes the records of every valid batch
+// Repair replaces a damaged AOF by a new one that can be opened. It writes the records of every valid batch
 // into a new epoch, also of batches after damage. Then it moves the old segments into a subdirectory. The new
-// log does not count as clean, because records may be missing.
+// AOF does not count as clean, because records may be missing.
 //
-// Repair changes nothing if the log is not damaged. Open repairs a torn end too, but it drops the batches
+// Repair changes nothing if the AOF is not damaged. Open repairs a torn end too, but it drops the batches
 // after it, and Repair keeps them.
 //
-// The old log stays the log until the new one is complete and durable, so there must be disk space for both.
+// The old AOF stays the AOF until the new one is complete and durable, so there must be disk space for both.
 // Errors are those of Assess and of writing, such as *FullError. If moving the old segments fails, Aside in
 // the report names the subdirectory, and the next Open removes the segments that were not moved.
 func Repair(o Options) (*Salvage, error) {
@@ -73,8 +73,8 @@ func Repair(o Options) (*Salvage, error) {
 	return v.report, v.replaceLog(l)
 }
 
-// replaceLog fills the new log and puts it in the place of the old one. It ends with Abandon, not with Close:
-// a closed log would say that nothing is missing.
+// replaceLog fills the new AOF and puts it in the place of the old one. It ends with Abandon, not with Close:
+// a closed AOF would say that nothing is missing.
 func (v *salvager) replaceLog(l *Log) error {
 	err := v.copyRecords(l)
 	if err == nil {
@@ -92,7 +92,7 @@ func (v *salvager) replaceLog(l *Log) error {
 	return err
 }
 
-// copyRecords appends all records that were found to the new log.
+// copyRecords appends all records that were found to the new AOF.
 func (v *salvager) copyRecords(l *Log) error {
 	var buf []byte
 	var ends []int

@@ -7,11 +7,11 @@ type Batch struct {
 	Seq     uint64 // sequence number in the epoch, from 1
 	Time    int64  // when it was written, in milliseconds since 1970
 	Flags   Flags
-	First   uint32 // the oldest segment of the log at that time
+	First   uint32 // the oldest segment of the AOF at that time
 	Synced  int64  // everything before this offset of the segment was durable then
 	Bytes   int64  // size of the records with their headers
 
-	Done, Total int64 // for progress: bytes of the log that are read, and all bytes
+	Done, Total int64 // for progress: bytes of the AOF that are read, and all bytes
 
 	payload []byte
 }
@@ -28,7 +28,7 @@ func (b *Batch) Records(yield func(rec []byte) bool) {
 	}
 }
 
-// SegmentInfo describes a segment of the log.
+// SegmentInfo describes a segment of the AOF.
 type SegmentInfo struct {
 	Number  uint32
 	Name    string
@@ -45,16 +45,16 @@ type SegmentInfo struct {
 type Report struct {
 	Dir      string
 	Epoch    uint64        // 0 if there is no segment
-	Segments []SegmentInfo // of the log, the oldest first, then the spares
-	Stale    []string      // files that are not part of the log: from other epochs, or dropped
+	Segments []SegmentInfo // of the AOF, the oldest first, then the spares
+	Stale    []string      // files that are not part of the AOF: from other epochs, or dropped
 
 	Batches int
 	Records int
 	Bytes   int64 // of valid batches and segment headers
 
-	Clean  bool       // the log was closed
+	Clean  bool       // the AOF was closed
 	Always bool       // the last batch was written under Always
-	Off    bool       // the log was switched off, so it is empty
-	Empty  bool       // there is no log, or none with a complete image
+	Off    bool       // the AOF was switched off, so it is empty
+	Empty  bool       // there is no AOF, or none with a complete image
 	Torn   *TornError // nil if the end is not torn
 }

@@ -35,7 +35,7 @@ type reservation struct {
 // for timeout; 0 means no limit. Append or Unreserve gives the bytes back.
 //
 // Errors: *FullError if the disk is full (an Urgent reservation first waits for space), ErrBusy after the
-// timeout, ErrTooLarge, ErrClosed, or the failure that ended the log.
+// timeout, ErrTooLarge, ErrClosed, or the failure that ended the AOF.
 //
 // The caller must not hold a lock that another caller of Append needs, nor another reservation.
 func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
@@ -78,7 +78,7 @@ func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
 	return ErrBusy
 }
 
-// makeSparesIfManual makes the missing spares of a Manual log, which has no allocator goroutine. The caller
+// makeSparesIfManual makes the missing spares of a Manual AOF, which has no allocator goroutine. The caller
 // holds mu, which is released while files are made.
 func (l *Log) makeSparesIfManual() {
 	if l.opts.Manual && l.needsSpare() {
@@ -141,6 +141,7 @@ func (l *Log) grant() {
 	}
 	clear(l.pending[len(waiting):])
 	l.pending = waiting
+	l.hurryIfAwaited()
 	fastLimit := int64(-1)
 	if len(l.pending) == 0 && l.err == nil && !l.closing && l.headBlocked() == nil && !l.needsSpare() {
 		fastLimit = l.bufferLimit
@@ -167,10 +168,14 @@ func (l *Log) admit(n int64, c Class) (ok bool, err error) {
 		return false, nil
 	}
 	unwritten := l.unwritten.Load()
-	if n > l.bufferLimit && unwritten > 0 || n <= l.bufferLimit && unwritten+n > l.bufferLimit {
+	oversized, mustWait := n > l.bufferLimit, unwritten+n > l.bufferLimit
+	if oversized {
+		mustWait = unwritten > 0
+	}
+	if mustWait {
 		return false, nil
 	}
-	if n > l.bufferLimit && batchSize(n) > l.head.free(l.headUsed) && (len(l.spares) == 0 || l.spares[0].size < segmentSizeFor(n)) {
+	if oversized && batchSize(n) > l.head.free(l.headUsed) && !l.hasSpareFor(n) {
 		if l.spareBlocked != nil {
 			return false, l.spareBlocked
 		}
@@ -204,4 +209,9 @@ func (l *Log) admitWhenShort(need int64, c Class) (ok bool, err error) {
 		l.callOnSpace() // dropping segments may help
 	}
 	return false, nil
+}
+
+// hasSpareFor reports whether the next spare segment can take a record of n bytes.
+func (l *Log) hasSpareFor(n int64) bool {
+	return len(l.spares) > 0 && l.spares[0].size >= segmentSizeFor(n)
 }

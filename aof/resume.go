@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// continueLog continues the log that a survey found, or begins a new one if it is empty.
+// continueLog continues the AOF that a survey found, or begins a new one if it is empty.
 func (l *Log) continueLog(v *survey) error {
 	if v.report.Empty || v.report.Off {
 		return l.replaceEmptyLog(v)
@@ -14,7 +14,7 @@ func (l *Log) continueLog(v *survey) error {
 	return l.resume(v)
 }
 
-// replaceEmptyLog removes a log that is empty and begins a new one. An empty log is complete, so it gets the
+// replaceEmptyLog removes an AOF that is empty and begins a new one. An empty AOF is complete, so it gets the
 // image flag at once.
 func (l *Log) replaceEmptyLog(v *survey) error {
 	if len(v.segments) > 0 {
@@ -37,8 +37,8 @@ func (l *Log) replaceEmptyLog(v *survey) error {
 	return l.writeEmptyDurably(FlagImage)
 }
 
-// confirmEmpty makes it durable that the log is empty, before any file is removed. Otherwise a crash could
-// leave some of the files, which would look like a damaged log.
+// confirmEmpty makes it durable that the AOF is empty, before any file is removed. Otherwise a crash could
+// leave some of the files, which would look like a damaged AOF.
 //
 // If an off batch was found, it may not be durable yet, so it is synced. If there is only an incomplete
 // image, an off batch is written: in the head, or in its successor if the head is sealed.
@@ -57,14 +57,14 @@ func (l *Log) confirmEmpty(v *survey) error {
 		return err
 	}
 	head := l.head
-	l.head, l.sealed, l.stats = nil, nil, Sizes{} // the new log starts without them
+	l.head, l.sealed, l.stats = nil, nil, Sizes{} // the new AOF starts without them
 	if err := head.file.Close(); err != nil {
 		return fmt.Errorf("aof: closing %s: %w", head.path, err)
 	}
 	return nil
 }
 
-// resume continues a log that has records. The end of the log must be durable before old files are removed,
+// resume continues an AOF that has records. The end of the AOF must be durable before old files are removed,
 // because it says that they are old.
 func (l *Log) resume(v *survey) error {
 	l.imageComplete = true
@@ -94,7 +94,7 @@ func (l *Log) resume(v *survey) error {
 		}
 		l.spares = append(l.spares, spare)
 	}
-	// From now on the log does not count as closed, even if everything after this batch is lost.
+	// From now on the AOF does not count as closed, even if everything after this batch is lost.
 	return l.writeEmptyDurably(0)
 }
 
@@ -135,7 +135,7 @@ func (l *Log) listSealed(v *survey) {
 	}
 }
 
-// openHead opens the last segment of the log as the head, overwrites a torn end with zeros, and syncs. First
+// openHead opens the last segment of the AOF as the head, overwrites a torn end with zeros, and syncs. First
 // it writes everything again that may not be durable. The reason is a sync that failed in an earlier run: the
 // kernel may still show the data, but would never write it.
 func (l *Log) openHead(v *survey) error {
@@ -164,7 +164,7 @@ func (l *Log) openHead(v *survey) error {
 	return nil
 }
 
-// writeEmptyDurably writes an empty batch with these flags and syncs it. It is for a log that is being
+// writeEmptyDurably writes an empty batch with these flags and syncs it. It is for an AOF that is being
 // opened, so the token is free.
 func (l *Log) writeEmptyDurably(flags Flags) error {
 	l.mu.Lock()
@@ -176,7 +176,7 @@ func (l *Log) writeEmptyDurably(flags Flags) error {
 }
 
 // makeNext makes the segment that follows number. It uses the i-th spare that was found, whatever its header
-// and size are. If there is none, it makes a new segment, as large as the free space allows. So a log can be
+// and size are. If there is none, it makes a new segment, as large as the free space allows. So an AOF can be
 // opened on a full disk.
 func (l *Log) makeNext(v *survey, i int, number uint32) (*segment, error) {
 	if number == math.MaxUint32 {

@@ -60,10 +60,11 @@ func (l *Log) awaitNext(size int64, wait bool) error {
 		if l.err != nil {
 			return l.err
 		}
+		cannotWait := l.opts.Manual || !wait
 		switch {
 		case l.spareBlocked != nil && l.closing:
-			return l.fail(l.spareBlocked) // the log is being closed, so nobody will free space
-		case l.spareBlocked != nil && (l.opts.Manual || !wait):
+			return l.fail(l.spareBlocked) // the AOF is being closed, so nobody will free space
+		case l.spareBlocked != nil && cannotWait:
 			return l.spareBlocked
 		case l.spareBlocked != nil:
 			l.changed.Wait()

@@ -9,12 +9,12 @@ import (
 // Salvage says what a repair keeps and what is lost.
 type Salvage struct {
 	Dir string
-	// Why the log cannot be opened as it is; "" if it is not damaged.
+	// Why the AOF cannot be opened as it is; "" if it is not damaged.
 	Why     string
 	Torn    bool   // the only damage is a torn end, which Open repairs too
 	Epoch   uint64 // the epoch that is kept; 0 if all its headers are damaged
 	Partial bool   // no epoch has a complete image, so live records are missing
-	Off     bool   // the log was switched off, so nothing is kept
+	Off     bool   // the AOF was switched off, so nothing is kept
 
 	Batches int // batches that are kept
 	Records int
@@ -37,7 +37,7 @@ type Region struct {
 	Why    string
 }
 
-// salvager reads what is left of a damaged log.
+// salvager reads what is left of a damaged AOF.
 type salvager struct {
 	reader
 	report *Salvage
@@ -92,7 +92,8 @@ func (v *salvager) chooseEpoch(segments []*damagedSegment) {
 	for _, epoch := range sortedKeys(epochs) {
 		group := epochs[epoch]
 		whole, records := v.weighEpoch(group)
-		if whole || !complete && records > most {
+		hasMore := !complete && records > most
+		if whole || hasMore {
 			best, complete, most = group, whole, records
 		}
 	}
@@ -112,7 +113,7 @@ func (v *salvager) weighEpoch(group []*damagedSegment) (complete bool, records i
 	return complete, records
 }
 
-// buildChain lists the segments to read: those that are part of the log. It also reports the missing ones.
+// buildChain lists the segments to read: those that are part of the AOF. It also reports the missing ones.
 func (v *salvager) buildChain(group []*damagedSegment) {
 	last := lastWithData(group)
 	if last == nil {
@@ -196,13 +197,15 @@ func (v *salvager) visit(visit func(payload []byte) error) error {
 			return err
 		}
 		sealed := d.lastBatch.flags&FlagSeal != 0
-		if i < len(v.chain)-1 && !sealed && (len(d.regions) == 0 || d.regions[len(d.regions)-1].Offset < d.lastEnd) {
+		endUnreported := len(d.regions) == 0 || d.regions[len(d.regions)-1].Offset < d.lastEnd
+		if i < len(v.chain)-1 && !sealed && endUnreported {
 			d.regions = append(d.regions, Region{d.name, d.lastEnd, max(0, d.size-d.lastEnd), "the segment ends without a seal"})
 		}
 		s.Damaged = append(s.Damaged, d.regions...)
 		s.Lost += d.lostBatches
 		next := i + 1
-		p = batchPlace{seq: p.seq, off: SegmentHeader, gapAllowed: !sealed || next < len(v.chain) && v.chain[next].number != d.number+1}
+		nextIsMissing := next < len(v.chain) && v.chain[next].number != d.number+1
+		p = batchPlace{seq: p.seq, off: SegmentHeader, gapAllowed: !sealed || nextIsMissing}
 	}
 	return nil
 }

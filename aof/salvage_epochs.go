@@ -28,7 +28,11 @@ func assignEpochs(all []*damagedSegment) []*damagedSegment {
 			continue
 		}
 		var before, after *damagedSegment
-		for j := i - 1; j >= 0 && (before == nil || before.firstSeq == 0 && all[j].epoch == before.epoch); j-- {
+		for j := i - 1; j >= 0; j-- {
+			looksFurther := before == nil || before.firstSeq == 0 && all[j].epoch == before.epoch
+			if !looksFurther {
+				break
+			}
 			before = all[j]
 		}
 		distance := slices.IndexFunc(all[i:], func(o *damagedSegment) bool { return o.header.number != 0 })

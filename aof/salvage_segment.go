@@ -18,7 +18,7 @@ type damagedSegment struct {
 	lastEnd     int64       // end of the last one
 	lostBatches uint64      // number of missing batches before the last one
 	regions     []Region    // damaged parts
-	claims      []claim     // which segment is the oldest of the log
+	claims      []claim     // which segment is the oldest of the AOF
 	durableEnd  int64       // everything before this offset was durable
 
 	// As Scan judges it.
@@ -26,7 +26,7 @@ type damagedSegment struct {
 	laterImage bool // a batch after corruption has the image flag
 }
 
-// claim says which segment was the oldest of the log, according to the batches from off on.
+// claim says which segment was the oldest of the AOF, according to the batches from off on.
 type claim struct {
 	off   int64
 	first uint32
@@ -160,7 +160,7 @@ func (d *damagedSegment) noteBatch(h *batchHeader, off int64, p *batchPlace, pay
 	*p = batchPlace{seq: h.seq, off: d.lastEnd}
 }
 
-// claimedFirst returns the oldest segment of the log according to this segment, or 0. In the head, it ignores
+// claimedFirst returns the oldest segment of the AOF according to this segment, or 0. In the head, it ignores
 // batches that may not be durable: the segments that they drop are still there.
 func (d *damagedSegment) claimedFirst(head bool) (first uint32) {
 	for _, c := range d.claims {

@@ -2,7 +2,7 @@ package aof
 
 import "slices"
 
-// Scan reads the log in a directory and visits its batches in order. It changes nothing and takes no lock. A
+// Scan reads the AOF in a directory and visits its batches in order. It changes nothing and takes no lock. A
 // torn end is not an error; the report describes it.
 //
 // Errors: *CorruptError, *VersionError, errors of the file system, and any error of visit, which ends the
@@ -17,7 +17,7 @@ func Scan(fs FS, dir string, visit func(*Batch) error) (*Report, error) {
 	return v.report, err
 }
 
-// surveyDir finds the log in a directory. It visits no batch.
+// surveyDir finds the AOF in a directory. It visits no batch.
 func surveyDir(fs FS, dir string) (*survey, error) {
 	v := &survey{reader: reader{fs: fs, dir: dir}, report: &Report{Dir: dir}}
 	if err := v.readHeaders(); err != nil {
@@ -28,24 +28,27 @@ func surveyDir(fs FS, dir string) (*survey, error) {
 	return v, err
 }
 
-// listStale lists the files that are not part of the log.
+// listStale lists the files that are not part of the AOF.
 func (v *survey) listStale() {
 	for _, f := range append(slices.Clone(v.files), v.damaged...) {
-		if v.report.Empty || !slices.Contains(v.spares, f) && !slices.Contains(v.segments, f) {
+		unused := !slices.Contains(v.spares, f) && !slices.Contains(v.segments, f)
+		if v.report.Empty || unused {
 			v.report.Stale = append(v.report.Stale, f.name)
 		}
 	}
 	slices.Sort(v.report.Stale)
 }
 
-// visit reads the log from its first segment to its head.
+// visit reads the AOF from its first segment to its head.
 func (v *survey) visit(visit func(*Batch) error) error {
 	r := v.report
 	if r.Empty || r.Off {
 		return nil
 	}
 	last := v.head.last
-	r.Clean = v.head.damage == "" && (last.flags&FlagClose != 0 || last.flags&FlagSeal != 0 && v.head.previous.flags&FlagClose != 0)
+	sealedAfterClose := last.flags&FlagSeal != 0 && v.head.previous.flags&FlagClose != 0
+	closed := last.flags&FlagClose != 0 || sealedAfterClose
+	r.Clean = v.head.damage == "" && closed
 	b := &Batch{Total: v.head.validEnd}
 	for _, f := range v.segments[:len(v.segments)-1] {
 		b.Total += f.size
@@ -75,7 +78,7 @@ func (v *survey) visit(visit func(*Batch) error) error {
 	return nil
 }
 
-// visitSegment reads the i-th segment of the log. It reuses b for each batch. b.Done is the size of the
+// visitSegment reads the i-th segment of the AOF. It reuses b for each batch. b.Done is the size of the
 // segments before.
 func (v *survey) visitSegment(f *file, i int, seq uint64, b *Batch, visit func(*Batch) error) (contents, error) {
 	before := b.Done
@@ -101,8 +104,9 @@ func (v *survey) visitSegment(f *file, i int, seq uint64, b *Batch, visit func(*
 	r.Records += x.records
 	r.Bytes += x.validEnd
 	later := len(v.segments) - 1 - i
+	incomplete := x.damage != "" || x.last.flags&FlagSeal == 0
 	switch {
-	case later > 0 && (x.damage != "" || x.last.flags&FlagSeal == 0):
+	case later > 0 && incomplete:
 		if x.damage == "" {
 			x.damage = "the segment ends without a seal"
 		}

@@ -9,7 +9,7 @@ type SealedSegment struct {
 	used   int64
 }
 
-// Sizes has the sizes and counters of a log.
+// Sizes has the sizes and counters of an AOF.
 type Sizes struct {
 	Files    int   // number of segments, with spares
 	Disk     int64 // bytes of all segments
@@ -22,7 +22,7 @@ type Sizes struct {
 	Used     int64 // bytes of headers and batches in all segments
 	Buffered int64 // bytes that are appended or reserved, but not yet written
 
-	Batches   uint64        // written since the log was opened
+	Batches   uint64        // written since the AOF was opened
 	Syncs     uint64        // number of syncs of the head
 	Slow      uint64        // syncs that took more than a second
 	SyncLast  time.Duration // duration of the last sync
@@ -36,7 +36,7 @@ func (l *Log) Sealed() []SealedSegment {
 	return append([]SealedSegment(nil), l.sealed...)
 }
 
-// Sizes returns the current sizes and counters of the log.
+// Sizes returns the current sizes and counters of the AOF.
 func (l *Log) Sizes() Sizes {
 	l.mu.Lock()
 	defer l.mu.Unlock()

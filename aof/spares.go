@@ -8,7 +8,7 @@ import (
 // retryDelay is the time between attempts on a full disk.
 const retryDelay = time.Second
 
-// runAllocator is the goroutine that makes spares. It ends with stopAllocator or when the log has ended.
+// runAllocator is the goroutine that makes spares. It ends with stopAllocator or when the AOF has ended.
 func (l *Log) runAllocator() {
 	defer close(l.allocatorDone)
 	for {
@@ -29,7 +29,7 @@ func (l *Log) runAllocator() {
 	}
 }
 
-// hasEnded reports whether the log takes no more data.
+// hasEnded reports whether the AOF takes no more data.
 func (l *Log) hasEnded() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,7 +37,7 @@ func (l *Log) hasEnded() bool {
 }
 
 // makeSpares makes the missing spares, and enlarges the first one if a waiting record needs that. Lack of
-// space is not a failure. All other errors end the log.
+// space is not a failure. All other errors end the AOF.
 func (l *Log) makeSpares() {
 	l.allocMu.Lock()
 	defer l.allocMu.Unlock()
@@ -72,7 +72,8 @@ func (l *Log) needsSpare() bool {
 	if n == 0 || l.spares[0].size < l.spareSize(0) {
 		return true
 	}
-	return (n < maxSpares || l.spares[n-1].size < l.spareSize(n-1)) && l.capacity() < l.kept(Ordinary)+l.bufferLimit
+	mayGrow := n < maxSpares || l.spares[n-1].size < l.spareSize(n-1)
+	return mayGrow && l.capacity() < l.kept(Ordinary)+l.bufferLimit
 }
 
 // spareSize returns the size that the i-th spare should have. A spare may be smaller on a full disk, or if it
@@ -163,17 +164,20 @@ func (l *Log) makeSmallerSpare(number uint32) {
 		if s != nil {
 			size += s.size
 		}
-		if s == nil && number <= l.head.number || size >= l.opts.SegmentSize {
+		becameHead := s == nil && number <= l.head.number
+		if becameHead || size >= l.opts.SegmentSize {
 			continue // it is the head now, or this size was already tried
 		}
-		if err := l.makeOrGrowSpare(number, size, max(minSize, l.slack)); l.err != nil || err != nil && !isFull(err) {
+		err := l.makeOrGrowSpare(number, size, max(minSize, l.slack))
+		fatal := err != nil && !isFull(err)
+		if l.err != nil || fatal {
 			_ = l.fail(l.makeError(number, size, err))
 			return
 		}
 	}
 }
 
-// callOnSpace tells the owner of the log to look for segments to drop. The caller holds mu.
+// callOnSpace tells the owner of the AOF to look for segments to drop. The caller holds mu.
 func (l *Log) callOnSpace() {
 	if l.opts.OnSpace != nil {
 		l.opts.OnSpace()

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Close stops the log cleanly. Under every policy, it makes everything durable that was appended. Then it
+// Close stops the AOF cleanly. Under every policy, it makes everything durable that was appended. Then it
 // writes a batch that says that nothing is missing, unless records may be missing (see Trust). It stops the
-// goroutines and unlocks the directory. If the log has failed, it writes nothing. A second call returns the
+// goroutines and unlocks the directory. If the AOF has failed, it writes nothing. A second call returns the
 // same result.
 func (l *Log) Close() error {
 	if l.untrusted.Load() {
@@ -17,7 +17,7 @@ func (l *Log) Close() error {
 	return l.stop(FlagClose)
 }
 
-// Off switches the log off. The log is durably empty first, so no crash brings it back. Then all segments are
+// Off switches the AOF off. The AOF is durably empty first, so no crash brings it back. Then all segments are
 // removed, also those of older epochs.
 func (l *Log) Off() error { return l.stop(FlagOff | FlagImage) }
 
@@ -67,9 +67,9 @@ func (l *Log) Abandon() {
 	_ = l.shutDown()
 }
 
-// Discard ends a log whose image is not complete, and removes its segments. The older log stays.
+// Discard ends an AOF whose image is not complete, and removes its segments. The older AOF stays.
 func (l *Log) Discard() error {
-	// Without an older log, the files that a killed process leaves open again only if Off removes them.
+	// Without an older AOF, the files that a killed process leaves open again only if Off removes them.
 	all, err := segmentNames(l.opts.FS, l.opts.Dir)
 	if err == nil && len(all) > 0 && all[0] == segmentName(l.start) && l.Off() == nil && l.deleteFiles {
 		return nil
@@ -77,7 +77,7 @@ func (l *Log) Discard() error {
 	return l.discardLocked()
 }
 
-// discardLocked ends a log that is not complete and removes its segments while it has the lock. So another
+// discardLocked ends an AOF that is not complete and removes its segments while it has the lock. So another
 // try has their space.
 func (l *Log) discardLocked() error {
 	l.Abandon()
@@ -93,7 +93,7 @@ func (l *Log) discardLocked() error {
 	return errors.Join(err, lock.Close())
 }
 
-// ownSegments returns the file names of the segments that were made since the log was begun, the oldest
+// ownSegments returns the file names of the segments that were made since the AOF was begun, the oldest
 // first.
 func (l *Log) ownSegments() ([]string, error) {
 	names, err := segmentNames(l.opts.FS, l.opts.Dir)
@@ -107,7 +107,7 @@ func (l *Log) ownSegments() ([]string, error) {
 }
 
 // shutDown stops the goroutines, closes the files and unlocks the directory. After Off it also removes the
-// segments. It returns the failure of the log or its own errors, and the same result each time. The caller
+// segments. It returns the failure of the AOF or its own errors, and the same result each time. The caller
 // holds dropMu.
 func (l *Log) shutDown() error {
 	if l.stopped {
@@ -126,7 +126,7 @@ func (l *Log) shutDown() error {
 	close(l.stopAllocator)
 	<-l.syncerDone
 	<-l.allocatorDone
-	l.allocMu.Lock() // in a Manual log, callers make segments
+	l.allocMu.Lock() // in a Manual AOF, callers make segments
 	defer l.allocMu.Unlock()
 	l.mu.Lock()
 	head, spares := l.head, l.spares

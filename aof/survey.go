@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// survey finds out which files in a directory are the log. First it reads all headers, then it chooses an
+// survey finds out which files in a directory are the AOF. First it reads all headers, then it chooses an
 // epoch and checks that no segment is missing (epoch.go). Only then scan.go reads the batches.
 type survey struct {
 	reader
@@ -13,11 +13,11 @@ type survey struct {
 	damaged []*file // segments with a damaged header, by number
 	report  *Report
 
-	segments   []*file // the log from its oldest segment to its head; empty if there is no log
+	segments   []*file // the AOF from its oldest segment to its head; empty if there is no AOF
 	first      uint32  // number of the oldest segment
 	head       contents
 	spares     []*file // segments after the head; their headers may be damaged
-	removeLast string  // if the log is empty: the file to remove last, or ""
+	removeLast string  // if the AOF is empty: the file to remove last, or ""
 }
 
 // file is a segment in the directory.
@@ -74,7 +74,7 @@ func (v *survey) readHeader(f *file) error {
 }
 
 // findLog chooses the newest epoch with a complete image and checks it. If no epoch is complete, there is no
-// log. The newest epoch is checked even then: a damaged log must not look like an empty one.
+// AOF. The newest epoch is checked even then: a damaged AOF must not look like an empty one.
 func (v *survey) findLog() error {
 	remaining := v.files
 	var newest []*file
@@ -127,8 +127,11 @@ func (v *survey) isComplete(epoch []*file) (complete bool, err error) {
 		return false, err
 	}
 	h, _, why, err := v.batch(SegmentHeader, epoch[0].number)
-	if err != nil || why == "" && h.flags&FlagImage != 0 {
-		return err == nil, err
+	if err != nil {
+		return false, err
+	}
+	if why == "" && h.flags&FlagImage != 0 {
+		return true, nil
 	}
 	followed := false
 	for _, f := range slices.Backward(epoch) {
@@ -147,7 +150,7 @@ func (v *survey) isComplete(epoch []*file) (complete bool, err error) {
 	return false, nil
 }
 
-// requiredSpares returns how many spares are part of the log: one if the head is sealed, because a seal says
+// requiredSpares returns how many spares are part of the AOF: one if the head is sealed, because a seal says
 // that the next segment exists.
 func (v *survey) requiredSpares() int {
 	if v.head.last.flags&FlagSeal != 0 {

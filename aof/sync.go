@@ -31,7 +31,7 @@ func (l *Log) sync() error {
 }
 
 // syncHead makes everything durable that was written to the head before the call. The caller holds mu but
-// needs no token; mu is released during the sync. After a *FullError the log still works: the goroutine with
+// needs no token; mu is released during the sync. After a *FullError the AOF still works: the goroutine with
 // the token repeats the sync.
 func (l *Log) syncHead() error {
 	l.mu.Unlock()
@@ -79,7 +79,7 @@ func (l *Log) syncHead() error {
 	return nil
 }
 
-// syncFile syncs a file of the log. If all other work waits for the sync anyway, it keeps the processor: that saves two
+// syncFile syncs a file of the AOF. If all other work waits for the sync anyway, it keeps the processor: that saves two
 // switches between threads, and more writers join the next batch.
 func (l *Log) syncFile(f File) error {
 	if f, ok := f.(interface{ SyncInPlace() error }); ok && l.always() && l.opts.Alone != nil && l.opts.Alone() {

@@ -9,7 +9,7 @@ const (
 )
 
 // runSyncer is the goroutine that writes records nobody waits for, syncs under EverySec, and writes the idle
-// batch. It sleeps when there is nothing to do, and ends with stopSyncer or when the log has ended.
+// batch. It sleeps when there is nothing to do, and ends with stopSyncer or when the AOF has ended.
 func (l *Log) runSyncer() {
 	defer close(l.syncerDone)
 	tick := time.NewTicker(lazyWriteDelay)
@@ -24,6 +24,9 @@ func (l *Log) runSyncer() {
 			if l.always() {
 				last = time.Now()
 			}
+		case <-l.hurrySyncer:
+			tick.Reset(lazyWriteDelay)
+			l.syncerTick(&last)
 		case <-tick.C:
 			if !l.syncerTick(&last) {
 				tick.Stop()
@@ -35,19 +38,28 @@ func (l *Log) runSyncer() {
 	}
 }
 
+// hurryIfAwaited makes the syncer write the buffer at once if a reservation waits for its space. Otherwise, work
+// in many large steps would lose lazyWriteDelay at each of them. The caller holds mu.
+func (l *Log) hurryIfAwaited() {
+	if len(l.pending) > 0 && len(l.buffer) > BatchHeader {
+		wake(l.hurrySyncer)
+	}
+}
+
 // syncerTick does what is due. It returns false if nothing is left to do; then the next Append wakes the
 // syncer.
 //
 // last is the time of the last periodic sync. Under Always there is none, so last is the time when the syncer
-// was woken: a log with one commit a second is not idle.
+// was woken: an AOF with one commit a second is not idle.
 func (l *Log) syncerTick(last *time.Time) bool {
 	l.mu.Lock()
 	buffered := len(l.buffer) > BatchHeader
 	rewrite := l.syncBlocked != nil
 	idle := l.needsIdleBatch() && (!l.always() || time.Since(*last) >= syncPeriod)
 	l.mu.Unlock()
-	if (buffered || idle || rewrite) && l.acquire() == nil {
-		if l.flush(rewrite) == nil && idle { // if it fails, the log has ended
+	hasWork := buffered || idle || rewrite
+	if hasWork && l.acquire() == nil {
+		if l.flush(rewrite) == nil && idle { // if it fails, the AOF has ended
 			_ = l.writeIdleBatch()
 		}
 		l.release()
@@ -58,7 +70,7 @@ func (l *Log) syncerTick(last *time.Time) bool {
 		if unsynced >= maxUnsynced || time.Since(*last) >= syncPeriod {
 			*last = time.Now()
 			l.syncing.begin()
-			_ = l.syncHead() // if it fails, the log has ended
+			_ = l.syncHead() // if it fails, the AOF has ended
 			l.syncing.end()
 		}
 		return true
@@ -67,7 +79,7 @@ func (l *Log) syncerTick(last *time.Time) bool {
 	return !l.syncerAsleep
 }
 
-// Tick does the work of the goroutines once, for a Manual log: it writes the buffer, syncs unless the policy
+// Tick does the work of the goroutines once, for a Manual AOF: it writes the buffer, syncs unless the policy
 // is No, writes the idle batch and makes spares. Err and Full return its errors.
 func (l *Log) Tick() {
 	l.makeSpares()

@@ -18,7 +18,7 @@ var ErrNoGain = errors.New("aof: too many records of the segment are needed")
 // the records that made the others unnecessary must have been appended by then. All batches stay, also without records,
 // because the sequence has no gaps.
 //
-// After an error the segment may be either of the two, and the log still works unless it reports a failure. Thin and Drop
+// After an error the segment may be either of the two, and the AOF still works unless it reports a failure. Thin and Drop
 // must not run at the same time.
 func (l *Log) Thin(number uint32, keep func(rec []byte) bool) error {
 	r := reader{fs: l.opts.FS, dir: l.opts.Dir}

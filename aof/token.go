@@ -76,7 +76,7 @@ func (l *Log) acquire() error {
 }
 
 // release gives the token to the first waiter whose position is not reached. It wakes all waiters whose
-// position is reached, and if the log has ended, all others too. The caller holds mu; release unlocks it.
+// position is reached, and if the AOF has ended, all others too. The caller holds mu; release unlocks it.
 func (l *Log) release() {
 	var done, waiting waiterList
 	for w := l.waiters.pop(); w != nil; w = l.waiters.pop() {

@@ -8,11 +8,11 @@ import (
 	"syscall"
 )
 
-// The log writes through open files, so it gets no error if another program removes, moves, replaces or shortens them.
+// The AOF writes through open files, so it gets no error if another program removes, moves, replaces or shortens them.
 // It therefore opens them again by name, as a restart would, and looks for what it has written.
 
-// ChangedError ends a log whose files were changed by another program. The disk itself works, so the owner can begin a
-// new log.
+// ChangedError ends an AOF whose files were changed by another program. The disk itself works, so the owner can begin a
+// new AOF.
 type ChangedError struct {
 	Path string
 	Why  string
@@ -27,7 +27,7 @@ const (
 	whyReplaced  = "was replaced or overwritten"
 )
 
-// asChanged returns a *ChangedError if err says that the directory does not have the names that the log gave it.
+// asChanged returns a *ChangedError if err says that the directory does not have the names that the AOF gave it.
 // Otherwise it returns err.
 func (l *Log) asChanged(err error) error {
 	switch {
@@ -45,7 +45,7 @@ func isGone(err error) bool { return isNotExist(err) || errors.Is(err, syscall.E
 const AllSegments = 1 << 30
 
 // Verify checks the head, the first spare and at most so many sealed segments; the next call goes on with the following
-// ones. If a file was changed, the log fails with a *ChangedError. Verify returns that error, also if it was found
+// ones. If a file was changed, the AOF fails with a *ChangedError. Verify returns that error, also if it was found
 // earlier, and otherwise nil. It reads a few bytes of each file, and does not hold up writers.
 func (l *Log) Verify(sealed int) *ChangedError {
 	l.mu.Lock()
@@ -91,7 +91,7 @@ type expectation struct {
 	sealedAt int64    // end of the seal
 }
 
-// verify ends the log if a segment is not as expected. The caller holds mu, which is released meanwhile. So the log
+// verify ends the AOF if a segment is not as expected. The caller holds mu, which is released meanwhile. So the AOF
 // itself may change the file, and stillHolds reports that it has not.
 func (l *Log) verify(want expectation, stillHolds func() bool) {
 	if l.err != nil {
@@ -127,7 +127,9 @@ func (l *Log) compare(path string, want expectation) (why string) {
 	p := probe{file: f, number: want.number, salt: l.salt}
 	same := p.hasHeader(l.epoch)
 	for _, off := range want.batches {
-		same = same && (off == 0 || p.hasBatch(off, 0))
+		if same && off != 0 {
+			same = p.hasBatch(off, 0)
+		}
 	}
 	if want.sealedAt > 0 { // Thin may just have replaced the file by a shorter one
 		same = same && (p.hasBatch(want.sealedAt-BatchHeader, FlagSeal) || p.hasBatch(size-BatchHeader, FlagSeal))

@@ -10,7 +10,7 @@ import (
 // batchNote is what a batch says beside its records.
 type batchNote struct {
 	flags Flags
-	first uint32 // the oldest segment of the log from this batch on; 0 if it does not change
+	first uint32 // the oldest segment of the AOF from this batch on; 0 if it does not change
 }
 
 // flush writes the buffer as one batch. It also syncs if durable is set or a waiter needs that. It needs the
@@ -24,7 +24,8 @@ func (l *Log) flush(durable bool) error {
 			return err
 		}
 	}
-	if (durable || l.syncWaiters > 0 || l.always()) && l.headSynced < l.headUsed {
+	wantsSync := durable || l.syncWaiters > 0 || l.always()
+	if wantsSync && l.headSynced < l.headUsed {
 		return l.sync()
 	}
 	return nil
@@ -45,12 +46,13 @@ func (l *Log) flushDurably(note batchNote) error {
 
 // ensureFits continues in the next segment if the buffer, or minSize bytes, do not fit the head. It needs the
 // token and mu. The loop is necessary because others may append while mu is released. After a *FullError the
-// log still works, and nothing is lost.
+// AOF still works, and nothing is lost.
 func (l *Log) ensureFits(minSize int64, wait bool) error {
 	for l.err == nil {
 		payload := int64(len(l.buffer) - BatchHeader)
 		need := max(minSize, batchSize(payload))
-		if payload == 0 && minSize == 0 || l.headUsed+need+sealSpace <= l.head.size {
+		nothingToWrite := payload == 0 && minSize == 0
+		if nothingToWrite || l.headUsed+need+sealSpace <= l.head.size {
 			return nil
 		}
 		if err := l.rotate(segmentSizeFor(payload), wait); err != nil {
@@ -157,10 +159,10 @@ func (l *Log) writeWithRetry(batch []byte) error {
 	}
 }
 
-// writeIdleBatch writes an empty batch when the log is idle and everything is durable. The batch says so, as
+// writeIdleBatch writes an empty batch when the AOF is idle and everything is durable. The batch says so, as
 // the next batch with records would. Without it, later damage could look like a torn end.
 //
-// The next batch overwrites it, so it takes no space. It is not synced: if it is lost, the log is as before.
+// The next batch overwrites it, so it takes no space. It is not synced: if it is lost, the AOF is as before.
 // It needs the token and mu.
 func (l *Log) writeIdleBatch() error {
 	if !l.needsIdleBatch() {
@@ -181,7 +183,7 @@ func (l *Log) writeTemporaryBatch() error {
 	return l.err
 }
 
-// needsIdleBatch reports whether the log is idle and durable, but has no idle batch yet. The caller holds mu.
+// needsIdleBatch reports whether the AOF is idle and durable, but has no idle batch yet. The caller holds mu.
 func (l *Log) needsIdleBatch() bool {
 	return l.err == nil && len(l.buffer) == BatchHeader && l.headSynced == l.headUsed && l.idleBatchAt != l.headUsed
 }

@@ -88,6 +88,10 @@ func Unique(key string, stays time.Duration) Option {
 // their order, or have limits. A key has 1 to 512 bytes.
 func Group(key string) Option { return func(a *addition) { a.words = append(a.words, "GROUP", key) } }
 
+// FollowUp says that the job continues accepted work, for example as the next step of a chain. The quotas of its queue count it,
+// but do not refuse it if the user may get jobs. A broker of version 0.3 refuses this option.
+func FollowUp() Option { return func(a *addition) { a.words = append(a.words, "FOLLOWUP") } }
+
 // Replicate is how many nodes hold the job.
 func Replicate(n int) Option { return number("REPLICATE", int64(n)) }
 

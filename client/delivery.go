@@ -9,6 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// upgradeTime is after how long a node is asked again with an option that it did not know.
+const upgradeTime = time.Minute
+
 // fetch gets a job from the first of the queues that has one. It returns nil if none comes within fetchTime. A held job
 // keeps its connection.
 func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job, err error) {
@@ -18,6 +21,10 @@ func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job,
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
 		j, err = n.fetch(ctx, queues, held, !n.lacksTries.Load())
+		if hasCode(err, "ERR") && strings.Contains(err.Error(), "'WITHKICKS'") {
+			n.kicksFrom.Store(time.Now().Add(upgradeTime).Unix())
+			j, err = n.fetch(ctx, queues, held, true)
+		}
 		if hasCode(err, "ERR") && strings.Contains(err.Error(), "'WITHTRIES'") {
 			n.lacksTries.Store(true)
 			j, err = n.fetch(ctx, queues, held, false)
@@ -29,10 +36,13 @@ func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job,
 
 // fetch runs one GETJOB.
 func (n *node) fetch(ctx context.Context, queues []string, held, withTries bool) (*Job, error) {
-	words := make([]any, 0, 8+len(queues))
+	words := make([]any, 0, 9+len(queues))
 	words = append(words, "GETJOB", "TIMEOUT", fetchTime.Milliseconds(), "WITHCOUNTERS", "WITHTOKEN")
 	if withTries {
 		words = append(words, "WITHTRIES")
+	}
+	if withTries && time.Now().Unix() >= n.kicksFrom.Load() {
+		words = append(words, "WITHKICKS")
 	}
 	do := n.blocking.Do
 	var conn *redis.Conn

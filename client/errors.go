@@ -43,7 +43,7 @@ func hasCode(err error, codes ...string) bool {
 
 // isRefusal reports whether an error is one that a repetition does not change.
 func isRefusal(err error) bool {
-	return hasCode(err, "ERR", "BADID", "NOAUTH", "WRONGPASS", "NOPERM", "NOPROTO", "DENIED") && classify(err) == answered
+	return hasCode(err, "ERR", "BADID", "NOAUTH", "WRONGPASS", "NOPERM", "NOPROTO", "DENIED", "OLDNODE") && classify(err) == answered
 }
 
 // passing marks the replies of a node that cannot serve a worker for now, such as OOM, so that another node is asked.

@@ -47,6 +47,8 @@ func TestQuotaIsErrMaxLen(t *testing.T) {
 	add(t, c, "q")
 	_, err := c.Add(t.Context(), "q", nil)
 	require.ErrorIs(t, err, client.ErrMaxLen)
+	_, err = c.Add(t.Context(), "q", nil, client.FollowUp())
+	require.NoError(t, err)
 }
 
 func TestPostponeGroup(t *testing.T) {
@@ -71,6 +73,39 @@ func TestPostponeGroup(t *testing.T) {
 	require.Zero(t, next(t, jobs).Tries+next(t, jobs).Tries)
 }
 
+func TestYield(t *testing.T) {
+	t.Parallel()
+	c := disqotest.Start(t).Client(t)
+	qset(t, c, "ORDERED")
+	first, second := add(t, c, "q"), add(t, c, "q")
+	for _, command := range []string{"BURY", "KICKJOB"} {
+		_, err := c.Do(t.Context(), command, first)
+		require.NoError(t, err)
+	}
+	jobs := ended(t, c, returning(client.Yield(time.Hour)))
+	require.Equal(t, 1, next(t, jobs).Kicks)
+	require.Equal(t, second, next(t, jobs).ID)
+}
+
+// A job still ends or waits if the broker refuses the options that version 0.3 lacks.
+func TestOutcomesBesideOldNodes(t *testing.T) {
+	t.Parallel()
+	for field, err := range map[string]error{"backing-off": client.Yield(time.Hour), "ended-at": client.Fail(nil)} {
+		c := refusing(t, disqotest.Start(t).Addr, func(request string) string {
+			for word, refusal := range map[string]string{"WITHKICKS": "ERR syntax error: 'WITHKICKS'", "YIELD": "OLDNODE upgrade", "FAILED": "BADID Invalid"} {
+				if strings.Contains(request, "\n"+word+"\r") {
+					return refusal
+				}
+			}
+			return ""
+		})
+		c.Log = slog.New(slog.DiscardHandler)
+		id := add(t, c, "q", client.Keep(time.Hour))
+		next(t, ended(t, c, returning(err)))
+		require.NotZero(t, show(t, c, id)[field])
+	}
+}
+
 // On a queue that does not tell its groups apart, the job still waits.
 func TestPostponeGroupWithoutGroups(t *testing.T) {
 	t.Parallel()
@@ -85,7 +120,7 @@ func TestPostponeGroupWithoutGroups(t *testing.T) {
 
 func TestSuccessorKeepsGroup(t *testing.T) {
 	t.Parallel()
-	c := disqotest.Start(t).Client(t)
+	c := withoutRevisions(t)
 	c.Log = slog.New(slog.DiscardHandler)
 	id := add(t, c, "q", client.Group("ann"))
 	next(t, ended(t, c, returning(client.Postpone(2*day))))

@@ -15,6 +15,7 @@ type Job struct {
 	Queue string
 	Body  []byte
 	Tries int   // earlier deliveries that failed or whose lease ran out; it may be too low after a fault, but never too high
+	Kicks int   // how often the job was put back after it had died; 0 from a node of version 0.3
 	Token int64 // grows with each delivery of the job, so a database can refuse what a late worker writes
 
 	client *Client
@@ -22,7 +23,8 @@ type Job struct {
 	node   *node       // that delivered it
 	conn   *redis.Conn // a held job ends with it; nil: it does not
 
-	result []byte // nil: none
+	result   []byte // nil: none
+	revision revision
 }
 
 // Group returns the key of the job's group, "" if it has none. It asks the broker, so call it while the handler runs.
@@ -56,7 +58,7 @@ func (j *Job) retries() bool { return j.tag()%2 == 1 }
 // ttl returns the TTL with which the job was added, to within two minutes. An id can say at most 45 days.
 func (j *Job) ttl() time.Duration { return time.Duration(j.tag()&^1) * time.Minute }
 
-// parseJob returns the job in the reply to GETJOB with counters, a token and perhaps tries, nil if there is none.
+// parseJob returns the job in the reply to GETJOB with counters, a token and perhaps tries and kicks, nil if there is none.
 func parseJob(reply any) *Job {
 	rows, _ := reply.([]any)
 	if len(rows) == 0 {
@@ -77,14 +79,18 @@ func parseJob(reply any) *Job {
 		tries, _ = f[10].(int64)
 	}
 	j.Tries = int(tries)
+	if len(f) >= 13 {
+		kicks, _ := f[12].(int64)
+		j.Kicks = int(kicks)
+	}
 	j.Token, _ = f[8].(int64)
 	return j
 }
 
 // Handler does a job. The job is done if the error is nil. Otherwise it comes again, as its BACKOFF and MAXTRIES say.
 // Without a BACKOFF it waits for 0, 1, 2, 4 ... and at most 300 seconds.
-// With [Bury] it is dead at once, and with [Postpone] it comes later, which is no failure. ctx ends when the worker has
-// lost the job, or must stop.
+// With [Bury] it is dead at once, and with [Fail] it ends as a failure. With [Postpone] or [Yield] it comes later, which is no failure.
+// ctx ends when the worker has lost the job, or must stop.
 type Handler func(ctx context.Context, j *Job) error
 
 // ErrLeaseLost is the cause that ends the context of a handler when another worker may have the job.
@@ -105,18 +111,45 @@ type buried struct{ error }
 
 func (b *buried) Unwrap() error { return b.error }
 
+// Fail returns an error that ends the job as a failure. Unlike a buried job, it cannot be put back. It counts for BREAKER, and
+// [Client.WaitResult] reports it as Dead. A node of version 0.3 ends it as done.
+func Fail(err error) error {
+	if err == nil {
+		err = errors.New("failed")
+	}
+	return &failedForGood{err}
+}
+
+type failedForGood struct{ error }
+
+func (f *failedForGood) Unwrap() error { return f.error }
+
 // Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries. Each handler can
-// postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, a new job with another id
-// replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
+// postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, it is extended; with
+// version 0.3, a new job replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
 func Postpone(d time.Duration) error { return postponed{wait: d} }
 
 // PostponeGroup is like [Postpone], but no job of the same [Group] is delivered meanwhile, as after HTTP 429. The time is at least
 // a second. The queue must have FAIR, ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
-func PostponeGroup(d time.Duration) error { return postponed{wait: max(d, time.Second), group: true} }
+func PostponeGroup(d time.Duration) error {
+	return postponed{wait: max(d, time.Second), option: restGroup}
+}
+
+// Yield is like [Postpone], but the job goes behind those that wait, and does not block its ORDERED group meanwhile. Use it to wait for
+// another job. While the cluster has a node of version 0.3, the job keeps its place, and the worker logs an error.
+func Yield(d time.Duration) error { return postponed{wait: d, option: yieldPlace} }
 
 type postponed struct {
-	wait  time.Duration
-	group bool
+	wait   time.Duration
+	option string // restGroup, yieldPlace or none
+}
+
+// options returns the options of its NACK, with some more.
+func (p postponed) options(more ...any) []any {
+	if p.option == "" {
+		return more
+	}
+	return append([]any{p.option}, more...)
 }
 
 func (p postponed) Error() string { return "postponed for " + p.wait.String() }

@@ -28,6 +28,7 @@ type node struct {
 	addr       string
 	redis      *redis.Client
 	blocking   *redis.Client // for commands that wait, such as GETJOB; its connections have names
+	kicksFrom  atomic.Int64  // leave out WITHKICKS before this Unix time: the node or its leader had version 0.3
 	lacksTries atomic.Bool   // the node has version 0.2, which does not know WITHTRIES
 
 	listAt time.Time // when it is asked for the other nodes again; zero if it failed or was never used

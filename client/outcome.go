@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 )
 
@@ -15,7 +17,10 @@ const (
 
 	reasonMax = 512 // bytes of a REASON
 
-	restGroup = "GROUP" // comes first among the options of NACK, so that tell can leave it out
+	// These come first among the options, so that tell can leave them out.
+	restGroup  = "GROUP"
+	yieldPlace = "YIELD"
+	asFailure  = "FAILED"
 
 	// elsewhereTime is how long a handler waits for a node that has its job while other nodes work, and may have jobs for it.
 	elsewhereTime = 5 * time.Second
@@ -33,9 +38,9 @@ func (h *handler) outcome(ctx context.Context, j *Job, err error) (command strin
 	if later, ok := errors.AsType[postponed](err); ok {
 		if later.wait <= 0 && time.Since(h.postponedAt) >= time.Second { // more often, the job would spin
 			h.postponedAt = time.Now()
-			return "NACK", []any{"FREE"}
+			return "NACK", later.options("FREE")
 		}
-		return h.postpone(ctx, j, max(later.wait, time.Second), later.group)
+		return h.postpone(ctx, j, later)
 	}
 	return h.fail(ctx, j, err)
 }
@@ -48,6 +53,9 @@ func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, 
 	if errors.As(err, new(*buried)) {
 		return "BURY", options
 	}
+	if errors.As(err, new(*failedForGood)) {
+		return "ACKJOB", []any{asFailure, options[1]}
+	}
 	if j.Tries == 0 {
 		return "NACK", options
 	}
@@ -59,9 +67,9 @@ func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, 
 	return "NACK", options
 }
 
-// postpone is the outcome of a job that shall come again later. No command extends a TTL, so a job that would expire
-// first is replaced by a new one. Then its group does not rest: that takes a job that waits after a NACK.
-func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration, group bool) (command string, options []any) {
+// postpone is the outcome of a job that shall come again later. A job that would expire first gets a longer TTL.
+func (h *handler) postpone(ctx context.Context, j *Job, later postponed) (command string, options []any) {
+	d := max(later.wait, time.Second)
 	shown, known := h.show(ctx, j)
 	fields := shown.numbers
 	if !known {
@@ -74,12 +82,18 @@ func (h *handler) postpone(ctx context.Context, j *Job, d time.Duration, group b
 	case limited && known && fields["ttl"] <= wait:
 		return h.fail(ctx, j, Bury(errors.New("postponed beyond its TTL")))
 	case limited, fields["ttl"] > wait+fields["retry"], errors.Is(context.Cause(ctx), ErrLeaseLost):
-		if group {
-			return "NACK", []any{restGroup, "DELAY", wait, "FREE"}
-		}
-		return "NACK", []any{"DELAY", wait, "FREE"}
+		return "NACK", later.options("DELAY", wait, "FREE")
 	}
-	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.Body, append(sameOptions(shown), Delay(d), Repeat())...)
+	ttl := min(whole(d)+h.w.Client.defaultTTL(ctx, j.Queue), math.MaxUint32)
+	j.revision.ttl = max(j.revision.ttl, time.Duration(ttl)*time.Second)
+	j.revision.instead = func() (string, []any) { return h.replace(ctx, j, shown, d) }
+	return "NACK", later.options("DELAY", whole(d), "FREE")
+}
+
+// replace is the outcome of a postponed job whose TTL the broker cannot extend, as in version 0.3. The job's group does not rest: that
+// takes a job that waits after a NACK.
+func (h *handler) replace(ctx context.Context, j *Job, shown fields, d time.Duration) (command string, options []any) {
+	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.nextBody(), append(sameOptions(shown), Delay(d), Repeat())...)
 	if err != nil {
 		return h.fail(ctx, j, fmt.Errorf("postponed beyond its TTL, but no new job can replace it: %w", err))
 	}
@@ -126,15 +140,20 @@ func (h *handler) show(ctx context.Context, j *Job) (shown fields, known bool) {
 // ctx ends. A result that no node takes is left out, so that the job does not run again because of it.
 func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time, command string, options ...any) {
 	c := h.w.Client
-	withResult := command == "ACKJOB" && len(options) > 0
-	final := func(err error) bool { return err == nil || isRefusal(err) || withResult && hasCode(err, "OOM") }
-	changed, err := c.tell(context.Background(), first, c.answerTime, j, command, options...)
+	begins := func(option string) bool { return len(options) > 0 && options[0] == option }
+	withResult := begins("RESULT")
+	all := slices.Concat(options, j.revision.options(command))
+	unrevised := func(err error) bool { return len(all) > len(options) && refusesRevision(err) }
+	final := func(err error) bool {
+		return err == nil || isRefusal(err) || unrevised(err) || withResult && hasCode(err, "OOM")
+	}
+	changed, err := c.tell(context.Background(), first, c.answerTime, j, command, all...)
 	if !final(err) {
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		began := time.Now()
 		for wait := idlePause; !final(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
-			changed, err = c.tell(ctx, first, c.answerTime, j, command, options...)
+			changed, err = c.tell(ctx, first, c.answerTime, j, command, all...)
 			if errors.Is(err, errElsewhere) && time.Since(began) > elsewhereTime {
 				break
 			}
@@ -143,7 +162,21 @@ func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time
 	if err != nil && withResult {
 		h.dropResult(j, err)
 		h.tell(ctx, j, first, until, command)
-	} else if isRefusal(err) && len(options) > 0 && options[0] == restGroup {
+	} else if unrevised(err) && j.revision.instead != nil {
+		command, options = j.revision.instead()
+		j.revision = revision{}
+		h.tell(ctx, j, first, until, command, options...)
+	} else if unrevised(err) {
+		h.log.Error("disqo: a job is given back without its new body and TTL", "id", j.ID, "queue", j.Queue, "error", err)
+		j.revision = revision{}
+		h.tell(ctx, j, first, until, command, options...)
+	} else if isRefusal(err) && begins(asFailure) {
+		h.log.Error("disqo: a failed job is acknowledged as done", "id", j.ID, "queue", j.Queue, "error", err)
+		h.tell(ctx, j, first, until, command)
+	} else if isRefusal(err) && begins(yieldPlace) {
+		h.log.Error("disqo: a job is postponed, but keeps its place", "id", j.ID, "queue", j.Queue, "error", err)
+		h.tell(ctx, j, first, until, command, options[1:]...)
+	} else if isRefusal(err) && begins(restGroup) {
 		h.log.Error("disqo: a job is postponed without its group", "id", j.ID, "queue", j.Queue, "error", err)
 		h.tell(ctx, j, first, until, command, options[1:]...)
 	} else if err != nil {

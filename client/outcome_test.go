@@ -98,10 +98,31 @@ func TestBuryWithoutError(t *testing.T) {
 	require.Equal(t, "dead", show(t, c, id)["state"])
 }
 
-// A job that would expire while it is postponed is replaced by one with the same options.
 func TestPostponeBeyondTTL(t *testing.T) {
 	t.Parallel()
 	c := disqotest.Start(t).Client(t)
+	qset(t, c, "ORDERED")
+	id := add(t, c, "q", client.Group("ann"))
+	next(t, ended(t, c, returning(client.Postpone(30*day))))
+	fields := show(t, c, id)
+	require.Subset(t, fields, map[string]any{"backing-off": int64(1), "tries": int64(0)})
+	require.InDelta(t, 31*86400, fields["ttl"], 60)
+}
+
+// withoutRevisions returns a client of a new broker that refuses NACK TTL, as it does beside a node of version 0.3.
+func withoutRevisions(t *testing.T) *client.Client {
+	return refusing(t, servertest.Start(t).Addr, func(request string) string {
+		if strings.Contains(request, "NACK") && strings.Contains(request, "\nTTL\r") {
+			return "OLDNODE a node of version 0.3 is a member"
+		}
+		return ""
+	})
+}
+
+// A postponed job whose TTL cannot be extended is replaced by one with the same options.
+func TestPostponedJobIsReplaced(t *testing.T) {
+	t.Parallel()
+	c := withoutRevisions(t)
 	add(t, c, "q", client.Priority(7), client.Retry(time.Minute), client.MaxTries(3), client.Backoff(time.Second, time.Minute), client.Unique("k", 0),
 		client.Keep(time.Hour))
 	jobs := ended(t, c, returning(client.Postpone(30*day)))

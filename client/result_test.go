@@ -47,6 +47,7 @@ func TestOutcomes(t *testing.T) {
 		"none":    {returning(nil), client.Outcome{Status: client.Done}},
 		"empty":   {resulting([]byte{}, nil), client.Outcome{Status: client.Done, Result: []byte{}}},
 		"largest": {resulting(largest, nil), client.Outcome{Status: client.Done, Result: largest}},
+		"failed":  {resulting([]byte("half"), client.Fail(errors.New("no such user"))), client.Outcome{Status: client.Dead, Reason: "no such user"}},
 		"dead":    {resulting([]byte("half"), client.Bury(errors.New("no such user"))), client.Outcome{Status: client.Dead, Reason: "no such user"}},
 	} {
 		t.Run(name, func(t *testing.T) {

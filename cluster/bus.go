@@ -176,7 +176,8 @@ func (b *bus) dispatch(nc net.Conn) {
 	case isLink && b.onLink != nil:
 		b.onOwnAddress(admission.Host(nc.LocalAddr()))
 		b.onLink(link)
-	case transport != nil && (to != nil && transport.isFor(to) && !b.ignoreGossip.Load() || to == nil && isGossip(first[0])):
+	case transport != nil && to != nil && transport.isFor(to) && !b.ignoreGossip.Load(),
+		transport != nil && to == nil && isGossip(first[0]):
 		b.received.Add(1)
 		b.onOwnAddress(admission.Host(nc.LocalAddr()))
 		if s, err := b.newStream(nc, first, true); err == nil {

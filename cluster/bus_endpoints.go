@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/disqo/disqo/cluster/bind"
 )
 
 const (
@@ -71,7 +73,7 @@ func tryOpenEndpoints(addrs []netip.Addr, port int) (endpoints []endpoint, _ int
 		if ip.IsValid() {
 			host = ip.String()
 		}
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		l, err := net.Listen(bind.Network("tcp", host), net.JoinHostPort(host, strconv.Itoa(port)))
 		if err != nil {
 			if len(endpoints) > 0 && isOptional(ip, err) {
 				continue
@@ -80,7 +82,7 @@ func tryOpenEndpoints(addrs []netip.Addr, port int) (endpoints []endpoint, _ int
 		}
 		tcp := l.(*net.TCPListener)
 		port = tcp.Addr().(*net.TCPAddr).Port
-		u, err := net.ListenPacket("udp", net.JoinHostPort(host, strconv.Itoa(port)))
+		u, err := net.ListenPacket(bind.Network("udp", host), net.JoinHostPort(host, strconv.Itoa(port)))
 		if err != nil {
 			_ = tcp.Close()
 			return endpoints, 0, err
@@ -98,9 +100,9 @@ func isOptional(ip netip.Addr, err error) bool {
 }
 
 // bindAddrs returns the addresses to listen on. An invalid address stands for all addresses.
-func bindAddrs(bind []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr, error) {
+func bindAddrs(hosts []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr, error) {
 	var addrs []netip.Addr
-	for _, host := range bind {
+	for _, host := range hosts {
 		if ip, err := netip.ParseAddr(host); err == nil {
 			addrs = append(addrs, ip.Unmap())
 			continue
@@ -115,7 +117,13 @@ func bindAddrs(bind []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr
 			addrs = append(addrs, ip.Unmap())
 		}
 	}
-	addrs = slices.Compact(addrs)
+	seen := map[netip.Addr]bool{}
+	addrs = slices.DeleteFunc(addrs, func(ip netip.Addr) bool {
+		repeated := seen[ip]
+		seen[ip] = true
+		covered := ip.Is6() && !ip.IsUnspecified() && slices.Contains(hosts, "::") // a name may have addresses of both families
+		return repeated || covered
+	})
 	if !loopbackOnly {
 		if len(addrs) == 0 {
 			addrs = []netip.Addr{{}}
@@ -124,7 +132,10 @@ func bindAddrs(bind []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr
 	}
 	local := slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return !ip.IsLoopback() })
 	if len(local) == 0 {
-		local = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
+		local = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+		if len(addrs) == 0 || slices.ContainsFunc(addrs, netip.Addr.Is6) {
+			local = append(local, netip.IPv6Loopback())
+		}
 	}
 	log.Info("cluster: no cluster-secret is set, so the bus talks to loopback addresses only; "+
 		"set cluster-secret, or cluster-protected-mode no in a network that you trust", "bus", local)
@@ -133,7 +144,9 @@ func bindAddrs(bind []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr
 
 // reaches reports whether packets from this endpoint can reach ip.
 func (d endpoint) reaches(ip netip.Addr) bool {
-	return !d.ip.IsValid() || d.ip.IsUnspecified() || d.ip.Is4() == ip.Is4() && d.ip.IsLoopback() == ip.IsLoopback()
+	inScope := d.ip.IsUnspecified() || d.ip.IsLoopback() == ip.IsLoopback()
+	sameKind := d.ip.Is4() == ip.Is4() && inScope
+	return !d.ip.IsValid() || sameKind
 }
 
 // boundAddressFor returns the local address from which to reach ip. It is invalid if any address will do.

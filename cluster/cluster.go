@@ -43,10 +43,13 @@ type Cluster struct {
 	twinHints    chan netip.AddrPort // see TwinHints
 
 	replies atomic.Int32 // replies to MEET being sent
+	notices atomic.Int32 // nodes to which tombstones are being sent
+	removed atomic.Bool  // see Removed; changed under mu
 
-	// Locks are taken in this order: restartMu, announceMu, memberlist's own lock, mu. Nothing blocks while mu is
+	// Locks are taken in this order: restartMu, saveMu, announceMu, memberlist's own lock, mu. Nothing blocks while mu is
 	// held.
 	restartMu  sync.Mutex // held while gossip is replaced
+	saveMu     sync.Mutex // keeps an older state from overwriting a newer one
 	announceMu sync.Mutex
 	gossip     atomic.Pointer[gossip]
 
@@ -54,7 +57,7 @@ type Cluster struct {
 	closed      bool
 	id          string
 	epoch       int64
-	met         bool       // the epoch began with a MEET
+	metEpoch    int64      // see meta
 	ip          netip.Addr // this node's address; invalid while unknown
 	fixed       bool       // ip comes from the configuration
 	leaving     bool
@@ -96,9 +99,7 @@ func New(o Options) (*Cluster, error) {
 			c.peers.addSaved(m, now)
 		}
 	}
-	for _, f := range o.Identity.forgotten {
-		c.peers.restoreForgotten(f, now)
-	}
+	c.restoreRemovals(o.Identity.removals)
 	return c, nil
 }
 
@@ -187,7 +188,7 @@ func (c *Cluster) BusPort() int { return c.bus.port }
 func (c *Cluster) Members() []Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := c.peers.members(c.now())
+	list := c.peers.members()
 	for _, h := range c.handshakes {
 		if !h.unlisted {
 			list = append(list, h.Member)
@@ -217,13 +218,23 @@ func (c *Cluster) meta() meta {
 	if tls == c.o.ClientPort {
 		tls = port
 	}
-	return meta{low: versionLow, high: versionHigh, leaving: c.leaving, isolated: c.isolated, met: c.met, port: port, tls: tls,
+	return meta{low: versionLow, high: versionHigh, leaving: c.leaving, isolated: c.isolated, port: port, tls: tls,
+		removed: c.removed.Load(), met: c.metEpoch == c.epoch, metEpoch: c.metEpoch, hostname: asHostname(c.o.Advertise),
 		bus: cmp.Or(c.o.AdvertiseBusPort, c.bus.port), epoch: c.epoch, ip: c.ip, zone: c.o.Zone, sentinel: c.o.SentinelPort}
 }
 
 // beginEpoch begins a new epoch, see meta. The caller holds c.mu, and calls announce afterwards.
 func (c *Cluster) beginEpoch(met bool) {
-	c.epoch, c.met = max(c.epoch+1, c.now().UnixMilli()), met
+	c.epoch = max(c.epoch+1, c.now().UnixMilli())
+	if !met {
+		return
+	}
+	for _, p := range c.peers { // a peer may have taken the epoch from its own clock
+		c.epoch, p.forgotEpoch = max(c.epoch, p.forgotEpoch+1), 0
+	}
+	c.metEpoch = c.epoch
+	c.removed.Store(false)
+	signal(c.saveNow)
 }
 
 // SetLeaving sets whether this node is leaving the cluster. It saves this to disk, then tells the other nodes.
@@ -272,7 +283,7 @@ func (c *Cluster) warn(about, line string, args ...any) {
 func (c *Cluster) warnAbout(id, line string, args ...any) {
 	who := admission.Unknown("")
 	c.mu.Lock()
-	if p := c.peers[id]; p != nil && p.shown(c.now()) {
+	if p := c.peers[id]; p != nil && p.shown() {
 		who = admission.Known(id)
 	}
 	c.mu.Unlock()

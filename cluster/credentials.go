@@ -43,7 +43,8 @@ func newCredentials(secret, also string) (*credentials, error) {
 	pool := x509.NewCertPool()
 	var pair tls.Certificate
 	for _, s := range []string{secret, also} {
-		if s == "" || s == secret && a.keys != nil {
+		repeated := s == secret && a.keys != nil
+		if s == "" || repeated {
 			continue
 		}
 		key, err := hkdf.Key(sha256.New, []byte(s), nil, gossipInfo, keyBytes)

@@ -16,7 +16,8 @@
 //   - join.go, target.go: the nodes that the configuration names
 //   - outdated.go: nodes of versions 0.1 and 0.2, which are refused
 //   - twin.go: another process with this node's id
-//   - reset.go: CLUSTER FORGET and CLUSTER RESET
+//   - forget.go, forget_saved.go: CLUSTER FORGET
+//   - reset.go: CLUSTER RESET
 //   - bus.go, bus_endpoints.go, stream.go, transport.go: sockets, and how memberlist uses them
 //   - own_address.go, peer_address.go: where this node and the others can be reached
 //   - credentials.go, secure.go: what is made of cluster-secret, and encrypted links

@@ -21,21 +21,22 @@ type gossip struct {
 	timeout   time.Duration // cluster-node-timeout when it was created
 	transport *transport
 	list      *memberlist.Memberlist
-	stopped   atomic.Bool // another one has replaced it: ignore its events
-	published meta        // what memberlist tells others about this node; guarded by Cluster.mu
+	stopped   atomic.Bool  // another one has replaced it: ignore its events
+	probes    atomic.Int32 // calls of Probe that wait for an answer
+	published meta         // what memberlist tells others about this node; guarded by Cluster.mu
 }
 
-// suspicionProbes is how long memberlist suspects a silent node before it declares the node dead, in probe intervals.
+// suspicionProbes is how long memberlist at least suspects a silent node before it declares the node dead, in probe intervals.
 // This holds for up to ten nodes. With a hundred nodes it takes twice as long.
 const suspicionProbes = 9
 
 // setTimes sets memberlist's times. In a cluster of up to ten nodes, a dead node is declared dead after 1.0 to 1.3
 // times timeout. The probe interval is a tenth of timeout: some node probes the dead one within an interval, waits
-// for one interval, and then suspects it for nine.
+// for one interval, and then suspects it for nine. The interval has a limit, so a long timeout takes more intervals.
 func setTimes(conf *memberlist.Config, timeout time.Duration) {
 	probe := min(max(timeout/10, 20*time.Millisecond), 10*time.Second)
 	conf.ProbeInterval, conf.ProbeTimeout = probe, probe/2
-	conf.SuspicionMult, conf.SuspicionMaxTimeoutMult = suspicionProbes, 1
+	conf.SuspicionMult, conf.SuspicionMaxTimeoutMult = max(suspicionProbes, int((timeout-time.Millisecond)/probe)), 1
 	conf.AwarenessMaxMultiplier = 2 // a node that is slow itself probes half as often
 	conf.IndirectChecks = 3
 	conf.GossipInterval, conf.GossipNodes, conf.RetransmitMult = 50*time.Millisecond, 3, 4

@@ -73,7 +73,7 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	if err == nil && !ValidID(n.Name) {
 		err = errNotNode
 	}
-	if err == nil && m.ip.IsValid() {
+	if err == nil && m.ip.IsValid() && n.Name != g.id { // memberlist cannot work without its own node
 		err = c.checkAddress(m.ip)
 	}
 	if err != nil {
@@ -131,7 +131,11 @@ func (g *gossip) update(n *memberlist.Node) {
 	if p := g.c.peers[n.Name]; p == nil || !p.alive {
 		g.c.countJoin()
 	}
+	stranger := g.c.peers.isStranger(n.Name)
 	g.c.peers.setAlive(n.Name, m, g.c.now())
+	if stranger {
+		g.c.keepRemovedOut(n.Name)
+	}
 	g.c.wake()
 }
 

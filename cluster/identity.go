@@ -13,8 +13,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
+	"sync/atomic"
 
+	"github.com/disqo/disqo/aof/disk"
 	"github.com/disqo/disqo/aof/filelock"
 )
 
@@ -31,14 +32,15 @@ const fileBytesMax = 4 << 20
 // nodes that it knew last. The file has one line for each node, in the format of CLUSTER NODES, and this node's line
 // comes first. A lock file keeps a second process out. Safe for concurrent use.
 type Identity struct {
-	path string
-	lock io.Closer
+	path   string
+	lock   io.Closer
+	voters atomic.Pointer[string] // not under mu, which is held while the disk is written
 
-	mu        sync.Mutex
-	self      Member
-	peers     []Member
-	forgotten []forgottenNode
-	stored    bool // the id is on disk
+	mu       sync.Mutex
+	self     Member
+	peers    []Member
+	removals removals
+	stored   bool // the id is on disk
 }
 
 // OpenIdentity reads the identity from the file at path. If there is no file, it creates a new identity. Close
@@ -93,13 +95,18 @@ func (i *Identity) parse(text string) error {
 	for line := range strings.SplitSeq(text, "\n") {
 		n++
 		line = strings.TrimSpace(line)
+		if voters, ok := strings.CutPrefix(line, votersPrefix); ok {
+			i.voters.Store(&voters)
+		}
 		if line == "" || strings.HasPrefix(line, "vars") {
-			i.forgotten = append(i.forgotten, parseForgotten(line)...)
+			i.removals.parse(line)
 			parseZone(line, i.peers)
 			continue
 		}
 		m, err := parseMember(line)
-		if err == nil && (seen[m.ID] || m.Self && i.self.Self) {
+		secondSelf := m.Self && i.self.Self
+		duplicate := seen[m.ID] || secondSelf
+		if err == nil && duplicate {
 			err = errors.New("stands there twice")
 		}
 		if err != nil {
@@ -166,36 +173,16 @@ func (i *Identity) Renew() (string, error) {
 }
 
 // Save writes the identity of a node that serves clients on port. If the disk is full but the id is already on disk,
-// this is not an error: the rest is written with the next change. btrfs may report a full disk as EAGAIN.
+// this is not an error: the rest is written with the next change.
 func (i *Identity) Save(port int) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.self.Port = port
 	err := i.write()
-	if i.stored && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EAGAIN)) {
+	if i.stored && disk.IsFull(err) {
 		return nil
 	}
 	return err
-}
-
-// forgottenNode is a node that was forgotten. It is alive, or was a short time ago, so gossip may still name it.
-type forgottenNode struct {
-	id    string
-	at    int64 // when it was forgotten or was last alive, Unix milliseconds
-	epoch int64 // the node's epoch at that time, see meta
-}
-
-// A forgotten node's line is "vars forgotten <id> <at> <epoch>". Other versions ignore lines that begin
-// with vars.
-const forgottenLine = "vars forgotten %s %d %d"
-
-// parseForgotten reads the line of a forgotten node. For any other line it returns nil.
-func parseForgotten(line string) []forgottenNode {
-	var f forgottenNode
-	if n, err := fmt.Sscanf(line, forgottenLine, &f.id, &f.at, &f.epoch); n < 3 || err != nil || !ValidID(f.id) {
-		return nil
-	}
-	return []forgottenNode{f}
 }
 
 // Peers returns the other nodes that were known when the file was last written.
@@ -211,7 +198,7 @@ func (i *Identity) saveMembers(self Member, peers []Member, hidden []forgottenNo
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	self.ID, self.Leaving = i.self.ID, i.self.Leaving
-	i.self, i.peers, i.forgotten = self, slices.Clone(peers), hidden
+	i.self, i.peers, i.removals.forgotten = self, slices.Clone(peers), hidden
 	return i.write()
 }
 
@@ -229,10 +216,11 @@ func (i *Identity) text() string {
 	for _, m := range i.peers {
 		b.WriteString(Format(m, 0, 0, false, false) + "\n")
 	}
-	b.WriteString(formatZones(i.peers))
-	for _, f := range i.forgotten {
-		fmt.Fprintf(&b, forgottenLine+"\n", f.id, f.at, f.epoch)
+	if voters := i.Voters(); voters != "" {
+		b.WriteString(votersPrefix + voters + "\n")
 	}
+	b.WriteString(formatZones(i.peers))
+	b.WriteString(i.removals.format())
 	return b.String()
 }
 
@@ -260,19 +248,7 @@ func (i *Identity) write() error {
 	if err := os.Rename(tmp.Name(), i.path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(i.path))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	err = dir.Sync()
-	if e := dir.Close(); err == nil {
-		err = e
-	}
-	return err
+	return disk.SyncDir(filepath.Dir(i.path))
 }
 
 // ValidID reports whether s has the form of a node id.

@@ -91,11 +91,11 @@ func (c *Cluster) missing(targets []target, known map[netip.AddrPort]string) (li
 func (c *Cluster) isMemberAt(addr netip.AddrPort, known string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.peers.findAt(addr, c.now()) != "" || known == c.id {
+	if c.peers.findAt(addr) != "" || known == c.id {
 		return true
 	}
 	p := c.peers[known]
-	return p != nil && p.alive && p.shown(c.now())
+	return p != nil && p.alive && p.shown()
 }
 
 // knowsNobody reports whether there are nodes to join, but no other node is known. Their names may have no address

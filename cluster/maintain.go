@@ -31,6 +31,7 @@ func (c *Cluster) maintain() {
 		case <-t.C:
 		}
 		c.applyTimeout()
+		c.maintainRemovals()
 		c.announce()
 		now := c.now()
 		if now.Sub(addressChecked) >= addressPause {
@@ -103,11 +104,14 @@ func (c *Cluster) rejoin(id string) {
 func (c *Cluster) syncDuringJoins() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed || c.now().Sub(c.lastJoin) > joinSyncTime || rand.N(len(c.peers)+1) > joinSyncNodes*c.joinCount {
+	if c.closed || c.now().Sub(c.lastJoin) > joinSyncTime {
+		return
+	}
+	if nodes := 1 + len(c.peers) - len(c.peers.tombstones()); rand.N(nodes) > joinSyncNodes*c.joinCount {
 		return
 	}
 	for id, p := range c.peers { // in random order
-		if p.alive && !p.contacting && p.shown(c.now()) {
+		if p.alive && !p.contacting && p.shown() {
 			p.contacting = true
 			c.wg.Go(func() { c.rejoin(id) })
 			return

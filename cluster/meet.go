@@ -30,13 +30,13 @@ var (
 // handshake is an attempt to form one cluster with the node at an address, or with the nodes at several addresses.
 // Only answeredBy and outdated change.
 //
-//	A: MEET(nonce)  ──▶ B   B unhides A, and accepts gossip again after a RESET
+//	A: MEET(nonce)  ──▶ B   B accepts gossip again after a RESET
 //	B: reply(nonce) ──▶ A   A knows which node is there, and unhides it
 //	A: join ◀─────────▶ B   both learn the members that the other knows
 //	A: MET ───────────▶ B   only if they knew each other before: both begin an epoch, so that all others unhide them
 type handshake struct {
 	Member            // shown in CLUSTER NODES
-	unlisted   bool   // not shown in CLUSTER NODES
+	unlisted   bool   // it is for Options.Join: not shown in CLUSTER NODES, and undoes no FORGET
 	nonce      uint64 // identifies the reply
 	began      time.Time
 	until      time.Time // when to give up
@@ -177,7 +177,9 @@ func (c *Cluster) finishHandshake(h *handshake, addresses int) bool {
 	over := c.handshakes[h.ID] != h
 	for _, id := range h.answeredBy {
 		p := c.peers[id]
-		over = over || p != nil && p.alive && p.shown(c.now()) || id == c.id && addresses == 1
+		joined := p != nil && p.alive && p.shown()
+		onlySelf := id == c.id && addresses == 1
+		over = over || joined || onlySelf
 	}
 	if over {
 		delete(c.handshakes, h.ID)
@@ -211,7 +213,7 @@ func (c *Cluster) isAlive(id string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.peers[id]
-	return p != nil && p.alive && p.shown(c.now())
+	return p != nil && p.alive && p.shown()
 }
 
 // shortReason turns an error of memberlist into one short line. If the cause is known, the line says what a user can

@@ -24,6 +24,8 @@ func (c *Cluster) handleMessage(m message) {
 		c.handleMeet(m)
 	case msgMeetReply:
 		c.handleMeetReply(m)
+	case msgForgotten:
+		c.handleForgotten(m)
 	case msgMet:
 		c.mu.Lock()
 		c.beginEpoch(true)
@@ -45,11 +47,13 @@ func (c *Cluster) handleMeetReply(m message) {
 			h.outdated.Store(true)
 		} else {
 			h.answeredBy = append(h.answeredBy, m.id)
-			if p := c.peers[m.id]; !h.unlisted && p != nil && p.knownBefore(h.began) {
+			p := c.peers[m.id]
+			known := p != nil && p.knownBefore(h.began)
+			if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
 				c.beginEpoch(true)
 				c.wg.Go(func() { c.sendMet(m.id, h.until) })
 			}
-			c.peers.unhide(m.id, m.meta.epoch)
+			c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
 		}
 		signal(h.tried)
 	}
@@ -62,7 +66,7 @@ func (c *Cluster) sendMet(id string, until time.Time) {
 	}
 }
 
-// handleMeet handles a MEET. A node that was forgotten becomes a member again.
+// handleMeet handles a MEET. It may come from Options.Join, so it undoes no FORGET: the sender does that, with a new epoch.
 func (c *Cluster) handleMeet(m message) {
 	if m.meta.outdated {
 		c.lines.SayOutdated(admission.Unknown(""), m.id, m.meta.member(m.id).Address())
@@ -70,7 +74,7 @@ func (c *Cluster) handleMeet(m message) {
 	}
 	c.mu.Lock()
 	self := m.id == c.id
-	c.peers.unhide(m.id, m.meta.epoch)
+	c.peers.unhide(m.id, m.meta.epoch, false)
 	c.mu.Unlock()
 	if self {
 		c.handleMeetReply(m)
@@ -97,7 +101,11 @@ func (c *Cluster) sendMeetReply(m message, to netip.AddrPort) {
 	if g == nil {
 		return
 	}
-	err := g.send(to, c.message(msgMeetReply, m.nonce))
+	reply := c.message(msgMeetReply, m.nonce)
+	c.mu.Lock()
+	reply.meta.forgotYou = c.peers[m.id] != nil && c.peers[m.id].forgotten()
+	c.mu.Unlock()
+	err := g.send(to, reply)
 	if err == nil && !c.isAlive(m.id) {
 		err = g.join(to)
 	}

@@ -29,7 +29,8 @@ type Member struct {
 
 	Zone string // "" if it has none
 
-	SentinelPort int // 0 if it has none, or it is unknown
+	SentinelPort int    // 0 if it has none, or it is unknown
+	Hostname     string // its advertised address, if that is a name
 
 	Self      bool
 	Handshake bool // a MEET is in progress, and ID is temporary
@@ -38,6 +39,15 @@ type Member struct {
 	Outdated  bool // it ran version 0.1 or 0.2 when gossip last reported it
 	Leaving   bool
 	Leader    bool // only for Format; this package never sets it
+}
+
+// asHostname returns an address if it is a host name that can be one word of a message, and otherwise "".
+func asHostname(address string) string {
+	_, err := netip.ParseAddr(address)
+	if err == nil || len(address) > hostBytesMax || strings.ContainsFunc(address, func(r rune) bool { return r < '!' || r > '~' }) {
+		return ""
+	}
+	return address
 }
 
 // Address returns host:port. If the bus port is not port + BusOffset, it returns host:port@busport. The host may be

@@ -45,9 +45,9 @@ func (c *Cluster) reportChanges(seen map[string]Member) map[string]Member {
 func (c *Cluster) unchanged(seen map[string]Member) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, count, unchanged := c.now(), 1, seen[c.id] == c.self()
+	count, unchanged := 1, seen[c.id] == c.self()
 	for _, p := range c.peers {
-		f := p.visible(now)
+		f := p.visible()
 		if f.shown {
 			count++
 		}

@@ -22,7 +22,7 @@ const (
 )
 
 const (
-	userBytesMax = 4 << 10 // of a message of this package; this version sends 61
+	userBytesMax = 4 << 10 // of a message of this package
 	headBytesMax = 512     // of a label and the header after it; they have at most 330
 	dataBytesMax = 4 << 10 // of a text or other data in a message; memberlist's meta has at most 512
 )

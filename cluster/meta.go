@@ -17,32 +17,40 @@ const (
 	flagLeaving  = 1 << iota
 	flagIsolated // after RESET, until a MEET: the node is not a member of any cluster
 	flagMet      // the epoch began with a MEET
+	flagRemoved
+	flagForgotYou
+	flagMetEpoch // the met epoch is present
+	flagHostname // the host name is present
 )
 
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
 //
 //	low u8 | high u8 | flags u8 | client port u16 | bus port u16 | epoch u64 | address length u8 (0, 4, 16) | address |
-//	TLS port u16 | zone length u8 | zone | sentinel port u16
+//	TLS port u16 | zone length u8 | zone | sentinel port u16 | met epoch u64, with flagMetEpoch |
+//	host name length u8 | host name, with flagHostname
 //
 // The address is empty if the node does not know it. Version 0.1 ends with the address, and version 0.2 with the TLS port.
 // They are recognized by that. Later versions may add bytes at the end, which are ignored.
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
-	met               bool // nodes that have forgotten this node in an older epoch show it again at once
+	met               bool // the epoch began with a MEET; version 0.3 has this instead of metEpoch
+	removed           bool // see Cluster.Removed
+	forgotYou         bool // only in the reply to a MEET: the sender has forgotten the receiver
 	outdated          bool // the node runs version 0.1 or 0.2; see outdated.go
 	port, bus, tls    int
 	sentinel          int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
+	metEpoch          int64 // the latest epoch that began with a MEET; it undoes the FORGETs of all earlier ones
 	ip                netip.Addr
-	zone              string
+	zone, hostname    string
 }
 
 const metaBytesMin = 16
 
 var errMeta = errors.New("what it says of itself cannot be read")
 
-// append appends the encoding, at most 100 bytes.
+// append appends the encoding, at most 364 bytes.
 func (m meta) append(b []byte) []byte {
 	var flags byte
 	if m.leaving {
@@ -51,8 +59,20 @@ func (m meta) append(b []byte) []byte {
 	if m.isolated {
 		flags |= flagIsolated
 	}
+	if m.metEpoch != 0 {
+		flags |= flagMetEpoch
+	}
+	if m.hostname != "" {
+		flags |= flagHostname
+	}
 	if m.met {
 		flags |= flagMet
+	}
+	if m.removed {
+		flags |= flagRemoved
+	}
+	if m.forgotYou {
+		flags |= flagForgotYou
 	}
 	b = append(b, byte(m.low), byte(m.high), flags)
 	b = binary.BigEndian.AppendUint16(b, uint16(m.port))
@@ -61,7 +81,14 @@ func (m meta) append(b []byte) []byte {
 	ip := m.ip.AsSlice()
 	b = binary.BigEndian.AppendUint16(append(append(b, byte(len(ip))), ip...), uint16(m.tls))
 	b = append(append(b, byte(len(m.zone))), m.zone...)
-	return binary.BigEndian.AppendUint16(b, uint16(m.sentinel))
+	b = binary.BigEndian.AppendUint16(b, uint16(m.sentinel))
+	if m.metEpoch != 0 {
+		b = binary.BigEndian.AppendUint64(b, uint64(m.metEpoch))
+	}
+	if m.hostname != "" {
+		b = append(append(b, byte(len(m.hostname))), m.hostname...)
+	}
+	return b
 }
 
 // decodeMeta reads the encoding. It checks the version first, because only the first two bytes are the same in all
@@ -78,6 +105,7 @@ func decodeMeta(b []byte) (meta, error) {
 		return meta{}, errMeta
 	}
 	m.leaving, m.isolated, m.met = b[2]&flagLeaving != 0, b[2]&flagIsolated != 0, b[2]&flagMet != 0
+	m.removed, m.forgotYou = b[2]&flagRemoved != 0, b[2]&flagForgotYou != 0
 	m.port, m.bus = int(binary.BigEndian.Uint16(b[3:])), int(binary.BigEndian.Uint16(b[5:]))
 	m.epoch = int64(binary.BigEndian.Uint64(b[7:]))
 	size := int(b[15])
@@ -106,15 +134,31 @@ func decodeMeta(b []byte) (meta, error) {
 		m.tls, m.zone = int(binary.BigEndian.Uint16(rest)), string(zone[:size])
 		if rest = zone[size:]; len(rest) >= 2 {
 			m.sentinel = int(binary.BigEndian.Uint16(rest))
+			rest = rest[2:]
+		}
+		if b[2]&flagMetEpoch != 0 && len(rest) >= 8 {
+			m.metEpoch = int64(binary.BigEndian.Uint64(rest))
+			rest = rest[8:]
+		}
+		if b[2]&flagHostname != 0 && len(rest) > 0 && int(rest[0]) < len(rest) {
+			m.hostname = asHostname(string(rest[1:][:rest[0]]))
 		}
 	}
 	return m, nil
 }
 
+// metAfter reports whether a MEET has begun a later epoch than the given one.
+func (m meta) metAfter(epoch int64) bool {
+	if m.met {
+		return m.epoch > epoch
+	}
+	return m.metEpoch > epoch
+}
+
 // member returns the node as a Member.
 func (m meta) member(id string) Member {
 	out := Member{ID: id, Port: m.port, TLSPort: m.tls, BusPort: m.bus, Version: min(m.high, versionHigh), Leaving: m.leaving}
-	out.Outdated, out.Zone, out.SentinelPort = m.outdated, m.zone, m.sentinel
+	out.Outdated, out.Zone, out.SentinelPort, out.Hostname = m.outdated, m.zone, m.sentinel, m.hostname
 	if m.ip.IsValid() {
 		out.Host = m.ip.String()
 	}

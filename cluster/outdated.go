@@ -18,14 +18,14 @@ import "github.com/disqo/disqo/cluster/admission"
 func (c *Cluster) CheckVersions() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, joins := c.now(), len(c.o.Join) > 0
+	joins := len(c.o.Join) > 0
 	outdated, current := 0, 0
 	for _, p := range c.peers {
 		switch {
 		case !p.alive:
-		case p.refused && !p.hidden && joins, p.meta.outdated && p.shown(now):
+		case p.refused && !p.hidden && joins, p.meta.outdated && p.shown():
 			outdated++
-		case p.shown(now):
+		case p.shown():
 			current++
 		}
 	}

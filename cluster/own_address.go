@@ -40,12 +40,18 @@ func (c *Cluster) setConfiguredAddress() {
 		}
 		return
 	}
-	if len(c.bus.endpoints) == 0 {
-		return
-	}
-	if ip := c.bus.endpoints[0].ip; ip.IsValid() && !ip.IsUnspecified() && len(c.o.Bind) > 0 {
+	if ip := widestAddress(c.bus.endpoints); ip.IsValid() && !ip.IsUnspecified() && len(c.o.Bind) > 0 {
 		c.ip, c.fixed = ip, true
 	}
+}
+
+// widestAddress returns the first address of the bus that other hosts can reach, or else its first address.
+func widestAddress(endpoints []endpoint) netip.Addr {
+	if len(endpoints) == 0 {
+		return netip.Addr{}
+	}
+	at := slices.IndexFunc(endpoints, func(d endpoint) bool { return !d.ip.IsLoopback() && d.ip.Zone() == "" })
+	return endpoints[max(at, 0)].ip
 }
 
 // learnOwnAddress gets the local address of a connection with another node. The first one becomes this node's
@@ -53,7 +59,9 @@ func (c *Cluster) setConfiguredAddress() {
 // the interfaces, checkOwnAddress finds another one.
 func (c *Cluster) learnOwnAddress(ip netip.Addr) {
 	c.mu.Lock()
-	adopt := ip.IsValid() && !c.fixed && (!c.ip.IsValid() || c.ip.IsLoopback() && !ip.IsLoopback())
+	leavesLoopback := c.ip.IsLoopback() && !ip.IsLoopback()
+	better := !c.ip.IsValid() || leavesLoopback
+	adopt := ip.IsValid() && !c.fixed && better
 	if adopt {
 		c.ip = ip.WithZone("")
 	}

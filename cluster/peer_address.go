@@ -37,7 +37,10 @@ func (c *Cluster) UpdateAddress(id, host string, port, busPort int) {
 		c.wake()
 		return
 	}
-	if p == nil || !p.shown(c.now()) {
+	if p == nil {
+		return
+	}
+	if p.calling = p.forgotten(); !p.calling && !p.shown() {
 		return
 	}
 	before := p.member(id)
@@ -64,7 +67,7 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 	c.mu.Lock()
 	p := c.peers[id]
 	var to netip.AddrPort
-	if p != nil && p.shown(c.now()) {
+	if p != nil && p.shown() {
 		to = p.bus()
 	}
 	c.mu.Unlock()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,9 +12,8 @@ import (
 // nodes, even if it has the secret.
 const membersMax = 4096
 
-// forgetTime is how long a forgotten node stays hidden if it has been restarted since. If it has not been restarted,
-// it stays hidden until a MEET between it and any node.
-const forgetTime = 60 * time.Second
+// resetTime is how long the table keeps a node that was RESET. Gossip may name it for so long.
+const resetTime = 60 * time.Second
 
 // resetGrace is the time between a node's death and its report as failed. If the node has sent msgReset, that arrives
 // meanwhile and hides the node.
@@ -36,6 +36,11 @@ type peer struct {
 	hiddenAt    time.Time
 	hiddenEpoch int64 // the epoch that is hidden; a later one may be shown
 
+	forgotEpoch int64     // the epoch of this node that the peer has forgotten; 0 = none
+	notified    bool      // it was sent the tombstones
+	calling     bool      // it is forgotten, and has opened a link since its last notice
+	nextNotice  time.Time // no tombstones are sent to it before
+
 	tries      int       // since it was lost
 	nextTry    time.Time // when to try again
 	contacting bool      // a try is in progress
@@ -50,39 +55,33 @@ type visibleState struct {
 	knownIP       netip.Addr
 }
 
-func (p *peer) visible(now time.Time) visibleState {
-	if !p.shown(now) {
+func (p *peer) visible() visibleState {
+	if !p.shown() {
 		return visibleState{}
 	}
 	return visibleState{true, p.failed, p.meta, p.knownIP}
 }
 
 // shown reports whether the peer is shown as a member.
-func (p *peer) shown(now time.Time) bool {
+func (p *peer) shown() bool {
 	switch {
 	case p.meta.isolated, p.onlyFromLink, p.refused:
 		return false
 	case !p.hidden:
 		return true
+	case p.didReset:
+		return p.meta.epoch > p.hiddenEpoch
 	}
-	return p.meta.epoch > p.hiddenEpoch && (p.didReset || p.meta.met || now.Sub(p.hiddenAt) >= forgetTime)
+	return !p.forgotten()
 }
+
+// forgotten reports whether the peer is hidden because of a FORGET that no MEET has undone.
+func (p *peer) forgotten() bool { return p.hidden && !p.didReset && !p.meta.metAfter(p.hiddenEpoch) }
 
 // knownBefore reports whether the peer was alive before t, or is hidden because of a FORGET.
 func (p *peer) knownBefore(t time.Time) bool {
-	return p.hidden && !p.didReset || p.alive && p.stateSince.Before(t)
-}
-
-// goneSince returns when a hidden peer was forgotten, or when it was last alive if that was later. Gossip may name it
-// for a while after that.
-func (p *peer) goneSince(now time.Time) time.Time {
-	switch {
-	case p.alive:
-		return now
-	case p.stateSince.After(p.hiddenAt):
-		return p.stateSince
-	}
-	return p.hiddenAt
+	wasAlive := p.alive && p.stateSince.Before(t)
+	return wasAlive || p.forgotten()
 }
 
 // bus returns the address of the peer's bus. It is not valid if it is unknown.
@@ -131,12 +130,15 @@ func (t peerTable) hasCapacity(id string) bool { return t[id] != nil || len(t) <
 // setAlive stores what gossip says about a living node.
 func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	p := t[id]
-	wasMember := p != nil && p.shown(now)
+	wasMember := p != nil && p.shown()
 	if p == nil {
 		p = &peer{}
 		t[id] = p
 	}
 	p.refused = m.outdated && !wasMember
+	if m.epoch != p.meta.epoch {
+		p.notified, p.nextNotice = false, time.Time{}
+	}
 	old := p.ip()
 	p.meta, p.knownIP = m, netip.Addr{}
 	if !m.ip.IsValid() {
@@ -157,6 +159,9 @@ func (p *peer) markAlive(now time.Time) {
 func (t peerTable) setDead(id string, now time.Time) {
 	if p := t[id]; p != nil {
 		p.alive, p.dead, p.stateSince = false, true, now
+		if p.forgotten() {
+			t.repeatNotices()
+		}
 	}
 }
 
@@ -170,7 +175,8 @@ func (t peerTable) forgetLiveness(now time.Time) {
 	}
 }
 
-// hide hides a node until a MEET, or until it is restarted, see shown. didReset says that the node itself was RESET.
+// hide hides a node until a MEET, see shown. didReset says that the node itself was RESET. If its epoch is unknown, the
+// time stands for it.
 func (t peerTable) hide(id string, didReset bool, epoch int64, now time.Time) {
 	p := t[id]
 	if p == nil {
@@ -180,47 +186,31 @@ func (t peerTable) hide(id string, didReset bool, epoch int64, now time.Time) {
 		p = &peer{stateSince: now}
 		t[id] = p
 	}
-	p.hidden, p.didReset, p.hiddenAt, p.hiddenEpoch = true, didReset, now, max(epoch, p.meta.epoch)
+	p.hidden, p.didReset, p.hiddenAt, p.forgotEpoch = true, didReset, now, 0
+	p.hiddenEpoch = cmp.Or(max(epoch, p.meta.epoch), now.UnixMilli())
 }
 
-// forgottenNodes returns the nodes that are hidden because of a FORGET, ordered by id.
-func (t peerTable) forgottenNodes(now time.Time) (list []forgottenNode) {
-	for id, p := range t {
-		if at := p.goneSince(now); p.hidden && !p.didReset && now.Sub(at) < forgetTime {
-			list = append(list, forgottenNode{id, at.UnixMilli(), p.hiddenEpoch})
-		}
-	}
-	slices.SortFunc(list, func(a, b forgottenNode) int { return strings.Compare(a.id, b.id) })
-	return list
-}
-
-// restoreForgotten hides a node that was forgotten before this node was restarted.
-func (t peerTable) restoreForgotten(f forgottenNode, now time.Time) {
-	at := time.UnixMilli(f.at)
-	if past := now.Sub(at); past < 0 || past >= forgetTime {
-		return
-	}
-	t.hide(f.id, false, f.epoch, at)
-}
-
-// unhide shows a node again after a MEET. It ignores an epoch that ended with a RESET, because the message may be
-// late.
-func (t peerTable) unhide(id string, epoch int64) {
-	if p := t[id]; p != nil && (!p.didReset || epoch > p.hiddenEpoch) {
+// unhide shows a node again that has answered or sent a MEET. It ignores an epoch that ended with a RESET, because the
+// message may be late. It undoes a FORGET only for a MEET that an operator has given to this node.
+func (t peerTable) unhide(id string, epoch int64, byOperator bool) {
+	switch p := t[id]; {
+	case p == nil:
+	case p.didReset && epoch > p.hiddenEpoch, !p.didReset && byOperator:
 		p.hidden = false
 	}
 }
 
-// expire reports peers as failed if they are dead or were silent for too long. It drops peers that were hidden for
-// long enough.
+// expire reports peers as failed if they are dead or were silent for too long. It drops peers that were RESET
+// long enough ago.
 func (t peerTable) expire(now time.Time, silence time.Duration) {
 	for id, p := range t {
 		switch {
 		case p.alive:
-			if p.hidden && p.shown(now) {
+			if p.hidden && p.shown() {
 				p.hidden = false
 			}
-		case p.hidden && now.Sub(p.goneSince(now)) >= forgetTime, p.meta.isolated, p.onlyFromLink && now.Sub(p.stateSince) >= silence:
+		case p.forgotten():
+		case p.hidden && min(now.Sub(p.hiddenAt), now.Sub(p.stateSince)) >= resetTime, p.meta.isolated, p.onlyFromLink && now.Sub(p.stateSince) >= silence:
 			delete(t, id)
 		case p.refused && !p.hidden:
 			delete(t, id)
@@ -231,10 +221,10 @@ func (t peerTable) expire(now time.Time, silence time.Duration) {
 }
 
 // members returns the peers that are shown, ordered by id.
-func (t peerTable) members(now time.Time) []Member {
+func (t peerTable) members() []Member {
 	var list []Member
 	for id, p := range t {
-		if p.shown(now) {
+		if p.shown() {
 			list = append(list, p.member(id))
 		}
 	}
@@ -243,9 +233,9 @@ func (t peerTable) members(now time.Time) []Member {
 }
 
 // findAt returns the living member whose bus is at an address, or "".
-func (t peerTable) findAt(addr netip.AddrPort, now time.Time) string {
+func (t peerTable) findAt(addr netip.AddrPort) string {
 	for id, p := range t {
-		if p.alive && p.shown(now) && p.bus() == addr {
+		if p.alive && p.shown() && p.bus() == addr {
 			return id
 		}
 	}
@@ -264,7 +254,7 @@ func (t peerTable) dueForRetry(now time.Time, jitter func(time.Duration) time.Du
 	lost, contacting, living := 0, 0, true
 	for _, p := range t {
 		living = living && p.alive
-		if !p.alive && p.shown(now) {
+		if !p.alive && p.shown() {
 			lost++
 		}
 		if p.contacting {
@@ -275,7 +265,8 @@ func (t peerTable) dueForRetry(now time.Time, jitter func(time.Duration) time.Du
 		return nil
 	}
 	for id, p := range t {
-		if p.alive || p.contacting || contacting >= retriesMax || !p.shown(now) && !p.onlyFromLink || now.Before(p.nextTry) || !p.bus().IsValid() {
+		wanted := p.shown() || t.isStranger(id)
+		if p.alive || p.contacting || contacting >= retriesMax || !wanted || now.Before(p.nextTry) || !p.bus().IsValid() {
 			continue
 		}
 		wait := min(retryFirst<<min(p.tries, 8), retryLast)

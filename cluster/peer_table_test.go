@@ -12,7 +12,7 @@ import (
 func TestAddressOutlivesRestart(t *testing.T) {
 	t.Parallel()
 	r, id, now := peerTable{}, newID(), time.Now()
-	host := func() string { return r.members(now)[0].Host }
+	host := func() string { return r.members()[0].Host }
 	m := meta{low: 1, high: 1, epoch: 5, bus: 9, ip: netip.MustParseAddr("127.0.0.3")}
 	r.setAlive(id, m, now)
 	m.epoch, m.ip = 6, netip.Addr{}

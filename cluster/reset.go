@@ -13,28 +13,6 @@ const (
 	formerMax         = 1024                   // former ids that are remembered
 )
 
-// Forget removes a node from the members. Gossip cannot add it again until a MEET between that node and any other. But
-// if the node died or is restarted, it is hidden only for a minute. Forget returns ErrUnknown or ErrSelf.
-func (c *Cluster) Forget(id string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if id == c.id {
-		return ErrSelf
-	}
-	if _, ok := c.handshakes[id]; ok {
-		delete(c.handshakes, id)
-		c.wake()
-		return nil
-	}
-	p := c.peers[id]
-	if p == nil || !p.shown(c.now()) {
-		return ErrUnknown
-	}
-	c.peers.hide(id, false, 0, c.now())
-	c.wake()
-	return nil
-}
-
 // Reset forgets all nodes, and makes them forget this node. Nodes that cannot be reached see this node as failed.
 // Then this node ignores gossip until a MEET, in either direction.
 //
@@ -70,6 +48,7 @@ func (c *Cluster) Reset(hard bool) error {
 	c.beginEpoch(false)
 	c.isolated, c.joinStopped = true, true
 	c.bus.ignoreGossip.Store(true)
+	c.removed.Store(false)
 	c.peers, c.handshakes = peerTable{}, map[string]*handshake{}
 	c.mu.Unlock()
 	var gossip error

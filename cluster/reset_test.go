@@ -90,54 +90,35 @@ func settled(t *testing.T, nodes []*testNode, id string) {
 	})
 }
 
-// A forgotten node stays hidden while it runs, and for a minute if it is restarted. If it is dead, it is dropped
-// after a minute.
+// Only a MEET ends a FORGET. A RESET ends with the node's next epoch.
 func TestForgetAndTime(t *testing.T) {
 	t.Parallel()
 	r, id, now := peerTable{}, newID(), time.Now()
-	m := meta{low: 1, high: 1, epoch: 5}
+	m := meta{low: 1, high: 1, epoch: 5, metEpoch: 5}
 	r.setAlive(id, m, now)
-	r.hide(id, false, 0, now)
-	r.setAlive(id, m, now)
-	r.expire(now.Add(time.Hour), time.Second)
-	require.Empty(t, r.members(now.Add(time.Hour)), "the same life")
-	m.epoch = 6
-	r.setAlive(id, m, now)
-	require.Empty(t, r.members(now.Add(forgetTime-1)))
-	require.Len(t, r.members(now.Add(forgetTime)), 1)
-	r.expire(now.Add(forgetTime), time.Second)
-	require.False(t, r[id].hidden)
-
-	later := now.Add(time.Hour)
-	r.hide(id, false, 0, now)
-	r.forgetLiveness(later)
-	r.expire(later, time.Second)
-	r.setAlive(id, m, later)
-	require.Empty(t, r.members(later), "a restart of gossip does not bring it back")
-	restarted := peerTable{}
-	for _, f := range r.forgottenNodes(later) {
-		restarted.restoreForgotten(f, later.Add(time.Second))
-	}
-	restarted.setAlive(id, m, later)
-	require.Empty(t, restarted.members(later.Add(time.Hour)), "a restart of this node does not bring it back")
-	m.epoch, m.met = 7, true
-	r.setAlive(id, m, later)
-	require.Len(t, r.members(later), 1, "another node has met it")
-
 	r.hide(id, false, 0, now)
 	r.setDead(id, now)
-	r.expire(now.Add(forgetTime-1), time.Second)
-	require.Len(t, r, 1)
-	r.expire(now.Add(forgetTime), time.Second)
-	require.Empty(t, r)
+	now = now.Add(1000 * time.Hour)
+	r.expire(now, time.Second)
+	m.epoch = 6
+	r.setAlive(id, m, now)
+	require.Empty(t, r.members(), "it was restarted")
+	m.epoch, m.metEpoch = 7, 7
+	r.setAlive(id, m, now)
+	require.Len(t, r.members(), 1, "another node has met it")
 
-	r.setAlive(id, m, now)
+	unheard := peerTable{}
+	unheard.addSaved(Member{ID: id}, now)
+	unheard.hide(id, false, 0, now)
+	unheard.setAlive(id, m, now)
+	require.Empty(t, unheard.members(), "that MEET came before the FORGET")
+
 	r.hide(id, true, 0, now)
-	r.unhide(id, m.epoch)
-	require.Empty(t, r.members(now), "a late message from before the reset")
-	m.epoch, m.met = 8, false
+	r.unhide(id, m.epoch, true)
+	require.Empty(t, r.members(), "a late message from before the reset")
+	m.epoch = 8
 	r.setAlive(id, m, now)
-	require.Len(t, r.members(now), 1, "it left by itself and came back")
+	require.Len(t, r.members(), 1, "it left by itself and came back")
 
 	for range membersMax {
 		r.hide(newID(), true, 0, now)

@@ -34,8 +34,11 @@ func (c *Cluster) Save() error {
 	if c.bus.withdrawn() {
 		return nil
 	}
+	c.saveMu.Lock()
+	defer c.saveMu.Unlock()
 	c.mu.Lock()
-	self, peers, hidden := c.self(), c.peers.members(c.now()), c.peers.forgottenNodes(c.now())
+	self, peers, removals := c.self(), c.peers.members(), c.currentRemovals()
 	c.mu.Unlock()
-	return c.o.Identity.saveMembers(self, peers, hidden)
+	c.o.Identity.setOwnRemoval(removals.forgottenBy, removals.metEpoch)
+	return c.o.Identity.saveMembers(self, peers, removals.forgotten)
 }

@@ -90,7 +90,7 @@ func livingPeers(c *Cluster) (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
-		if p.alive && !p.failed && p.shown(c.now()) {
+		if p.alive && !p.failed && p.shown() {
 			n++
 		}
 	}
@@ -102,7 +102,7 @@ func showsPeer(c *Cluster, id string, such func(p *peer) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.peers[id]
-	return p != nil && p.shown(c.now()) && such(p)
+	return p != nil && p.shown() && such(p)
 }
 
 // spread is the time after which the first node, half of the nodes, most of them (19 of 20) and all have seen

@@ -47,7 +47,8 @@ func parseTarget(s string) (target, error) {
 func (t target) check() error {
 	_, err := netip.ParseAddr(t.host)
 	named := t.host != "" && len(t.host) <= hostBytesMax && !strings.ContainsFunc(t.host, func(r rune) bool {
-		return r != '-' && r != '.' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
+		digit, lower, upper := '0' <= r && r <= '9', 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z'
+		return !digit && !lower && !upper && !strings.ContainsRune("-._", r)
 	})
 	if err != nil && !named {
 		return fmt.Errorf("%.80q is neither an address nor a host name", t.host)

@@ -2,6 +2,7 @@ package docs
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,14 +12,17 @@ import (
 // wordsMax keeps the manual short enough to be read. To make room for a new feature, cut something else.
 const wordsMax = 24_000
 
-// The manual is the README, CONTRIBUTING and the pages below docs, except the generated one. Words are counted like wc -w does.
+// notCounted has the generated page, and the pages for contributors.
+var notCounted = []string{"docs/configuration.md", "docs/architecture.md", "docs/testing.md"}
+
+// The manual is the README and the pages below docs, except those in notCounted. Words are counted like wc -w does.
 func TestManualIsShort(t *testing.T) {
 	t.Parallel()
 	total, byPage := 0, map[string]int{}
 	for page, text := range markdown(t) {
 		page = filepath.ToSlash(page)
-		inManual := page == "README.md" || page == "CONTRIBUTING.md" || strings.HasPrefix(page, "docs/")
-		if inManual && page != "docs/configuration.md" {
+		inManual := page == "README.md" || strings.HasPrefix(page, "docs/")
+		if inManual && !slices.Contains(notCounted, page) {
 			byPage[page] = len(strings.Fields(text))
 			total += byPage[page]
 		}

@@ -33,6 +33,16 @@ func TestLinks(t *testing.T) {
 	require.Empty(t, brokenLinks(files, pages))
 }
 
+// A release archive has another README. Its links work, and so do the links of the other pages to it.
+func TestLinksWithReleaseReadme(t *testing.T) {
+	t.Parallel()
+	files, pages := os.DirFS(root), markdown(t)
+	readme, err := fs.ReadFile(files, ".ci/release-readme.in")
+	require.NoError(t, err)
+	pages["README.md"] = string(readme)
+	require.Empty(t, brokenLinks(files, pages))
+}
+
 // brokenLinks describes each link of the pages that leads nowhere in files.
 func brokenLinks(files fs.FS, pages map[string]string) (broken []string) {
 	for page, text := range pages {

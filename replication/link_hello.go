@@ -6,23 +6,23 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // Hello is how nodes introduce themselves when a link begins.
 type Hello struct {
-	ID       store.NodeID
+	ID       nodeset.ID
 	Cluster  string // name of the cluster; both sides must have the same
 	Host     string // where others reach the node; "" if the node does not know it
 	Port     uint16 // for clients
 	BusPort  uint16 // for nodes
 	Versions [2]uint8
-	Session  uint64       // identifies the connection; the dialling node chooses it, and the other repeats it
-	Leaving  bool         // the node is leaving the cluster
-	Boot     uint64       // identifies the process; changes at each start
-	Kinds    uint8        // the highest frame type that the node knows; versions 0.1 and 0.2 know too few, and are refused
-	To       store.NodeID // the node that was dialled; zeros in an answer
+	Session  uint64     // identifies the connection; the dialling node chooses it, and the other repeats it
+	Leaving  bool       // the node is leaving the cluster
+	Boot     uint64     // identifies the process; changes at each start
+	Kinds    uint8      // the highest frame type that the node knows; versions 0.1 and 0.2 know too few, and are refused
+	To       nodeset.ID // the node that was dialled; zeros in an answer
 }
 
 // maxHello limits the length of frames from a node that is not known yet, and of frames that come back on an outbound
@@ -83,7 +83,7 @@ func parseHello(b []byte) (h Hello, err error) {
 	}
 	h.Boot = binary.LittleEndian.Uint64(b)
 	if b = b[8:]; len(b) >= 1+len(h.To) {
-		h.Kinds, h.To = b[0], store.NodeID(b[1:])
+		h.Kinds, h.To = b[0], nodeset.ID(b[1:])
 	}
 	return h, nil
 }
@@ -102,11 +102,11 @@ func appendCloseFrame(dst []byte, reason string) []byte {
 // checkPeer returns an error if this node cannot talk to a node with the hello other.
 func (h *Hello) checkPeer(other *Hello) error {
 	switch {
-	case other.ID == store.NodeID{}:
+	case other.ID == nodeset.ID{}:
 		return errors.New("a hello without an id")
 	case other.ID == h.ID:
 		return errors.New("this node met itself")
-	case other.To != store.NodeID{} && other.To != h.ID: // another node had this address before
+	case other.To != nodeset.ID{} && other.To != h.ID: // another node had this address before
 		return fmt.Errorf("it looks for node %x", other.To)
 	case other.Cluster != h.Cluster:
 		return fmt.Errorf("node %x is of the cluster %q, not %q", other.ID, other.Cluster, h.Cluster)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -13,8 +13,8 @@ func TestHelloRoundTrip(t *testing.T) {
 	t.Parallel()
 	for _, h := range []Hello{
 		{},
-		{ID: store.NodeID{1, 19: 2}, Cluster: "blue", Host: "node-1.example.org", Port: 7711, BusPort: 17711, Versions: [2]uint8{1, 3}, Session: 1<<64 - 1, Leaving: true},
-		{ID: store.NodeID{1, 19: 2}, Boot: 1<<64 - 2, Kinds: 200, To: store.NodeID{7}},
+		{ID: nodeset.ID{1, 19: 2}, Cluster: "blue", Host: "node-1.example.org", Port: 7711, BusPort: 17711, Versions: [2]uint8{1, 3}, Session: 1<<64 - 1, Leaving: true},
+		{ID: nodeset.ID{1, 19: 2}, Boot: 1<<64 - 2, Kinds: 200, To: nodeset.ID{7}},
 	} {
 		b := appendHello(nil, &h)
 		again, err := parseHello(b)
@@ -37,24 +37,24 @@ func TestHelloRoundTrip(t *testing.T) {
 
 func TestHelloCheckPeer(t *testing.T) {
 	t.Parallel()
-	self := Hello{ID: store.NodeID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}
+	self := Hello{ID: nodeset.ID{1}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}
 	for name, c := range map[string]struct {
 		other Hello
 		err   string
 	}{
-		"same":             {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}, ""},
-		"older overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}, Kinds: testKinds}, ""},
-		"newer overlaps":   {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}, Kinds: testKinds}, ""},
-		"too old":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}, Kinds: testKinds}, "speaks the versions 1 to 1, not 2 to 4"},
-		"too new":          {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}, Kinds: testKinds}, "speaks the versions 5 to 9, not 2 to 4"},
-		"upside down":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}, Kinds: testKinds}, "speaks the versions"},
-		"version 0.1":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}}, "from 0.1 by way of 0.2"},
-		"version 0.2":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}, Kinds: uint8(wire.KindSchedule)}, "upgrade every node to 0.3 first"},
+		"same":             {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}, ""},
+		"older overlaps":   {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{1, 2}, Kinds: testKinds}, ""},
+		"newer overlaps":   {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{4, 9}, Kinds: testKinds}, ""},
+		"too old":          {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{1, 1}, Kinds: testKinds}, "speaks the versions 1 to 1, not 2 to 4"},
+		"too new":          {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{5, 9}, Kinds: testKinds}, "speaks the versions 5 to 9, not 2 to 4"},
+		"upside down":      {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{4, 2}, Kinds: testKinds}, "speaks the versions"},
+		"version 0.1":      {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}}, "from 0.1 by way of 0.2"},
+		"version 0.2":      {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{2, 2}, Kinds: uint8(wire.KindSchedule)}, "upgrade every node to 0.3 first"},
 		"itself":           {self, "met itself"},
-		"not dialled":      {Hello{ID: store.NodeID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds, To: store.NodeID{9}}, "it looks for node 09"},
+		"not dialled":      {Hello{ID: nodeset.ID{2}, Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds, To: nodeset.ID{9}}, "it looks for node 09"},
 		"nobody":           {Hello{Cluster: "blue", Versions: [2]uint8{2, 4}, Kinds: testKinds}, "without an id"},
-		"another cluster":  {Hello{ID: store.NodeID{2}, Cluster: "red", Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "red", not "blue"`},
-		"a nameless other": {Hello{ID: store.NodeID{2}, Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "", not "blue"`},
+		"another cluster":  {Hello{ID: nodeset.ID{2}, Cluster: "red", Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "red", not "blue"`},
+		"a nameless other": {Hello{ID: nodeset.ID{2}, Versions: [2]uint8{2, 4}, Kinds: testKinds}, `is of the cluster "", not "blue"`},
 	} {
 		err := self.checkPeer(&c.other)
 		if c.err == "" {

@@ -69,7 +69,8 @@ func (l *Links) serveInbound(nc net.Conn) {
 		return
 	}
 	outdated := errors.Is(err, admission.ErrOutdated)
-	if (err == nil || outdated) && l.peer(in.hello.ID) != nil {
+	identified := err == nil || outdated
+	if identified && l.peer(in.hello.ID) != nil {
 		about = logSource(in.hello.ID)
 	}
 	if err == nil {

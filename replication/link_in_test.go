@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 func TestNewerLinkWaitsForTheOlder(t *testing.T) {
@@ -21,7 +21,7 @@ func TestNewerLinkWaitsForTheOlder(t *testing.T) {
 		b := (&testNet{}).add(t, 2, nil)
 		busy := make(chan struct{})
 		var inside atomic.Int32
-		b.receive = func(_ store.NodeID, typ byte, _ []byte) {
+		b.receive = func(_ nodeset.ID, typ byte, _ []byte) {
 			if inside.Add(1) > 1 {
 				panic("two at a time")
 			}
@@ -65,7 +65,7 @@ func TestOlderLinkThatIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := (&testNet{}).add(t, 2, nil)
 		busy := make(chan struct{})
-		b.receive = func(_ store.NodeID, typ byte, _ []byte) {
+		b.receive = func(_ nodeset.ID, typ byte, _ []byte) {
 			if typ == 20 {
 				<-busy
 			}
@@ -231,7 +231,7 @@ func TestLinksOfOneNodeRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := (&testNet{}).add(t, 2, nil)
 		var inside atomic.Int32
-		b.receive = func(store.NodeID, byte, []byte) {
+		b.receive = func(nodeset.ID, byte, []byte) {
 			if inside.Add(1) > 1 {
 				panic("two at a time")
 			}

@@ -12,7 +12,7 @@ import (
 const (
 	// inboundFresh is how long something from the peer's own link proves that this link works, in milliseconds. If
 	// the peer's next ping is late, the reply counts when it comes.
-	inboundFresh = int64(maxPingEvery / time.Millisecond)
+	inboundFresh = int64(2 * maxPingEvery / time.Millisecond)
 
 	// streakGap is the longest pause within a streak, in milliseconds.
 	streakGap = 3 * inboundFresh
@@ -38,6 +38,15 @@ func (s *streak) lasted(now, ms int64) bool { return s.goesOn(now) && s.last-s.f
 
 // hasInbound reports whether the peer's link to this node works.
 func (p *peer) hasInbound(now int64) bool { return now-p.inboundAt.Load() <= inboundFresh }
+
+// isOneWay reports whether only one of the two links has worked for some time. The caller holds p.mu.
+func (p *peer) isOneWay() bool {
+	if p.noInbound.last == 0 && p.unheard.last == 0 {
+		return false
+	}
+	now := p.links.o.Now()
+	return p.noInbound.lasted(now, inboundFresh) || p.unheard.lasted(now, inboundFresh)
+}
 
 // recordReply notes that the peer has replied to a ping or a hello.
 func (p *peer) recordReply(rtt time.Duration) {

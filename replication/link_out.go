@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -193,7 +193,8 @@ func (k *link) write() {
 	for {
 		out, ok := k.out.take()
 		if !ok {
-			if k.out.finishConn() && (!k.closeWrite() || k.nc.SetReadDeadline(time.Now().Add(renewTime)) != nil) {
+			cannotDrain := func() bool { return !k.closeWrite() || k.nc.SetReadDeadline(time.Now().Add(renewTime)) != nil }
+			if k.out.finishConn() && cannotDrain() {
 				k.nc.Close()
 			}
 			return
@@ -262,4 +263,4 @@ func setTCPOptions(nc net.Conn) {
 	}
 }
 
-func hexID(id store.NodeID) string { return hex.EncodeToString(id[:]) }
+func hexID(id nodeset.ID) string { return hex.EncodeToString(id[:]) }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // If a link cannot be established, the reason is logged once.
@@ -38,7 +38,7 @@ func TestDiallerRefuses(t *testing.T) {
 				n := &testNet{}
 				b := n.addRaw(2, c.answer)
 				a := n.add(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-				a.links.SetPeers([]store.NodeID{b.id})
+				a.links.SetPeers([]nodeset.ID{b.id})
 				time.Sleep(20 * time.Second)
 				a.links.Close()
 				require.Contains(t, log.String(), c.says)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // outdatedHello returns the hello frame of a node of version 0.1. It ends before Kinds and To.
@@ -40,7 +40,7 @@ func TestOutdatedNodeIsRefused(t *testing.T) {
 			}
 		})
 		a := n.add(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-		a.links.SetPeers([]store.NodeID{old.id})
+		a.links.SetPeers([]nodeset.ID{old.id})
 		require.Contains(t, <-reasons, path)
 		for range 90 {
 			ours, theirs := net.Pipe()

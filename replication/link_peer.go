@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -29,12 +29,13 @@ var errRestarted = errors.New("another process of the node answers")
 // peer is a node that this node keeps a link to.
 type peer struct {
 	links        *Links
-	id           store.NodeID
+	id           nodeset.ID
 	ctx          context.Context // ends when the node is removed from the peers
 	stop         context.CancelFunc
 	dialRequests chan struct{}        // capacity 1; asks run to dial now
 	link         atomic.Pointer[link] // nil if there is no established link
 	refused      atomic.Bool          // see LinkState.Refused
+	declined     atomic.Bool          // the peer has answered the last dial, but there is no link
 	inboundAt    atomic.Int64         // ms: when the peer's own link last brought something
 	uncounted    atomic.Bool          // the last reply is no answer yet; changed under mu
 
@@ -56,7 +57,7 @@ type peer struct {
 	memoryUsed, memoryMax int64 // bytes, from the peer's last ping
 }
 
-func newPeer(l *Links, id store.NodeID) *peer {
+func newPeer(l *Links, id nodeset.ID) *peer {
 	p := &peer{links: l, id: id, dialRequests: make(chan struct{}, 1), lastHeard: l.o.Now()}
 	p.inboundAt.Store(p.lastHeard) // it may have opened its link before it became a peer
 	p.ctx, p.stop = context.WithCancel(l.ctx)

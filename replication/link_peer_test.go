@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 func TestHalfOpenPeerIsDropped(t *testing.T) {
@@ -28,7 +28,7 @@ func TestHalfOpenPeerIsDropped(t *testing.T) {
 				n := &testNet{}
 				b := n.addRaw(2, func(nc net.Conn) { answer(nc, rawHello(2), 0) })
 				a := n.add(t, 1, func(o *Options) { o.Timeout = func() time.Duration { return c.timeout } })
-				a.links.SetPeers([]store.NodeID{b.id})
+				a.links.SetPeers([]nodeset.ID{b.id})
 				synctest.Wait()
 				session := a.links.State(b.id).Session
 				time.Sleep(max(c.timeout, minSilence) - time.Millisecond)
@@ -51,7 +51,7 @@ func TestChangedTellsOfSilence(t *testing.T) {
 		n := &testNet{}
 		b := n.addRaw(2, func(nc net.Conn) { answer(nc, rawHello(2), 3) })
 		a := n.add(t, 1, func(o *Options) { o.Timeout = func() time.Duration { return 500 * time.Millisecond } })
-		a.links.SetPeers([]store.NodeID{b.id, nodeID(9)})
+		a.links.SetPeers([]nodeset.ID{b.id, nodeID(9)})
 		time.Sleep(400 * time.Millisecond)
 		require.Equal(t, 1, a.changed()) // link up; three pongs in 150 ms
 		time.Sleep(200 * time.Millisecond)
@@ -73,7 +73,7 @@ func TestBackoff(t *testing.T) {
 		n := &testNet{failing: true}
 		b := n.add(t, 2, nil)
 		a := n.add(t, 1, nil)
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		synctest.Wait()
 		require.Equal(t, 1, n.dialled(), "at once")
 		time.Sleep(time.Second)
@@ -87,7 +87,7 @@ func TestBackoff(t *testing.T) {
 
 		time.Sleep(minBackoff / 2) // the shortest pause between two dials
 		before = n.dialled()
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		time.Sleep(minBackoff / 2)
 		synctest.Wait()
 		require.Equal(t, before+1, n.dialled(), "at once for SetPeers")
@@ -129,13 +129,13 @@ func TestBackoffOfShortLinks(t *testing.T) {
 			for {
 				select {
 				case <-changed:
-					a.links.SetPeers([]store.NodeID{b.id})
+					a.links.SetPeers([]nodeset.ID{b.id})
 				case <-ctx.Done():
 					return
 				}
 			}
 		}()
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		time.Sleep(10 * time.Second)
 		require.LessOrEqual(t, n.dialled(), 400)
 	})
@@ -150,7 +150,7 @@ func TestHelloEndsAHangingDial(t *testing.T) {
 		hang := true
 		a := n.add(t, 1, func(o *Options) {
 			dial := o.Dial
-			o.Dial = func(ctx context.Context, id store.NodeID) (net.Conn, error) {
+			o.Dial = func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
 				if hang {
 					hang = false
 					<-ctx.Done()
@@ -159,7 +159,7 @@ func TestHelloEndsAHangingDial(t *testing.T) {
 				return dial(ctx, id)
 			}
 		})
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		time.Sleep(staleDial + time.Millisecond)
 		rawDial(t, a, rawHello(2)).expect(t, typeHello)
 		time.Sleep(minBackoff / 2)
@@ -179,8 +179,8 @@ func TestStoppedProcessDropsNobody(t *testing.T) {
 			now := o.Now
 			o.Now = func() int64 { return now() + leap.Load() }
 		})
-		a.links.SetPeers([]store.NodeID{b.id})
-		b.links.SetPeers([]store.NodeID{a.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
+		b.links.SetPeers([]nodeset.ID{a.id})
 		synctest.Wait()
 		session := a.links.State(b.id).Session
 		time.Sleep(100 * time.Millisecond)
@@ -203,7 +203,7 @@ func TestRemovedPeerAndClose(t *testing.T) {
 		require.False(t, a.links.Post(b.id, textFrame(10, "x"), nil))
 		_, err := in.next()
 		require.Error(t, err)
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		ours, theirs := net.Pipe()
 		a.links.Accept(theirs)
 		_, err = ours.Read(make([]byte, 1))
@@ -247,8 +247,8 @@ func TestPingsTellOfMemory(t *testing.T) {
 		n := &testNet{}
 		a := n.add(t, 1, func(o *Options) { o.Memory = func() (int64, int64) { return 5, 1 << 40 } })
 		b := n.add(t, 2, func(*Options) {})
-		a.links.SetPeers([]store.NodeID{b.id})
-		b.links.SetPeers([]store.NodeID{a.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
+		b.links.SetPeers([]nodeset.ID{a.id})
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		s := b.links.State(a.id)

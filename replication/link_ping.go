@@ -10,7 +10,7 @@ import (
 // Each peer gets ten pings within Timeout, but the pause between two pings stays within these limits.
 const (
 	minPingEvery = 50 * time.Millisecond
-	maxPingEvery = time.Second
+	maxPingEvery = 500 * time.Millisecond
 )
 
 // minSilence is the shortest time without an answer after which a link is closed.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"syscall"
+
+	"github.com/disqo/disqo/cluster/admission"
 )
 
 // ErrNoAddress is what Options.Dial returns, possibly wrapped, if it did not try to connect. Such a dial says nothing
@@ -20,7 +23,7 @@ type closeError string
 
 func (e closeError) Error() string { return fmt.Sprintf("the other node says: %.256q", string(e)) }
 
-// isRefusal reports whether the error of a dial proves that the peer's process is not at its address.
+// isRefusal reports whether the error of a dial suggests that the peer's process is not at its address.
 func isRefusal(err error) bool {
 	var reason closeError
 	if errors.As(err, &reason) { // the texts are those of checkPeer, in all released versions
@@ -29,15 +32,25 @@ func isRefusal(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &otherNodeError{})
 }
 
+// isHangUp reports whether a peer that has had a link ended a dial without a word. A proxy does that if nothing listens behind it.
+func (p *peer) isHangUp(err error) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return closed && p.lastReply != 0
+}
+
 // recordDial notes how a dial has ended; see LinkState.Refused. A dial that was cancelled or never began changes
 // nothing.
 func (p *peer) recordDial(err error) {
 	if errors.Is(err, ErrNoAddress) || errors.Is(err, context.Canceled) {
 		return
 	}
-	gone := isRefusal(err) || err != nil && p.refused.Load() // the address of a container vanishes soon after its process
-	refused := gone && !p.links.hearsFrom(p)                 // a firewall may refuse connections, too
-	if p.refused.Swap(refused) != refused && err != nil {    // a new link calls Changed itself
+	p.declined.Store(errors.As(err, new(closeError)) || errors.Is(err, admission.ErrOutdated))
+	stillGone := err != nil && p.refused.Load() // the address of a container vanishes soon after its process
+	gone := isRefusal(err) || p.isHangUp(err) || stillGone
+	refused := gone && !p.links.hearsFrom(p)              // a firewall may refuse connections, too
+	if p.refused.Swap(refused) != refused && err != nil { // a new link calls Changed itself
 		p.links.o.Changed()
 	}
 }

@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync/atomic"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 func TestRefusedLastsUntilTheNextLink(t *testing.T) {
@@ -24,15 +25,15 @@ func TestRefusedLastsUntilTheNextLink(t *testing.T) {
 		b := n.add(t, 2, nil)
 		a := n.add(t, 1, func(o *Options) {
 			o.Timeout = func() time.Duration { return time.Hour }
-			o.Dial = func(ctx context.Context, id store.NodeID) (net.Conn, error) {
+			o.Dial = func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
 				if err := failure.Load(); err != nil {
 					return nil, fmt.Errorf("dial: %w", *err)
 				}
 				return n.dial(ctx, id)
 			}
 		})
-		a.links.SetPeers([]store.NodeID{b.id})
-		b.links.SetPeers([]store.NodeID{a.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
+		b.links.SetPeers([]nodeset.ID{a.id})
 		time.Sleep(time.Second)
 		require.False(t, a.links.State(b.id).Refused)
 
@@ -57,11 +58,36 @@ func TestRefusedLastsUntilTheNextLink(t *testing.T) {
 			require.Equal(t, step.changes, a.changed()-before, step.err)
 		}
 
-		n.add(t, 2, nil).links.SetPeers([]store.NodeID{a.id})
+		n.add(t, 2, nil).links.SetPeers([]nodeset.ID{a.id})
 		failure.Store(nil)
 		time.Sleep(2 * maxBackoff)
 		require.True(t, a.links.State(b.id).Up)
 		require.False(t, a.links.State(b.id).Refused)
+	})
+}
+
+func TestProxyThatHangsUpIsARefusal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := &testNet{}
+		var killed atomic.Bool
+		b, stranger := n.add(t, 2, nil), nodeset.ID{9}
+		a := n.add(t, 1, func(o *Options) {
+			o.Dial = func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
+				if killed.Load() || id == stranger {
+					return nil, io.EOF
+				}
+				return n.dial(ctx, id)
+			}
+		})
+		a.links.SetPeers([]nodeset.ID{b.id, stranger})
+		b.links.SetPeers([]nodeset.ID{a.id})
+		time.Sleep(time.Second)
+		killed.Store(true)
+		b.links.Close()
+		time.Sleep(2 * minBackoff)
+		require.True(t, a.links.State(b.id).Refused)
+		require.False(t, a.links.State(stranger).Refused, "it may only have another secret")
 	})
 }
 
@@ -74,9 +100,9 @@ func TestAnotherNodeAtTheAddressIsARefusal(t *testing.T) {
 				n := &testNet{}
 				n.add(t, 3, nil)
 				a := n.add(t, 1, func(o *Options) {
-					o.Dial = func(ctx context.Context, _ store.NodeID) (net.Conn, error) { return n.dial(ctx, nodeID(other)) }
+					o.Dial = func(ctx context.Context, _ nodeset.ID) (net.Conn, error) { return n.dial(ctx, nodeID(other)) }
 				})
-				a.links.SetPeers([]store.NodeID{nodeID(2)})
+				a.links.SetPeers([]nodeset.ID{nodeID(2)})
 				time.Sleep(time.Second)
 				require.True(t, a.links.State(nodeID(2)).Refused)
 			})

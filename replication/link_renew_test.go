@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 func anyConn(net.Conn) bool { return true }
@@ -23,7 +23,7 @@ func TestRenew(t *testing.T) {
 	nodes := tcpNodes(t, 2, nil)
 	var sent, next [2]atomic.Uint64
 	for i, n := range nodes {
-		receive := func(_ store.NodeID, payload []byte) {
+		receive := func(_ nodeset.ID, payload []byte) {
 			if number := binary.LittleEndian.Uint64(payload); number != next[i].Load() {
 				t.Errorf("number %d in place of %d", number, next[i].Load())
 			}
@@ -81,7 +81,7 @@ func TestRenewTakesTooLong(t *testing.T) {
 	blocked := make(chan struct{})
 	var first sync.Once
 	began := make(chan struct{})
-	receive := func(store.NodeID, []byte) {
+	receive := func(nodeset.ID, []byte) {
 		first.Do(func() { close(began) })
 		<-blocked
 	}
@@ -138,7 +138,7 @@ func TestRenewFindsAnotherProcess(t *testing.T) {
 				}
 			}
 		})
-		a.links.SetPeers([]store.NodeID{b.id})
+		a.links.SetPeers([]nodeset.ID{b.id})
 		synctest.Wait()
 		go a.links.Renew(anyConn)
 		synctest.Wait()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -32,7 +32,7 @@ func newTrio(t *testing.T) *trio {
 	m := &trio{blocked: map[[2]int]bool{}}
 	for i := range 3 {
 		m.all = append(m.all, m.add(t, byte(i+1), func(o *Options) {
-			o.Dial = func(ctx context.Context, id store.NodeID) (net.Conn, error) {
+			o.Dial = func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
 				m.wallMu.Lock()
 				defer m.wallMu.Unlock()
 				if m.blocked[[2]int{i, int(id[0]) - 1}] {
@@ -43,7 +43,7 @@ func newTrio(t *testing.T) *trio {
 		}))
 	}
 	for _, n := range m.all {
-		n.links.SetPeers([]store.NodeID{nodeID(1), nodeID(2), nodeID(3)})
+		n.links.SetPeers([]nodeset.ID{nodeID(1), nodeID(2), nodeID(3)})
 	}
 	time.Sleep(time.Minute + time.Millisecond)
 	return m
@@ -126,7 +126,7 @@ func TestSlowReceiverIsNotBlocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTrio(t)
 		for _, n := range m.all[1:] {
-			n.receive = func(store.NodeID, byte, []byte) { time.Sleep(2 * testPatience) }
+			n.receive = func(nodeset.ID, byte, []byte) { time.Sleep(2 * testPatience) }
 			m.all[0].links.Post(n.id, textFrame(FirstType, "x"), nil)
 		}
 		time.Sleep(2*testPatience - time.Second)

@@ -3,7 +3,7 @@ package replication
 import (
 	"time"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // LinkState describes the outbound link to a peer.
@@ -17,21 +17,24 @@ type LinkState struct {
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
 	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
 
-	// Refused says that the peer's process is gone: a dial was refused, or another node answered. It stays true until
-	// a link works in either direction.
+	// Refused says that the peer's process seems to be gone: a dial was refused, a proxy hung up, or another node answered. It stays
+	// true until a link works in either direction.
 	Refused bool
+	// Unfit says that the peer runs, but cannot work with this node: it declines links, or they work in only one direction.
+	Unfit bool
 
 	MemoryUsed, MemoryMax int64 // bytes, from the peer's last ping; MemoryMax is 0 if there is no limit or the peer has not reported it
 }
 
 // State returns the state of the link to a peer. If the node is not a peer, it returns the zero value.
-func (l *Links) State(id store.NodeID) LinkState {
+func (l *Links) State(id nodeset.ID) LinkState {
 	p := l.peer(id)
 	if p == nil {
 		return LinkState{}
 	}
 	p.mu.Lock()
 	s := LinkState{PingSent: p.unansweredSince, Pong: p.lastPong, RTT: p.rtt, MemoryUsed: p.memoryUsed, MemoryMax: p.memoryMax}
+	s.Unfit = p.declined.Load() || p.isOneWay()
 	oneWay := p.silent && p.uncounted.Load()
 	p.mu.Unlock()
 	if k := p.link.Load(); k != nil && !oneWay {
@@ -53,26 +56,26 @@ func (l *Links) State(id store.NodeID) LinkState {
 //
 // Post takes only the outbox's own lock, which is never held for long. So it may be called while a shard's lock is
 // held.
-func (l *Links) Post(to store.NodeID, frames []byte, wait LogWait) bool {
+func (l *Links) Post(to nodeset.ID, frames []byte, wait LogWait) bool {
 	k := l.link(to)
 	return k != nil && k.out.post(frames, wait)
 }
 
 // PostBatched is Post for frames that no client waits for. On a busy link they may wait for a millisecond, so that many share a write.
-func (l *Links) PostBatched(to store.NodeID, frames []byte, wait LogWait) bool {
+func (l *Links) PostBatched(to nodeset.ID, frames []byte, wait LogWait) bool {
 	k := l.link(to)
 	return k != nil && k.out.postBatched(frames, wait)
 }
 
 // HasCapacity reports whether the outbox of a peer is less than half full. Without a link, it returns false.
-func (l *Links) HasCapacity(to store.NodeID) bool {
+func (l *Links) HasCapacity(to nodeset.ID) bool {
 	k := l.link(to)
 	return k != nil && k.out.hasCapacity()
 }
 
 // Room returns how many bytes of bulk may be posted to a peer now; see outbox_window.go. It is 0 or less if the link is busy, or
 // if there is none. Like Post, it may be called while a shard's lock is held.
-func (l *Links) Room(to store.NodeID) int {
+func (l *Links) Room(to nodeset.ID) int {
 	k := l.link(to)
 	if k == nil {
 		return 0
@@ -81,7 +84,7 @@ func (l *Links) Room(to store.NodeID) int {
 }
 
 // link returns the established link to a peer, or nil.
-func (l *Links) link(to store.NodeID) *link {
+func (l *Links) link(to nodeset.ID) *link {
 	if p := l.peer(to); p != nil {
 		return p.link.Load()
 	}

@@ -12,19 +12,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // testNet connects nodes by pipes. If failing is set, every dial fails.
 type testNet struct {
 	mu      sync.Mutex
-	nodes   map[store.NodeID]*testNode
+	nodes   map[nodeset.ID]*testNode
 	failing bool
 	dials   int
 }
 
-func (n *testNet) dial(_ context.Context, id store.NodeID) (net.Conn, error) {
+func (n *testNet) dial(_ context.Context, id nodeset.ID) (net.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.dials++
@@ -49,10 +49,10 @@ func (n *testNet) dialled() int {
 
 // testNode is Links that record what they report.
 type testNode struct {
-	id      store.NodeID
+	id      nodeset.ID
 	links   *Links
 	accept  func(net.Conn) // replaces links
-	receive func(from store.NodeID, typ byte, payload []byte)
+	receive func(from nodeset.ID, typ byte, payload []byte)
 
 	mu      sync.Mutex
 	got     []string
@@ -63,7 +63,7 @@ type testNode struct {
 // testKinds is the highest frame type that the nodes of the tests say they know.
 const testKinds = uint8(wire.CommonKinds)
 
-func nodeID(i byte) store.NodeID { return store.NodeID{0: i, 19: i} }
+func nodeID(i byte) nodeset.ID { return nodeset.ID{0: i, 19: i} }
 
 // add adds a node. Its clock begins at 1 s.
 func (n *testNet) add(t *testing.T, i byte, tweak func(*Options)) *testNode {
@@ -79,7 +79,7 @@ func (n *testNet) add(t *testing.T, i byte, tweak func(*Options)) *testNode {
 			defer node.mu.Unlock()
 			node.heard = append(node.heard, h)
 		},
-		Receive: func(from store.NodeID, session uint64, typ byte, payload []byte) {
+		Receive: func(from nodeset.ID, session uint64, typ byte, payload []byte) {
 			if node.receive != nil {
 				node.receive(from, typ, payload)
 			}
@@ -102,7 +102,7 @@ func (n *testNet) add(t *testing.T, i byte, tweak func(*Options)) *testNode {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.nodes == nil {
-		n.nodes = map[store.NodeID]*testNode{}
+		n.nodes = map[nodeset.ID]*testNode{}
 	}
 	n.nodes[node.id] = node
 	t.Cleanup(node.links.Close)
@@ -115,7 +115,7 @@ func (n *testNet) addRaw(i byte, accept func(net.Conn)) *testNode {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.nodes == nil {
-		n.nodes = map[store.NodeID]*testNode{}
+		n.nodes = map[nodeset.ID]*testNode{}
 	}
 	n.nodes[node.id] = node
 	return node

@@ -14,20 +14,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // tcpNode is Links with a TCP listener.
 type tcpNode struct {
 	*Links
-	id      store.NodeID
+	id      nodeset.ID
 	addr    string
-	receive atomic.Pointer[func(from store.NodeID, payload []byte)]
+	receive atomic.Pointer[func(from nodeset.ID, payload []byte)]
 	ln      net.Listener
 }
 
 // awaitCapacity waits until the outbox of a peer is less than half full.
-func (n *tcpNode) awaitCapacity(to store.NodeID) {
+func (n *tcpNode) awaitCapacity(to nodeset.ID) {
 	for !n.HasCapacity(to) {
 		time.Sleep(100 * time.Microsecond)
 	}
@@ -36,7 +36,7 @@ func (n *tcpNode) awaitCapacity(to store.NodeID) {
 // tcpNodes returns nodes that can dial each other over loopback.
 func tcpNodes(t testing.TB, count int, tweak func(*Options)) []*tcpNode {
 	nodes := make([]*tcpNode, count)
-	addrs := map[store.NodeID]string{}
+	addrs := map[nodeset.ID]string{}
 	for i := range nodes {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -47,11 +47,11 @@ func tcpNodes(t testing.TB, count int, tweak func(*Options)) []*tcpNode {
 	for _, n := range nodes {
 		o := Options{
 			Self: func() Hello { return Hello{ID: n.id, Kinds: testKinds} },
-			Dial: func(ctx context.Context, id store.NodeID) (net.Conn, error) {
+			Dial: func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", addrs[id])
 			},
 			Heard: func(Hello, net.Addr) {},
-			Receive: func(from store.NodeID, _ uint64, _ byte, payload []byte) {
+			Receive: func(from nodeset.ID, _ uint64, _ byte, payload []byte) {
 				if f := n.receive.Load(); f != nil {
 					(*f)(from, payload)
 				}
@@ -85,7 +85,7 @@ func tcpNodes(t testing.TB, count int, tweak func(*Options)) []*tcpNode {
 
 // mesh links all nodes with each other.
 func mesh(t testing.TB, nodes []*tcpNode) {
-	ids := make([]store.NodeID, len(nodes))
+	ids := make([]nodeset.ID, len(nodes))
 	for i, n := range nodes {
 		ids[i] = n.id
 	}
@@ -115,7 +115,7 @@ func TestLinksOverTCP(t *testing.T) {
 		left.Add(2 * messages * (len(nodes) - 1))
 		var mu sync.Mutex
 		next := map[string]uint64{}
-		f := func(from store.NodeID, payload []byte) {
+		f := func(from nodeset.ID, payload []byte) {
 			mu.Lock()
 			defer mu.Unlock()
 			key := string(from[:]) + string(payload[0])
@@ -207,7 +207,7 @@ func benchLinks(b *testing.B, posters, batch int, wait LogWait) {
 	total := int64(each * posters * batch)
 	var got atomic.Int64
 	done := make(chan struct{})
-	f := func(store.NodeID, []byte) {
+	f := func(nodeset.ID, []byte) {
 		if got.Add(1) == total {
 			close(done)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // pair returns two nodes. The first one has a link to the second.
@@ -19,7 +19,7 @@ func pair(t *testing.T, tweak func(*Options)) (n *testNet, a, b *testNode) {
 	n = &testNet{}
 	b = n.add(t, 2, nil)
 	a = n.add(t, 1, tweak)
-	a.links.SetPeers([]store.NodeID{a.id, b.id, b.id})
+	a.links.SetPeers([]nodeset.ID{a.id, b.id, b.id})
 	synctest.Wait()
 	require.True(t, a.links.State(b.id).Up)
 	return n, a, b
@@ -38,9 +38,9 @@ func TestLinkStateAndHello(t *testing.T) {
 		require.Equal(t, 1, a.changed())
 		require.False(t, b.links.Post(a.id, textFrame(10, "x"), nil), "no link back")
 
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(750 * time.Millisecond)
 		synctest.Wait()
-		require.GreaterOrEqual(t, a.links.State(b.id).Pong, s.Pong+1000)
+		require.GreaterOrEqual(t, a.links.State(b.id).Pong, s.Pong+500)
 		require.Zero(t, a.links.State(b.id).PingSent)
 		sent, received, out, in := a.links.Stats()
 		bSent, bReceived, bOut, bIn := b.links.Stats()
@@ -152,7 +152,7 @@ func TestOverflowByAgeDropsTheLink(t *testing.T) {
 		_, a, b := pair(t, nil)
 		stuck := make(chan struct{})
 		once := sync.Once{}
-		b.receive = func(store.NodeID, byte, []byte) { once.Do(func() { <-stuck }) }
+		b.receive = func(nodeset.ID, byte, []byte) { once.Do(func() { <-stuck }) }
 		a.links.Post(b.id, textFrame(10, "one"), nil)
 		synctest.Wait()
 		session := a.links.State(b.id).Session

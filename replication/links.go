@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -33,16 +33,16 @@ type Options struct {
 	// Session is overwritten.
 	Self func() Hello
 	// Dial connects to a node. It returns when ctx ends, at the latest. See also ErrNoAddress.
-	Dial func(ctx context.Context, id store.NodeID) (net.Conn, error)
+	Dial func(ctx context.Context, id nodeset.ID) (net.Conn, error)
 	// Heard is called when a node has introduced itself on an inbound link, before the first Receive from this link.
 	// The node may not be a peer.
 	Heard func(h Hello, remote net.Addr)
 	// Opened is called before the first frame of an inbound link. From then on, what the node posts is not dropped for lack of a link.
-	Opened func(from store.NodeID, session uint64)
+	Opened func(from nodeset.ID, session uint64)
 	// Receive gets each frame from a peer whose type is FirstType or higher. Frames of one peer arrive one at a time,
 	// in the order in which they were sent. payload is valid only until Receive returns. session identifies the
 	// connection: it is the LinkState.Session at the peer.
-	Receive func(from store.NodeID, session uint64, typ byte, payload []byte)
+	Receive func(from nodeset.ID, session uint64, typ byte, payload []byte)
 	// Changed is called when an outbound link was opened or closed, when a peer was silent for Timeout, when a
 	// silent peer answers again, and when LinkState.Refused changes. It must not block.
 	Changed func()
@@ -81,7 +81,7 @@ type Links struct {
 	wg           sync.WaitGroup // call Add only while mu is held and closed is false
 	mu           sync.Mutex
 	closed       bool
-	inbound      map[store.NodeID]*inboundNode
+	inbound      map[nodeset.ID]*inboundNode
 	inboundCount int // inbound links of all nodes
 
 	pending *admission.ConnLimit // inbound connections whose node is not known yet
@@ -98,7 +98,7 @@ func NewLinks(o Options) *Links {
 	if o.MaxFrame == 0 {
 		o.MaxFrame = defaultMaxFrame
 	}
-	l := &Links{o: o, lines: admission.NewLines(o.Log), inbound: map[store.NodeID]*inboundNode{}, pending: admission.NewConnLimit(maxPendingPerHost, maxPending)}
+	l := &Links{o: o, lines: admission.NewLines(o.Log), inbound: map[nodeset.ID]*inboundNode{}, pending: admission.NewConnLimit(maxPendingPerHost, maxPending)}
 	l.started = time.Now().UnixNano()
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.peers.Store(NewNodeMap[*peer](nil))
@@ -108,7 +108,7 @@ func NewLinks(o Options) *Links {
 
 // SetPeers sets the nodes to keep links to. Links to other nodes are closed. Peers without a link are dialled at
 // once. The node's own id is ignored.
-func (l *Links) SetPeers(ids []store.NodeID) {
+func (l *Links) SetPeers(ids []nodeset.ID) {
 	self := l.o.Self().ID
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -116,7 +116,7 @@ func (l *Links) SetPeers(ids []store.NodeID) {
 		return
 	}
 	old := l.peers.Load().All
-	peers := make(map[store.NodeID]*peer, len(ids))
+	peers := make(map[nodeset.ID]*peer, len(ids))
 	for _, id := range ids {
 		if id == self || peers[id] != nil {
 			continue
@@ -151,7 +151,7 @@ func (l *Links) Accept(nc net.Conn) {
 }
 
 // peer returns a peer, or nil if the node is not a peer.
-func (l *Links) peer(id store.NodeID) *peer {
+func (l *Links) peer(id nodeset.ID) *peer {
 	p, _ := l.peers.Load().Get(id)
 	return p
 }
@@ -241,7 +241,7 @@ func (l *Links) hello(session uint64) Hello {
 }
 
 // logSource returns a peer as the source of log lines.
-func logSource(id store.NodeID) admission.Source { return admission.Known(hexID(id)) }
+func logSource(id nodeset.ID) admission.Source { return admission.Known(hexID(id)) }
 
 func newSession() uint64 {
 	var b [8]byte

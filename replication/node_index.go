@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -16,19 +16,19 @@ const (
 	othersMax = 1 << 12
 )
 
-// NodeIndex gives each node a short number when the node is first named; see store.NodeIndex. This node has the
-// number store.Self. Safe for concurrent use.
+// NodeIndex gives each node a short number when the node is first named; see nodeset.Index. This node has the
+// number nodeset.Self. Safe for concurrent use.
 type NodeIndex struct {
 	members atomic.Pointer[NodeMap[uint16]] // this node and the current members
-	ids     atomic.Pointer[[]store.NodeID]  // the id of each number; published elements never change
+	ids     atomic.Pointer[[]nodeset.ID]    // the id of each number; published elements never change
 
 	mu      sync.Mutex // held to replace members or ids
-	numbers map[store.NodeID]uint16
-	others  map[store.NodeID]struct{} // nodes that were never members
+	numbers map[nodeset.ID]uint16
+	others  map[nodeset.ID]struct{} // nodes that were never members
 }
 
 // NewNodeIndex returns an index that contains only this node.
-func NewNodeIndex(self store.NodeID) *NodeIndex {
+func NewNodeIndex(self nodeset.ID) *NodeIndex {
 	x := &NodeIndex{}
 	x.Reset(self)
 	return x
@@ -36,21 +36,21 @@ func NewNodeIndex(self store.NodeID) *NodeIndex {
 
 // Reset forgets all nodes except this one, which may have a new id. All sets of nodes that were made before become
 // invalid.
-func (x *NodeIndex) Reset(self store.NodeID) {
+func (x *NodeIndex) Reset(self nodeset.ID) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.numbers, x.others = map[store.NodeID]uint16{self: store.Self}, map[store.NodeID]struct{}{}
-	x.ids.Store(&[]store.NodeID{self})
-	x.members.Store(NewNodeMap(map[store.NodeID]uint16{self: store.Self}))
+	x.numbers, x.others = map[nodeset.ID]uint16{self: nodeset.Self}, map[nodeset.ID]struct{}{}
+	x.ids.Store(&[]nodeset.ID{self})
+	x.members.Store(NewNodeMap(map[nodeset.ID]uint16{self: nodeset.Self}))
 }
 
-// Members sets the current members of the cluster, and returns their numbers. The number is store.Self for this node
+// Members sets the current members of the cluster, and returns their numbers. The number is nodeset.Self for this node
 // itself, and for nodes that exceed nodesMax.
-func (x *NodeIndex) Members(ids []store.NodeID) []uint16 {
+func (x *NodeIndex) Members(ids []nodeset.ID) []uint16 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	self := (*x.ids.Load())[store.Self]
-	members := map[store.NodeID]uint16{self: store.Self}
+	self := (*x.ids.Load())[nodeset.Self]
+	members := map[nodeset.ID]uint16{self: nodeset.Self}
 	list := make([]uint16, len(ids))
 	for i, id := range ids {
 		n, ok := x.numbers[id]
@@ -66,8 +66,8 @@ func (x *NodeIndex) Members(ids []store.NodeID) []uint16 {
 	return list
 }
 
-// Number implements store.NodeIndex.
-func (x *NodeIndex) Number(id store.NodeID) (uint16, bool) {
+// Number implements nodeset.Index.
+func (x *NodeIndex) Number(id nodeset.ID) (uint16, bool) {
 	if n, ok := x.members.Load().Get(id); ok {
 		return n, true
 	}
@@ -87,7 +87,7 @@ func (x *NodeIndex) Number(id store.NodeID) (uint16, bool) {
 }
 
 // Find returns the number of a node, if it has one.
-func (x *NodeIndex) Find(id store.NodeID) (uint16, bool) {
+func (x *NodeIndex) Find(id nodeset.ID) (uint16, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	n, ok := x.numbers[id]
@@ -95,7 +95,7 @@ func (x *NodeIndex) Find(id store.NodeID) (uint16, bool) {
 }
 
 // add gives a number to a node that has none. The caller holds mu.
-func (x *NodeIndex) add(id store.NodeID) (uint16, bool) {
+func (x *NodeIndex) add(id nodeset.ID) (uint16, bool) {
 	was := *x.ids.Load()
 	if len(was) >= nodesMax {
 		return 0, false
@@ -107,10 +107,10 @@ func (x *NodeIndex) add(id store.NodeID) (uint16, bool) {
 	return n, true
 }
 
-// ID implements store.NodeIndex. If no node has the number, it returns the zero id.
-func (x *NodeIndex) ID(number uint16) store.NodeID {
+// ID implements nodeset.Index. If no node has the number, it returns the zero id.
+func (x *NodeIndex) ID(number uint16) nodeset.ID {
 	if ids := *x.ids.Load(); int(number) < len(ids) {
 		return ids[number]
 	}
-	return store.NodeID{}
+	return nodeset.ID{}
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // newNodeIDs returns n ids that are not known yet, if from is chosen well.
-func newNodeIDs(from, n int) []store.NodeID {
-	ids := make([]store.NodeID, n)
+func newNodeIDs(from, n int) []nodeset.ID {
+	ids := make([]nodeset.ID, n)
 	for i := range ids {
 		binary.BigEndian.PutUint64(ids[i][:], uint64(from+i))
 	}
@@ -24,18 +24,18 @@ func TestNodeIndexNumbers(t *testing.T) {
 	r := NewNodeIndex(nodeID(1))
 	n, ok := r.Number(nodeID(1))
 	require.True(t, ok)
-	require.EqualValues(t, store.Self, n)
+	require.EqualValues(t, nodeset.Self, n)
 	b, _ := r.Number(nodeID(2))
-	require.Equal(t, []uint16{b, store.Self, b + 1}, r.Members([]store.NodeID{nodeID(2), nodeID(1), nodeID(3)}))
+	require.Equal(t, []uint16{b, nodeset.Self, b + 1}, r.Members([]nodeset.ID{nodeID(2), nodeID(1), nodeID(3)}))
 	require.Empty(t, r.Members(nil))
 	again, _ := r.Number(nodeID(3))
 	require.Equal(t, b+1, again, "a member that left keeps its number")
 	require.Equal(t, nodeID(3), r.ID(again))
 	require.Zero(t, r.ID(again+1))
 	r.Reset(nodeID(2))
-	require.Equal(t, nodeID(2), r.ID(store.Self))
+	require.Equal(t, nodeID(2), r.ID(nodeset.Self))
 	require.Zero(t, r.ID(b))
-	require.Equal(t, []uint16{1}, r.Members([]store.NodeID{nodeID(1)}))
+	require.Equal(t, []uint16{1}, r.Members([]nodeset.ID{nodeID(1)}))
 }
 
 // Invented nodes do not use up the numbers of members, and no member loses its number.
@@ -54,7 +54,7 @@ func TestNodeIndexOfFalseIDs(t *testing.T) {
 		require.NotZero(t, n, i)
 	}
 	list := r.Members(newNodeIDs(othersMax-9, 10)) // of nodes that were named before
-	require.NotContains(t, list, uint16(store.Self))
+	require.NotContains(t, list, uint16(nodeset.Self))
 	for _, id := range newNodeIDs(3_000_000, 20) { // the members do not count as others any more
 		if _, ok := r.Number(id); ok {
 			given++

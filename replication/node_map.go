@@ -3,7 +3,7 @@ package replication
 import (
 	"encoding/binary"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // fewNodes is up to how many nodes a NodeMap searches without hashing.
@@ -12,7 +12,7 @@ const fewNodes = 12
 // NodeMap is a map from nodes to values that does not change. Each message looks up several nodes, and most clusters are so
 // small that comparing the ids is faster than hashing one.
 type NodeMap[V any] struct {
-	All map[store.NodeID]V
+	All map[nodeset.ID]V
 	few []nodeEntry[V] // the same, if there are few
 }
 
@@ -27,12 +27,12 @@ type idWords struct {
 	last          uint32
 }
 
-func wordsOf(id *store.NodeID) idWords {
+func wordsOf(id *nodeset.ID) idWords {
 	return idWords{binary.LittleEndian.Uint64(id[:]), binary.LittleEndian.Uint64(id[8:]), binary.LittleEndian.Uint32(id[16:])}
 }
 
 // NewNodeMap returns a NodeMap that takes over all, which may be nil.
-func NewNodeMap[V any](all map[store.NodeID]V) *NodeMap[V] {
+func NewNodeMap[V any](all map[nodeset.ID]V) *NodeMap[V] {
 	m := &NodeMap[V]{All: all}
 	if len(all) <= fewNodes {
 		for id, value := range all {
@@ -43,7 +43,7 @@ func NewNodeMap[V any](all map[store.NodeID]V) *NodeMap[V] {
 }
 
 // Get returns the value of a node, and whether it has one.
-func (m *NodeMap[V]) Get(id store.NodeID) (value V, ok bool) {
+func (m *NodeMap[V]) Get(id nodeset.ID) (value V, ok bool) {
 	if m.few == nil {
 		value, ok = m.All[id]
 		return value, ok

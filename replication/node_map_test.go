@@ -5,14 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // The ids differ in one byte only, each in another one.
 func TestNodeMapFindsEachNode(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{0, 1, fewNodes, fewNodes + 1, len(store.NodeID{})} {
-		ids, all := make([]store.NodeID, len(store.NodeID{})), map[store.NodeID]int{}
+	for _, size := range []int{0, 1, fewNodes, fewNodes + 1, len(nodeset.ID{})} {
+		ids, all := make([]nodeset.ID, len(nodeset.ID{})), map[nodeset.ID]int{}
 		for i := range ids {
 			if ids[i][len(ids)-1-i] = 1; i < size {
 				all[ids[i]] = i + 1

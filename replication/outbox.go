@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Waiter delays a frame until the log has reached the position that the frame depends on.
+// Waiter delays a frame until the AOF has reached the position that the frame depends on.
 type LogWait interface {
 	// Wait returns nil when the position is reached, or an error if it will never be reached. When the node stops, it
 	// returns in any case. If one Waiter is given to Post after another, its Wait covers both.

@@ -2,7 +2,7 @@ package replication
 
 import "time"
 
-// A write costs both nodes a system call and a wake-up, and a frame with a Waiter also a write to the log. So on a busy link, frames
+// A write costs both nodes a system call and a wake-up, and a frame with a Waiter also a write to the AOF. So on a busy link, frames
 // that no client waits for leave with the next other frame of their lane, or together after batchTime. On a quiet link they leave at once.
 
 const batchTime = time.Millisecond

@@ -44,7 +44,8 @@ func (o *outbox) finishConn() bool {
 func (o *outbox) connEnded(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.conn != connFinished || !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrClosedPipe) {
+	broken := !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrClosedPipe)
+	if o.conn != connFinished || broken {
 		o.failLocked(err)
 		return
 	}

@@ -46,7 +46,7 @@ func Plan(s Situation) (peers int, err error) {
 	}
 	short := &Shortage{Wanted: s.Copies, Possible: able + s.Copies - peers, Full: s.Full}
 	switch {
-	case !external || peers-1 != able && s.Full == 0:
+	case !external, peers-1 != able && s.Full == 0:
 	case s.Leaving:
 		short.Reason = "I'm leaving the cluster"
 	default:

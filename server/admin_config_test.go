@@ -195,10 +195,14 @@ func TestConfigSetMaxMemory(t *testing.T) {
 	c := servertest.Start(t).Dial(t)
 	id := c.Job("q", "x")
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1"))
-	for _, words := range [][]string{{"ADDJOB", "q", "x", "0"}, {"ENQUEUE"}, {"NACK", id}} {
+	for _, words := range [][]string{{"ADDJOB", "q", "x", "0"}, {"KICKJOB", id}} {
 		require.Equal(t, "-OOM command not allowed when used memory > 'maxmemory'.\r\n", c.Do(words...))
 	}
 	require.Equal(t, "2", c.Info("memory", "memory_level"))
+	for _, giveBack := range []string{"NACK", "ENQUEUE"} {
+		require.Contains(t, c.Do("GETJOB", "FROM", "q"), id)
+		require.Equal(t, ":1\r\n", c.Do(giveBack, id))
+	}
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "0"))
 	c.Job("q", "without a limit")

@@ -208,6 +208,19 @@ func TestScanIsCompleteDuringChanges(t *testing.T) {
 	}
 }
 
+func TestQScanUrgent(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t).Dial(t)
+	c.Do("GETJOB", "TIMEOUT", "1", "FROM", "empty")
+	for _, queue := range []string{"short", "long", "long"} {
+		c.Job(queue, "x")
+	}
+	const page = "*2\r\n$1\r\n0\r\n*2\r\n$4\r\nlong\r\n$5\r\nshort\r\n"
+	eventually(t, "the longest queue is first", func() bool { return c.Do("QSCAN", "URGENT") == page })
+	require.Equal(t, page, c.Do("QSCAN", "cluster", "urgent"))
+	require.Equal(t, "-ERR syntax error: URGENT has one page and no filters, try QSCAN URGENT [CLUSTER]\r\n", c.Do("QSCAN", "0", "URGENT"))
+}
+
 // Clients may send any number as a cursor.
 func TestScanAcceptsAnyCursor(t *testing.T) {
 	t.Parallel()

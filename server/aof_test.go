@@ -19,7 +19,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/command"
+	"github.com/disqo/disqo/server/command/info"
 	"github.com/disqo/disqo/server/config"
 )
 
@@ -213,5 +213,5 @@ func TestSnapshotOnFullDisk(t *testing.T) {
 
 // infoText returns a section of INFO.
 func (s *Server) infoText(section string) string {
-	return command.InfoText(&s.newCaller("", broker.Login{}).s, section)
+	return info.Text(&s.newCaller("", broker.Login{}).s, section)
 }

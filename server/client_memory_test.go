@@ -92,7 +92,7 @@ func TestWaitsCannotTakeTheMemoryOfJobs(t *testing.T) {
 	waiter, c := srv.Dial(t), srv.Dial(t)
 	sendOnly(waiter, numbered("a", 1600, "GETJOB", "FROM")...)
 	blockedClients(t, c, 1)
-	servertest.Replied(t, "-OOM this command would create 1600 queues, but queues that have only consumers may take 1048576 bytes, an eighth of maxmemory...",
+	servertest.Replied(t, "-OOM this command would create 1600 queues, but queues that have only consumers may take 1198372 bytes, a seventh of maxmemory...",
 		c.Do(numbered("b", 1600, "GETJOB", "FROM")...))
 	servertest.Replied(t, "-OOM this command...", c.Do(numbered("b", 1600, "GETJOB", "NOHANG", "FROM")...))
 	servertest.Replied(t, "-OOM this command...", c.Do(append(numbered("b", 1600, "BLPOP"), "0")...))

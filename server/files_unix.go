@@ -12,3 +12,6 @@ func fileLimit() int {
 	}
 	return int(min(limit.Cur, 1<<30))
 }
+
+// mayWrite returns an error if this process cannot write to a file or directory.
+func mayWrite(path string) error { return unix.Access(path, unix.W_OK) }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/forward"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/ask"
 )
 
 // guests has the goroutines that run the commands of other nodes' clients.
@@ -30,7 +30,7 @@ func (s *Server) acceptGuest(stream *forward.Stream) (wake func()) {
 }
 
 // acceptQuestion answers the request of another node. The node limits their number.
-func (s *Server) acceptQuestion(q *node.Question) bool {
+func (s *Server) acceptQuestion(q *ask.Question) bool {
 	s.guests.mu.Lock()
 	defer s.guests.mu.Unlock()
 	select {

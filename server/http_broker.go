@@ -3,40 +3,27 @@ package server
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/httpapi"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
-
-// joinTimeout is how long a node with the directive join is not ready if it finds no other node. After that it may be
-// the first node of a new cluster.
-const joinTimeout = 15 * time.Second
 
 // httpBroker implements httpapi.Broker: it gives the HTTP side access to the server. Call is in http_call.go.
 type httpBroker struct{ s *Server }
 
 // Ready implements httpapi.Broker.
 func (h httpBroker) Ready() error {
-	s := h.s
-	switch sick := s.Sickness(); {
-	case s.Stopping() || s.delaying.Load():
-		return httpapi.NotReady("it is stopping")
-	case s.Loading():
-		return httpapi.NotReady("the append-only file is being loaded")
-	case sick != nil:
-		return httpapi.NotReady(sick.Reason)
-	case s.Node.Leaving():
-		return httpapi.NotReady("it is leaving the cluster")
-	case s.Cluster.CheckVersions() != nil:
-		return httpapi.NotReady("most other nodes run version 0.1 or 0.2: upgrade them to 0.3 first (from 0.1 by way of 0.2)")
-	case len(s.Config.Get().Join) > 0 && s.Node.Size() == 1 && time.Since(s.Started) < joinTimeout:
-		return httpapi.NotReady("it has not found the nodes that it shall join")
+	if reason := h.s.unready(); reason != "" {
+		return httpapi.NotReady(reason)
 	}
 	return nil
 }
@@ -44,9 +31,9 @@ func (h httpBroker) Ready() error {
 // Full implements httpapi.Broker.
 func (h httpBroker) Full() string {
 	switch s := h.s; {
-	case s.Node.LogInfo().Full != nil:
+	case s.Node.AOF.Info().Full != nil:
 		return "the disk of the append-only file is full"
-	case s.Node.MemoryLevel() >= 2:
+	case s.Node.Shards.MemoryLevel() >= 2:
 		return "it is out of memory: more than 95 per cent of maxmemory is used"
 	}
 	return ""
@@ -83,7 +70,7 @@ func (h httpBroker) MaySeeStats(who httpapi.Login, queues bool) error {
 	l := asLogin(who)
 	switch u := l.Owner(h.s.Config.Get()); {
 	case u == nil:
-		return httpapi.Fault(session.ErrNoAuth)
+		return httpapi.Fault(fault.ErrNoAuth)
 	case !u.May(rightInfo):
 		return httpapi.Fault(session.NoCommandPermission(u, "info"))
 	case queues && !u.Every():
@@ -102,11 +89,11 @@ func asLogin(who httpapi.Login) broker.Login {
 }
 
 // Queues implements httpapi.Broker.
-func (h httpBroker) Queues() []node.QueueStat { return h.s.listed.list(h.s.Node) }
+func (h httpBroker) Queues() []store.QueueStat { return h.s.listed.list(h.s.Node) }
 
 // EachQueue implements httpapi.Broker.
-func (h httpBroker) EachQueue(do func(*node.QueueStat)) {
-	h.s.Node.ScanQueues(0, -1, true, func(q node.QueueStat) bool {
+func (h httpBroker) EachQueue(do func(*store.QueueStat)) {
+	h.s.Node.Shards.ScanQueues(0, -1, true, func(q store.QueueStat) bool {
 		do(&q)
 		return true
 	})
@@ -122,19 +109,27 @@ func (h httpBroker) Scope(who httpapi.Login) httpapi.Scope {
 	return httpapi.Scope{Rules: u.Patterns(), Has: u.Queue}
 }
 
-// ClusterQueues implements httpapi.Broker.
-func (h httpBroker) ClusterQueues() (queues map[string]stats.Queue, nodes int) {
-	return h.s.Node.ClusterStats().Queues()
+// Overview implements httpapi.Broker.
+func (h httpBroker) Overview(scope httpapi.Scope) *stats.Overview {
+	return h.s.Node.Stats.Overview(scope.Has)
 }
 
 // Totals implements httpapi.Broker.
 func (h httpBroker) Totals(queue string) stats.Queue {
-	total, _, _ := h.s.Node.ClusterStats().Queue([]byte(queue))
+	total, _, _ := h.s.Node.Stats.Queue([]byte(queue))
 	return total
 }
 
 // Rules implements httpapi.Broker.
-func (h httpBroker) Rules(queue string) *node.Rules { return h.s.Node.Rules().For([]byte(queue)) }
+func (h httpBroker) Rules(queue string) *store.Rules { return h.s.Node.Rules.Book().For([]byte(queue)) }
+
+// HiddenBy implements httpapi.Broker.
+func (h httpBroker) HiddenBy(pattern string) (wider string, words []string) {
+	if hidden := h.s.Node.Rules.Book().HiddenBy(pattern); hidden != nil {
+		return hidden.Of, hidden.Words()
+	}
+	return "", nil
+}
 
 var rightQSet, _ = acl.RightFor("qset", "")
 
@@ -158,10 +153,10 @@ func (h httpBroker) SetBroadcasts(queue string, all bool) error {
 // Check implements httpapi.Broker.
 func (h httpBroker) Check(who httpapi.Login, from string, command [][]byte) error {
 	if h.s.Stopping() {
-		return httpapi.Fault(session.ErrLeaving)
+		return httpapi.Fault(fault.ErrLeaving)
 	}
-	if fault := h.s.newCaller(from, asLogin(who)).s.Check(command); fault != "" {
-		return httpapi.Fault(fault)
+	if refusal := h.s.newCaller(from, asLogin(who)).s.Check(command); refusal != "" {
+		return httpapi.Fault(refusal)
 	}
 	return nil
 }
@@ -174,14 +169,14 @@ func (h httpBroker) Stats() httpapi.Stats {
 	s := h.s
 	st, subscriptions := &s.Stats, s.PubSub.Stats()
 	out := httpapi.Stats{
-		ID: s.Node.ID(), Version: s.Build.Version, Commit: s.Build.Commit, Uptime: time.Since(s.Started),
+		ID: s.Node.Self.ID(), Version: s.Build.Version, Commit: s.Build.Commit, Uptime: time.Since(s.Started),
 		Connections: st.Connections.Total(), Rejected: st.Rejected.Total(), Connected: int64(s.Clients.Len()), Blocked: st.Blocked.Load(),
 		NetInput: st.NetInput.Total(), NetOutput: st.NetOutput.Total(),
-		Channels: subscriptions.Channels, Patterns: subscriptions.Patterns, Subscribers: subscriptions.Clients, Unpublished: s.Node.Unpublished(),
-		Jobs: s.Node.Counts(), QueueCount: s.Node.Queues(),
-		MemoryUsed: s.Node.Used(), MemoryMax: s.Config.Get().MaxMemory,
-		Log: s.Node.LogInfo(), Loading: s.Loading(), Sick: s.Sickness() != nil,
-		Known: s.Node.Size(), Reachable: s.Node.Reachable(), LostCopies: s.Node.Copies(), Leaving: s.Node.Leaving(),
+		Channels: subscriptions.Channels, Patterns: subscriptions.Patterns, Subscribers: subscriptions.Clients, Unpublished: s.Node.Publisher.Unpublished(),
+		Jobs: s.Node.Shards.Counts(), QueueCount: s.Node.Shards.Queues(),
+		MemoryUsed: s.Node.Shards.Used(), MemoryMax: s.Config.Get().MaxMemory,
+		Log: s.Node.AOF.Info(), Loading: s.Loading(), Sick: s.Sickness() != nil,
+		Known: s.Node.Peers.Size(), Reachable: s.Node.Peers.Reachable(), LostCopies: s.Node.Recovery.Copies(), Leaving: s.Node.Self.Leaving(),
 		Leader: s.LeaderID(), Copies: histogram(&st.Copies),
 	}
 	out.ClientMemoryMax, out.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
@@ -198,10 +193,10 @@ func (h httpBroker) Stats() httpapi.Stats {
 		case m.Self:
 			out.Address, out.Zone = m.Address(), m.Zone
 		case !m.Handshake:
-			out.Peers = append(out.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), Zone: m.Zone, State: s.Node.PeerState(m.ID), Failed: m.Failed, Leaving: m.Leaving})
+			out.Peers = append(out.Peers, httpapi.Peer{ID: m.ID, Address: m.Address(), Zone: m.Zone, State: s.Node.Peers.State(m.ID), Failed: m.Failed, Leaving: m.Leaving})
 		}
 	}
-	_, _, out.LinksSent, out.LinksRead = s.Node.LinkStats()
+	_, _, out.LinksSent, out.LinksRead = s.Node.Peers.LinkStats()
 	out.BadMessages, _ = s.Node.BadMessages()
 	return out
 }
@@ -211,36 +206,31 @@ func histogram(h *broker.Histogram) httpapi.Histogram {
 	return httpapi.Histogram{Buckets: buckets, Count: count, Sum: sum}
 }
 
-// listedQueues remembers which queues the HTTP side shows if there are too many to show all. A queue stays listed as
-// long as it exists, so the metrics always show the same queues.
+// listedQueues remembers which queues the HTTP side shows if there are too many to show all. A queue stays listed
+// until one that needs attention takes its place, so that its series has few gaps.
 type listedQueues struct {
 	mu    sync.Mutex
 	names []string
 }
 
-// list returns up to httpapi.QueuesMax queues.
-func (l *listedQueues) list(n *node.Node) []node.QueueStat {
+// list returns up to httpapi.QueuesMax queues, the most urgent first.
+func (l *listedQueues) list(n *node.Node) []store.QueueStat {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	const maxQueues = httpapi.QueuesMax
-	list := make([]node.QueueStat, 0, min(maxQueues, n.Queues()))
-	n.ScanQueues(0, -1, true, func(q node.QueueStat) bool {
-		list = append(list, q)
-		return len(list) <= maxQueues
-	})
-	if len(list) <= maxQueues {
-		l.names = nil
-		return list
-	}
-	list = list[:0]
-	listed := make(map[string]bool, len(l.names))
-	for _, name := range l.names {
-		if q, ok := n.QueueStat([]byte(name)); ok {
-			list = append(list, q)
-			listed[name] = true
+	list := make([]store.QueueStat, 0, min(maxQueues, n.Shards.Queues()))
+	listed, now := make(map[string]bool, len(l.names)), n.Clock.Now()
+	for _, name := range slices.Concat(n.Stats.Overview(nil).Urgent, l.names) {
+		if listed[name] || len(list) == maxQueues {
+			continue
 		}
+		n.Shards.ByQueue([]byte(name)).Read(func(s *store.Shard) {
+			if q, ok := s.Stat(now, []byte(name), true); ok {
+				list, listed[name] = append(list, q), true
+			}
+		})
 	}
-	n.ScanQueues(0, -1, true, func(q node.QueueStat) bool {
+	n.Shards.ScanQueues(0, -1, true, func(q store.QueueStat) bool {
 		if len(list) < maxQueues && !listed[q.Name] {
 			list = append(list, q)
 		}

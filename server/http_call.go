@@ -10,8 +10,9 @@ import (
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/conn"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/httpapi"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -43,7 +44,7 @@ func (s *Server) newCaller(from string, l broker.Login) *caller {
 // Call implements httpapi.Broker.
 func (h httpBroker) Call(ctx context.Context, who httpapi.Login, from string, commands ...[][]byte) (*httpapi.Answer, error) {
 	if !h.s.beginRequest() {
-		return nil, httpapi.Fault(session.ErrLeaving)
+		return nil, httpapi.Fault(fault.ErrLeaving)
 	}
 	c := h.s.newCaller(from, asLogin(who))
 	if c.conn = connOf(ctx); c.conn != nil {
@@ -70,7 +71,7 @@ func (h httpBroker) Call(ctx context.Context, who httpapi.Login, from string, co
 	return &httpapi.Answer{Values: values, AfterAnswer: also, Done: func(begun, written bool) { c.done(h.s, begun, written) }, Ending: c.s.Ending().Done()}, nil
 }
 
-// execute executes commands, and waits until their results are safe in the log.
+// execute executes commands, and waits until their results are safe in the AOF.
 func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 	c.s.BeginBatch(time.Now())
 	for i := 0; i < len(commands) || c.s.Busy(); {
@@ -91,17 +92,17 @@ func (c *caller) execute(ctx context.Context, commands [][][]byte) error {
 	return c.waitLogged()
 }
 
-// errUnsettled ends a request that waits for the log or for copies when the node cannot work.
+// errUnsettled ends a request that waits for the AOF or for copies when the node cannot work.
 var errUnsettled = errors.New("this node cannot work, and the request may or may not take effect; use another node")
 
 // waitLogged is Session.WaitLogged, but gives up if the disk hangs. A write cannot be interrupted, so another goroutine
 // waits. It ends when the disk responds.
 func (c *caller) waitLogged() error {
 	logged := c.s.Logged
-	if logged == (node.LogPos{}) {
+	if logged == (shards.AOFPos{}) {
 		return nil
 	}
-	c.s.Logged = node.LogPos{}
+	c.s.Logged = shards.AOFPos{}
 	done := make(chan error, 1)
 	go func() { done <- logged.Wait() }()
 	c.client.AwaitsLog.Store(true)
@@ -123,7 +124,7 @@ func (c *caller) whyKilled() error {
 	if c.s.Sickness() != nil {
 		return errUnsettled
 	}
-	return httpapi.Fault(session.ErrRightsLost)
+	return httpapi.Fault(fault.ErrRightsLost)
 }
 
 // errClientMemory ends a request for which clients do not have the memory.
@@ -215,8 +216,11 @@ func (c *caller) wait(ctx context.Context) error {
 		c.s.Waiting.Add(&c.client)
 		defer c.s.Waiting.Remove(&c.client)
 	}
-	if progress, err := c.settle(); progress || err != nil || !c.s.Busy() && !c.s.Halt() {
+	if progress, err := c.settle(); progress || err != nil {
 		return err
+	}
+	if !c.s.Busy() && !c.s.Halt() {
+		return nil
 	}
 	var after <-chan time.Time
 	if at := c.s.Deadline(); !at.IsZero() {
@@ -229,7 +233,7 @@ func (c *caller) wait(ctx context.Context) error {
 		quit = nil
 	}
 	if c.s.Waits() && c.s.RightsLost() {
-		return httpapi.Fault(session.ErrRightsLost)
+		return httpapi.Fault(fault.ErrRightsLost)
 	}
 	select {
 	case <-ctx.Done():

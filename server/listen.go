@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/disqo/disqo/cluster/bind"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
@@ -44,10 +45,14 @@ func (s *Server) listen(cfg *config.Config) (err error) {
 	return s.listenUnix(cfg.Path(cfg.UnixSocket), fs.FileMode(cfg.UnixSocketPerm))
 }
 
-// listenTCP listens on a port of each host, or of all addresses if hosts is empty. If want is 0 or AnyPort, the first
+// listenTCP listens on a port of each host that the words of bind name. If want is 0 or AnyPort, the first
 // host gets a free port, and the other hosts get the same one. listenTCP returns that port. The caller must close the
 // listeners, even after an error.
-func listenTCP(hosts []string, want int, directive string) (all []net.Listener, port int, err error) {
+func listenTCP(words []string, want int, directive string) (all []net.Listener, port int, err error) {
+	hosts, err := bind.Hosts(words)
+	if err != nil {
+		return nil, 0, err
+	}
 	if len(hosts) == 0 {
 		hosts = []string{""}
 	}
@@ -55,7 +60,7 @@ func listenTCP(hosts []string, want int, directive string) (all []net.Listener, 
 		port = 0
 	}
 	for _, host := range hosts {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		l, err := net.Listen(bind.Network("tcp", host), net.JoinHostPort(host, strconv.Itoa(port)))
 		if err != nil {
 			return all, port, listenError(err, directive)
 		}

@@ -26,6 +26,7 @@ func (s *Server) Reload() {
 	s.CloseUnauthorized(old, nil, !slices.Contains(r.Changed, "user"))
 	s.Clients.WakeAll()
 	s.Log.Info("the configuration was read again", "changed", r.Changed)
+	s.logWarnings()
 	if len(r.NeedRestart) > 0 {
 		s.Log.Warn("some directives have changed that need a restart", "directives", r.NeedRestart)
 	}

@@ -223,7 +223,7 @@ func TestUnknownClientSubcommandKeepsConnection(t *testing.T) {
 		for _, words := range [][]string{
 			{"MAINT_NOTIFICATIONS", "ON", "moving-endpoint-type", "internal-ip"},
 			{"maint_notifications", "on", "moving-endpoint-type", "external-ip"},
-			{"CACHING", "YES"}, {"bogus"},
+			{"bogus"},
 		} {
 			require.Equal(t, fmt.Sprintf("-ERR unknown subcommand '%s'. Try CLIENT HELP.\r\n", words[0]), c.Do(append([]string{"CLIENT"}, words...)...))
 		}

@@ -196,7 +196,7 @@ func TestErrorTexts(t *testing.T) {
 		{"ADDJOB full x 0 MAXLEN 1", "MAXLEN Queue is already longer than the specified MAXLEN count"},
 		{"ADDJOB q x 0 DELAY 5 TTL 5", "ERR The specified DELAY is greater than TTL. Job refused since would never be delivered"},
 		{"ADDJOB paused x 0", "PAUSED Queue paused in input, try later"},
-		{"GETJOB FROM", "ERR syntax error: a value of FROM is missing, try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]"},
+		{"GETJOB FROM", "ERR syntax error: a value of FROM is missing, try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [HELD] FROM queue [queue ...]"},
 		{"NOSUCH", "ERR unknown command 'NOSUCH'"},
 		{"SHOW", "ERR wrong number of arguments for 'show' command"},
 	} {

@@ -29,7 +29,7 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 	return nil
 }
 
-// serveSentinel accepts clients on sentinel-port. It does not wait until the log is loaded, because a client that waits
+// serveSentinel accepts clients on sentinel-port. It does not wait until the AOF is loaded, because a client that waits
 // here does not ask the next sentinel.
 func (s *Server) serveSentinel() {
 	for _, l := range s.sentinelListeners {

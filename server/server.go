@@ -13,13 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/command"
+	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/httpapi"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -49,6 +52,7 @@ type Server struct {
 	loaded      func()        // called when the append-only file was read; may be nil
 	ready       func()        // called when clients are served; may be nil
 	delaying    atomic.Bool   // the server must stop when shutdown-delay is over
+	caughtUp    atomic.Bool   // see catchUp
 	stopMu      sync.RWMutex  // held for writing while Stopping becomes true
 }
 
@@ -67,8 +71,8 @@ type Options struct {
 	Log      *slog.Logger
 	LogLevel *slog.LevelVar // follows CONFIG SET loglevel; may be nil
 	Build    Build
-	LogFS    node.FS // the file system of the append-only file; nil: the system's
-	Clock    node.Clock
+	LogFS    aof.FS // the file system of the append-only file; nil: the system's
+	Clock    clock.Clock
 	Loaded   func() // called when the append-only file was read, before any client is served; may be nil
 	Ready    func() // called when clients are served; may be nil
 	Embedded bool   // see broker.Options
@@ -85,12 +89,13 @@ func New(o Options) (*Server, error) {
 	s.guests.quit = make(chan struct{})
 	b, err := broker.New(broker.Options{
 		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
-		ScheduledJob: command.ScheduledJob, OnGuest: s.acceptGuest, OnQuestion: s.acceptQuestion, ErrorText: session.ErrorText,
+		ScheduledJob: schedules.ScheduledJob, OnGuest: s.acceptGuest, OnQuestion: s.acceptQuestion, ErrorText: fault.Text,
 	})
 	if err != nil {
 		return nil, err
 	}
 	s.Broker = b
+	s.logWarnings()
 	if s.commands, err = command.New(cfg.RenameCommand); err == nil {
 		if cfg, err = b.SkipRepeatedEnqueue(cfg); err == nil {
 			err = s.open(cfg)
@@ -102,6 +107,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.limitMaxClients(cfg)
 	s.Config.OnChange(s.Apply)
+	s.commands.Parts[owedPart] = session.Part{Run: s.answerOwed, Arity: 3}
 	if hidden := s.commands.Hidden(); len(hidden) > 0 {
 		s.Log.Warn("rename-command uses the names of newer commands, which clients cannot call now; choose other names", "names", hidden)
 	}
@@ -214,6 +220,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.Loaded()
 	loadingTimer.Stop()
 	once.Do(serve)
+	s.Go(s.catchUp)
 	s.logReady()
 	if s.ready != nil {
 		s.ready()
@@ -223,7 +230,7 @@ func (s *Server) Run(ctx context.Context) error {
 		return &LogFailure{Err: err}
 	}
 	s.Log.Info("stopping", "clients", s.Clients.Len())
-	kept := s.Node.KeepsJobs()
+	kept := s.Node.AOF.KeepsJobs()
 	if err := s.stop(); err != nil {
 		return &LogFailure{Err: err}
 	}
@@ -242,7 +249,7 @@ func (s *Server) logReady() {
 		}
 	}
 	cfg := s.Config.Get()
-	ready := []any{"node", s.Node.ID(), "version", s.Build.Version, "addresses", plain, "pid", os.Getpid(),
+	ready := []any{"node", s.Node.Self.ID(), "version", s.Build.Version, "addresses", plain, "pid", os.Getpid(),
 		"maxmemory", cfg.MaxMemory, "from", broker.MemorySource(cfg.MaxMemory)}
 	if secured != nil {
 		ready = append(ready, "tls", secured)

@@ -37,6 +37,19 @@ func TestSettingsCommands(t *testing.T) {
 	)
 }
 
+// The rules of users have no classes, so a class must not lead a user to other queues.
+func TestBracketsOfALimitedUser(t *testing.T) {
+	t.Parallel()
+	script(t, servertest.Start(t).Dial(t),
+		"QSET t[1]:a* TTL 1 -> +OK", "QGET t1:a -> *4",
+		"ACL SETUSER ann on >pw ~t[1]:* ~mail* +@all -> +OK", "AUTH ann pw -> +OK",
+		"QGET -> *0", "QSET t[1]:a* TTL 2 -> -NOPERM", "QUNSET t[1]:a* -> -NOPERM",
+		"QSET mail[12]* TTL 3 -> +OK", "QGET mail2 -> *4", "QGET mail3 -> *-1",
+		"QSET t[1]:* TTL 4 -> +OK", "QGET t[1]:b -> *4", "QGET -> *2",
+		"AUTH default any -> +OK", "QGET t1:b -> *-1",
+	)
+}
+
 func TestDefaultsOfAQueue(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)

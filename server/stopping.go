@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 )
 
 // waitForStop returns when the server must stop. This is at once if a client sends SHUTDOWN, and shutdown-delay after
@@ -22,7 +22,7 @@ func (s *Server) waitForStop(ctx context.Context) error {
 		return nil
 	}
 	s.delaying.Store(true)
-	s.Node.BeginResigning()
+	s.Node.Leader.BeginResigning()
 	s.Log.Info("told to stop; clients are served and accepted until shutdown-delay is over", "delay", delay)
 	select {
 	case <-time.After(delay):
@@ -34,22 +34,22 @@ func (s *Server) waitForStop(ctx context.Context) error {
 	}
 }
 
-// logStopped logs the end of the server, and first how many jobs are lost. kept says that the log has them.
+// logStopped logs the end of the server, and first how many jobs are lost. kept says that the AOF has them.
 func (s *Server) logStopped(kept bool) {
-	jobs := s.Node.Jobs() - s.Node.Counts().Jobs[node.ClassAcked]
+	jobs := s.Node.Shards.Jobs() - s.Node.Shards.Counts().Jobs[store.ClassAcked]
 	switch {
 	case jobs == 0:
-	case s.Node.Size() > 1:
+	case s.Node.Peers.Size() > 1:
 		s.logJobsOnlyHere(kept)
 	case !kept:
 		s.Log.Warn("all jobs are lost, as they were kept in memory only; appendonly yes keeps them on disk", "jobs", jobs)
 	}
-	s.Log.Info("stopped", "jobs", s.Node.Jobs())
+	s.Log.Info("stopped", "jobs", s.Node.Shards.Jobs())
 }
 
 // logJobsOnlyHere logs how many jobs a node of a cluster takes along.
 func (s *Server) logJobsOnlyHere(kept bool) {
-	switch jobs := s.Node.JobsOnlyHere(); {
+	switch jobs := s.Node.Departure.JobsOnlyHere(); {
 	case jobs == 0:
 	case kept:
 		s.Log.Warn("no running node holds these jobs, so they wait in the log until this node is back; "+
@@ -149,21 +149,21 @@ func (s *Server) stop() error {
 func (s *Server) resign(until time.Time) {
 	ctx, cancel := context.WithDeadline(context.Background(), until)
 	defer cancel()
-	s.Node.Resign(ctx)
+	s.Node.Leader.Resign(ctx)
 }
 
 // handOver hands the jobs of this node over to other nodes.
 func (s *Server) handOver(maxWait time.Duration) {
-	if s.Node.Size() == 1 {
+	if s.Node.Peers.Size() == 1 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	s.Cluster.Retire()
-	s.Node.Retire()
-	switch left := s.Node.HandOver(ctx); {
+	s.Node.Departure.Retire()
+	switch left := s.Node.Departure.HandOver(ctx); {
 	case left == 0:
-	case s.Node.KeepsJobs():
+	case s.Node.AOF.KeepsJobs():
 		s.Log.Warn("peers did not take over all jobs in time: those come when their RETRY is over, or when this node is back", "jobs", left)
 	default:
 		s.Log.Warn("peers did not take over all jobs in time: those that no other node holds are lost, as this one keeps no log", "jobs", left)

@@ -76,6 +76,11 @@ var intended = []servertest.Difference{
 		Reply:  `-ERR unknown subcommand 'BOGUS'. Try CLIENT HELP.\r\n`,
 		Reason: `the error is the same as in Redis, because Redis clients test for it`,
 	},
+	{
+		Section: 6, Line: 485, Request: `*2\r\n$7\r\nENQUEUE\r\n$40\r\n<JOB29~05a0>\r\n`,
+		Reply:  `:0\r\n`,
+		Reason: `a full node takes back the jobs that it holds anyway`,
+	},
 }
 
 // TestTranscript sends recorded requests to one node and compares its replies with those of Disque.

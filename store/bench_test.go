@@ -9,12 +9,12 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// jobCycle returns the steps in the life of a job. They use a shard without a log and without other nodes. Its queue
+// jobCycle returns the steps in the life of a job. They use a shard without an AOF and without other nodes. Its queue
 // has that many jobs.
 func jobCycle(t testing.TB, jobs int) (add, get, ack func()) {
 	r := newTestShard(t)
 	spec := r.spec("queue", string(make([]byte, 128)))
-	var last ID
+	var last jobid.ID
 	take := func(j *Job) bool { last = j.ID; return true }
 	add = func() {
 		spec.ID = jobid.New(7, [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, false)
@@ -56,7 +56,7 @@ func BenchmarkKeys(b *testing.B) {
 	r := newTestShard(b)
 	r.s.Attach(1, 1)
 	spec := r.spec("queue", string(make([]byte, 128)))
-	var last ID
+	var last jobid.ID
 	n := 0
 	add := func() {
 		n++

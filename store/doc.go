@@ -1,35 +1,40 @@
-// Package store holds the jobs of a node, in shards. It decides everything that happens to a job.
+// Package store owns the jobs of a node, in shards. It decides everything that happens to a job.
 //
 // The package has no I/O, no clock, no goroutine and no lock. Callers pass the time and what is known of other nodes
-// ([View]), and get back what to do ([Effects]): records for the log, messages for other nodes, and whom to wake.
+// ([View]), and get back what to do ([Effects]): records for the AOF, messages for other nodes, and whom to wake.
 // server/node holds one mutex for each shard and carries the effects out.
 //
-// A [Shard] has three layers. Each is a type that embeds the one below, so a lower layer cannot call a higher one:
+// A [Shard] has four layers. Each is a type that embeds the one below, so calls go only downward. The name of a file begins
+// with its layer, and layers_test.go checks that.
 //
-//	Shard      what callers can do: commands of clients, timers, messages of other nodes
-//	protocol   what the holders of a job say to each other, and how jobs enter and leave their queues
-//	jobTable   the jobs and queues in memory, and their records in the log
+//	shard*.go     Shard       what begins a change: commands, timers, received messages, the replay of the AOF
+//	protocol*.go  protocol    each change that other nodes may have to hear of, and the handlers of their messages
+//	queue*.go     queueTable  queues and lists, with their order, consumers, settings and counts
+//	table*.go     jobTable    the jobs in memory, with their timers, attributes, keys and holders
 //
-// To understand the package, read in this order:
+// verify*.go checks the invariants of all layers. The other files have the types that all layers use.
 //
-//	DESIGN.md                 the states of a job, memory, the log
-//	job.go                    a job, as all others see it
-//	shard.go, commands.go     the life of a job: Add, Fetch, Ack, Nack, ...
-//	owner.go                  which node runs a command for a job
-//	delivery.go, failures.go  into the queue, out to a consumer, back again
-//	timers.go                 the end of a DELAY, a lease, a TTL
-//	rules.go, gate.go         QSET: quotas and limits; groups.go, ordered.go and expiry.go are its parts
-//	PROTOCOL.md, protocol.go  what happens on other nodes; the second lists the files that follow
-//	stats.go                  which node counts a job that several nodes hold
-//	table.go                  how jobs are kept; slots.go, wheel.go and order.go are its parts
-//	log.go, replay.go         how jobs get into the log and back
+// Read in this order:
 //
-// The packages below this one stand alone:
+//	DESIGN.md                the states of a job, memory, the AOF
+//	job.go, effects.go       what goes in and comes out
+//	shard_commands.go        Add, Fetch, Ack, Nack and the other commands
+//	protocol_delivery.go     into the queue and out to a consumer; protocol_failures.go has the way back
+//	queue_jobs.go            how a job changes its state
+//	PROTOCOL.md              the rules between nodes, and which files apply them
 //
-//	jobid, nodeset                     the id of a job, and sets of nodes
-//	wire                               the messages between nodes
-//	settings                           the replicated table of pauses, purges, schedules and rules
-//	replacement                        the removals of a command that wait for its additions
-//	arena, index, line, named, memory  data structures
-//	planted                            faults that tests can switch on
+// A new message needs a type in wire, a handler in protocol*.go, and a case in shard_receive.go. A new queue setting needs a
+// field in [Rules], which server/rules fills and queue_rules.go or queue_limiter.go applies.
+//
+// The packages below this one know no Shard:
+//
+//	jobid, nodeset  the id of a job, and sets of nodes
+//	wire            the messages between nodes
+//	record          the records in the AOF
+//	unique          the keys of unique jobs
+//	finished        the jobs that KEEP keeps after their end
+//	settings        the replicated table of pauses, purges, schedules and rules
+//	replacement     the removals of a command that wait for its additions
+//	planted         faults that tests can switch on
+//	internal        data structures
 package store

@@ -1,5 +1,15 @@
 package store
 
+import (
+	"math"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
+)
+
 // State is where a job is in its life; DESIGN.md draws the states. Their names and order are part of the protocol.
 type State uint8
 
@@ -37,23 +47,26 @@ func ParseState(name string) (State, bool) {
 
 // Spec describes a job to be added. The store copies Queue and Body.
 type Spec struct {
-	ID         ID
+	ID         jobid.ID
 	Queue      []byte
 	Body       []byte
-	Delay      uint32      // seconds until the job is first queued
-	Retry      uint32      // seconds from a delivery to the next; 0: at most once
-	TTL        uint32      // seconds the job lives, more than Delay
-	Repl       uint16      // the number of nodes that should hold the job
-	Sync       uint16      // the number of nodes that must hold it before the producer gets its answer; up to Repl
-	MaxLen     int         // refuse the job if so many are queued already; 0: no limit
-	Side       Side        // for Push: the end of the list; 0 for Add
-	Attributes *Attributes // nil: the job has none
-	Unique     []byte      // its key; empty: none. See keys.go
-	For        uint32      // seconds for which the key stays taken at least
+	Delay      uint32           // seconds until the job is first queued
+	Retry      uint32           // seconds from a delivery to the next; 0: at most once
+	TTL        uint32           // seconds the job lives, more than Delay
+	Repl       uint16           // the number of nodes that should hold the job
+	Sync       uint16           // the number of nodes that must hold it before the producer gets its answer; up to Repl
+	MaxLen     int              // refuse the job if so many are queued already; 0: no limit
+	Side       Side             // for Push: the end of the list; 0 for Add
+	Attributes *wire.Attributes // nil: the job has none
+	Unique     []byte           // its key; empty: none. See table_keys.go
+	For        uint32           // seconds for which the key stays taken at least
 
-	DefaultRepl bool // the producer has not named Repl, so it grows with the default
+	DefaultRepl bool   // the producer has not named Repl, so it grows with the default
+	firstLeader uint16 // a node that may have added the job too; Self: none. See shard_list_repeats.go
 
-	Unheld Load // for quotas: the jobs of the queue that only other nodes hold
+	Unheld     Load // for quotas: the jobs of the queue that only other nodes hold
+	FollowUp   bool // the job continues accepted work
+	ByConsumer bool // its producer may also get jobs; only then a follow-up may exceed the quotas
 
 	External bool  // this node keeps no copy: it only looks for nodes that do
 	Adder    Adder // is told when Sync nodes hold the job, if Add reports that it waits; may be nil
@@ -63,26 +76,26 @@ type Spec struct {
 
 // Job is a view of a job. Its memory belongs to the store and is valid only during the call that passed it.
 type Job struct {
-	ID           ID
+	ID           jobid.ID
 	Queue        string
 	Body         []byte
 	State        State
 	Repl         uint16
 	DefaultRepl  bool // see Spec
 	Nacks        uint16
-	Redeliveries uint16      // deliveries after the first, as far as known
-	Delay        uint32      // seconds
-	Retry        uint32      // seconds
-	Created      int64       // nanoseconds since the epoch
-	Expires      int64       // milliseconds since the epoch
-	NextQueue    int64       // milliseconds: when the job enters its queue (again); 0: never
-	DeliverySeq  uint8       // the number of its latest delivery here, modulo 16
-	Token        int64       // of a delivery, if the consumer wants one; see tokens.go
-	Attributes   *Attributes // nil: the job has none
-	Key          string      // only in the view of Get; "": it has none
-	End          *End        // of a finished job
-	Holders      Set         // nodes that may hold the job
-	Confirmed    Set         // of these: in WaitRepl those that said that they hold it, in Acked those that know of the acknowledgement
+	Redeliveries uint16           // deliveries after the first, as far as known
+	Delay        uint32           // seconds
+	Retry        uint32           // seconds
+	Created      int64            // nanoseconds since the epoch
+	Expires      int64            // milliseconds since the epoch
+	NextQueue    int64            // milliseconds: when the job enters its queue (again); 0: never
+	DeliverySeq  uint8            // the number of its latest delivery here, modulo 16
+	Token        int64            // of a delivery, if the consumer wants one; see table_tokens.go
+	Attributes   *wire.Attributes // nil: the job has none
+	Key          string           // only in the view of Get; "": it has none
+	End          *wire.End        // of a finished job
+	Holders      nodeset.Set      // nodes that may hold the job
+	Confirmed    nodeset.Set      // of these: in WaitRepl those that said that they hold it, in Acked those that know of the acknowledgement
 }
 
 // Requeue returns when the job enters its queue (again), 0 for never. The holders of a queued job ask each other once
@@ -98,14 +111,28 @@ func nextPeriod(qtime int64, retry uint32, now int64) int64 {
 	return qtime + ((now-qtime)/period+1)*period
 }
 
-// slot returns the job without its queue and body.
-func (j *Job) slot() slot {
-	out := slot{
-		id: j.ID, ctime: j.Created, etime: j.Expires, qtime: j.NextQueue,
-		bodyLen: uint32(len(j.Body)), retry: j.Retry, nacks: j.Nacks, redeliveries: j.Redeliveries, repl: j.Repl, state: j.State,
-	}
-	if j.Delay > 0 {
-		out.flags = flagDelay
-	}
-	return out
-}
+// maxTime is later than any time of a job, in milliseconds.
+const maxTime = wire.MaxTime
+
+// Records have these values as numbers.
+var _ [record.MaxState][record.MaxPause][record.MaxSide]bool = [Dead][PauseIn | PauseOut][Right]bool{}
+
+// Class is where a job is in its life. It distinguishes more cases than State.
+type Class uint8
+
+// The classes of jobs that Counts counts.
+const (
+	ClassWaiting Class = iota // waits for copies on other nodes
+	ClassActive               // delivered, or a copy for another node
+	ClassDelayed              // waits for the end of a DELAY or back-off
+	ClassQueued
+	ClassAcked
+	ClassDead
+	numJobClasses
+)
+
+// The replicated table has a purge time for each class.
+var _ [settings.NumClasses]int = [numJobClasses]int{}
+
+// Forever is the TTL of elements of lists, in seconds, because they do not expire in Redis: 136 years.
+const Forever = math.MaxUint32

@@ -9,38 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// The tests in mesh_*_test.go let the shards of several nodes exchange messages, and check what each node knows
-// afterwards. Read protocol.go and PROTOCOL.md first, then mesh and its methods in this file. Each file tests
-// a part of the protocol:
-//
-//	mesh_copies_test.go    ADDJOB: copies on other nodes
-//	mesh_sending_test.go   each copy is sent once
-//	mesh_leases_test.go    no other node queues a job while a consumer has it
-//	mesh_location_test.go  holders ask each other which node has a job
-//	mesh_conflicts_test.go a job that is in two places leaves one of them
-//	mesh_numbers_test.go   the newest announcement about that wins
-//	mesh_updates_test.go   dead jobs, back-offs, priorities, QPURGE
-//	mesh_acks_test.go      all holders forget an acknowledged job
-//	mesh_handover_test.go  also one that goes from node to node
-//	mesh_moves_test.go     LMOVE
-//	mesh_replacement_test.go  removals wait for the additions that replace them
-//	mesh_expiry_test.go    a list expires while a holder is away
-//	mesh_demand_test.go    jobs for consumers of other nodes
-//	mesh_fairness_test.go  priority and age across nodes
-//	mesh_drain_test.go     a node leaves the cluster
-//	mesh_retire_test.go    a node stops
-//	mesh_restart_test.go   a node comes back with its log
-//	mesh_search_test.go    nodes that come back find out which jobs no node has
-//	mesh_takeover_test.go  the jobs of a node that is gone; the patrol
-//	mesh_repair_test.go    the copies of a lost node are made again
-//	mesh_zones_test.go     the copies of a job are in different zones
-//	settings_test.go       PAUSE and QPURGE for all nodes
-//	schedules_test.go      which run of a schedule was the last one
-//	mesh_cost_test.go      how many messages a job costs
-//	mesh_random_test.go    one job, random commands, no faults
+// A mesh lets the shards of several nodes exchange messages. The tests in protocol_*_test.go use it, and check what each node
+// knows afterwards. Read PROTOCOL.md first.
 //
 // server/tests/sim simulates whole clusters with random commands and faults.
 
@@ -65,14 +40,14 @@ type meshNode struct {
 	*testShard
 	mesh          *mesh
 	num           int
-	id            NodeID
+	id            nodeset.ID
 	alive         bool
-	silent        bool         // if it is down, it does not count as gone yet
-	lost          bool         // it is down for so long that its copies are replaced
-	full          bool         // it has no space for any message
-	refusesCopies bool         // it has no space for them, but for other messages
-	emptyAt       int64        // when it started without jobs
-	added         map[ID]error // how the waits of producers ended, by job
+	silent        bool               // if it is down, it does not count as gone yet
+	lost          bool               // it is down for so long that its copies are replaced
+	full          bool               // it has no space for any message
+	refusesCopies bool               // it has no space for them, but for other messages
+	emptyAt       int64              // when it started without jobs
+	added         map[jobid.ID]error // how the waits of producers ended, by job
 	ended         []Ended
 }
 
@@ -89,22 +64,22 @@ type meshIndex struct {
 	self int
 }
 
-func (r meshIndex) Number(id NodeID) (uint16, bool) {
+func (r meshIndex) Number(id nodeset.ID) (uint16, bool) {
 	n := int(id[19])
 	switch {
 	case n == r.self:
-		return Self, true
+		return nodeset.Self, true
 	case n < r.self:
 		return uint16(n + 1), true
 	}
 	return uint16(n), true
 }
 
-func (r meshIndex) ID(number uint16) NodeID { return r.mesh.nodes[r.node(number)].id }
+func (r meshIndex) ID(number uint16) nodeset.ID { return r.mesh.nodes[r.node(number)].id }
 
 func (r meshIndex) node(number uint16) int {
 	switch n := int(number); {
-	case n == Self:
+	case n == nodeset.Self:
 		return r.self
 	case n <= r.self:
 		return n - 1
@@ -116,7 +91,7 @@ func (r meshIndex) node(number uint16) int {
 func newMesh(t *testing.T, n int) *mesh {
 	m := &mesh{t: t, now: t0, cutLinks: map[[2]int]bool{}, sent: map[wire.Kind]int{}, rnd: rand.New(rand.NewPCG(7, 7)), repairBytes: 1 << 20}
 	for i := range n {
-		node := &meshNode{mesh: m, num: i, id: NodeID{0: byte(0x10 + 37*i), 19: byte(i)}, alive: true, added: map[ID]error{}}
+		node := &meshNode{mesh: m, num: i, id: nodeset.ID{0: byte(0x10 + 37*i), 19: byte(i)}, alive: true, added: map[jobid.ID]error{}}
 		m.nodes = append(m.nodes, node)
 		node.start()
 	}
@@ -149,21 +124,21 @@ func (m *mesh) updateViews() {
 			}
 		}
 		n.s.SetView(v)
-		n.s.Resume(m.now, 0, 1<<20, Set{})
+		n.s.Resume(m.now, 0, 1<<20, nodeset.Set{})
 	}
 }
 
-// kill stops nodes, and the others look for stranded jobs at once.
+// kill stops nodes, and the others look for ownerless jobs at once.
 func (m *mesh) kill(nodes ...int) {
 	m.fail(nodes...)
 	for _, n := range m.nodes {
 		if n.alive {
-			n.apply(func(s *Shard) { s.FindStranded(m.now, 0, 1<<20, Set{}) })
+			n.apply(func(s *Shard) { s.FindOwnerless(m.now, 0, 1<<20, nodeset.Set{}) })
 		}
 	}
 }
 
-// fail stops nodes at once. The others find their jobs only by retry clocks and the patrol.
+// fail stops nodes at once. The others find their jobs only by retry clocks and the audit.
 func (m *mesh) fail(nodes ...int) {
 	for _, i := range nodes {
 		m.nodes[i].alive = false
@@ -178,7 +153,7 @@ func (m *mesh) lose(nodes ...int) {
 	}
 	m.updateViews()
 	for _, n := range m.nodes {
-		n.s.CheckCopies(m.now, Set{}, Set{})
+		n.s.CheckCopies(m.now, nodeset.Set{}, nodeset.Set{})
 	}
 }
 
@@ -194,7 +169,7 @@ func (m *mesh) connect(nodes ...int) {
 		if !n.alive {
 			continue
 		}
-		var changed, returned Set
+		var changed, returned nodeset.Set
 		for _, o := range m.nodes {
 			if num, _ := (meshIndex{m, n.num}).Number(o.id); o != n && o.alive && (slices.Contains(nodes, o.num) || slices.Contains(nodes, n.num)) {
 				n.s.NewLink(num)
@@ -214,7 +189,7 @@ func (m *mesh) connect(nodes ...int) {
 	}
 }
 
-// run is pass with the upkeep of package node: ten times a second, each node searches for jobs and replaces copies.
+// run is pass with the upkeep of package node: ten times a second, each node locates jobs and replaces copies.
 func (m *mesh) run(ms int64) {
 	for end := m.now + ms; m.now < end; {
 		m.pass(min(100, end-m.now))
@@ -227,7 +202,7 @@ func (m *mesh) run(ms int64) {
 }
 
 func (m *mesh) upkeep(s *Shard, fx *Effects) {
-	s.Search(m.now, 1<<20, fx)
+	s.Locate(m.now, 1<<20, fx)
 	for left := m.repairBytes; left > 0; m.repairs++ {
 		if _, ok := s.RepairLevel(m.now); !ok {
 			return
@@ -252,7 +227,7 @@ func (m *mesh) heal() {
 	for _, ends := range cut {
 		for i, end := range ends {
 			n := m.nodes[end]
-			n.s.ResendCopies(m.now, 0, 1<<20, SetOf(n.numberOf(ends[1-i])))
+			n.s.ResendCopies(m.now, 0, 1<<20, nodeset.Of(n.numberOf(ends[1-i])))
 		}
 	}
 }
@@ -311,7 +286,7 @@ func (n *meshNode) hasBody(kind wire.Kind, data []byte) bool {
 	return !e.Message.(*wire.ReplJob).WithoutBody
 }
 
-type adder struct{ id ID }
+type adder struct{ id jobid.ID }
 
 func (adder) Added(error) {}
 
@@ -325,7 +300,7 @@ func (n *meshNode) apply(change func(s *Shard)) {
 }
 
 // gone returns the nodes that are down, or cut off from this one.
-func (n *meshNode) gone() (gone Set) {
+func (n *meshNode) gone() (gone nodeset.Set) {
 	for _, o := range n.mesh.nodes {
 		if down := !o.alive || n.mesh.cutLinks[[2]int{n.num, o.num}]; down && o != n && !o.silent {
 			gone = gone.With(n.numberOf(o.num))
@@ -342,10 +317,10 @@ func (n *meshNode) numberOf(other int) uint16 {
 
 // takeOver is the part of the upkeep that takes the place of retry clocks.
 func (n *meshNode) takeOver(s *Shard) {
-	for s.QueueStranded(n.mesh.now, 256, &n.fx) {
+	for s.QueueOwnerless(n.mesh.now, 256, &n.fx) {
 	}
-	s.AskStranded(n.mesh.now, 1000, &n.fx)
-	s.Patrol(n.mesh.now, 100, &n.fx)
+	s.AskOwnerless(n.mesh.now, 1000, &n.fx)
+	s.Audit(n.mesh.now, 100, &n.fx)
 }
 
 func (n *meshNode) receive(l networkMessage) {
@@ -353,7 +328,8 @@ func (n *meshNode) receive(l networkMessage) {
 		e, err := wire.Decode(l.kind, l.data, s.limits.Nodes)
 		require.NoError(n.t, err)
 		num, _ := s.limits.Nodes.Number(n.mesh.nodes[l.from].id)
-		if n.full || n.refusesCopies && l.kind == wire.KindReplJob {
+		storesCopy := l.kind == wire.KindReplJob || l.kind == wire.KindMoved
+		if n.full || n.refusesCopies && storesCopy {
 			s.Refuse(n.mesh.now, num, e.Message, &n.fx)
 			return
 		}
@@ -384,7 +360,7 @@ func (m *mesh) pass(ms int64) {
 			if at, ok := n.s.Next(); ok && n.alive {
 				next = min(next, max(at, m.now))
 			}
-			if n.alive && (n.s.HasStranded() || n.s.Resting() > 0) {
+			if n.alive && (n.s.HasOwnerless() || n.s.Resting() > 0) {
 				next = min(next, m.now/100*100+100)
 			}
 		}
@@ -423,10 +399,10 @@ func (m *mesh) spec(queue, body string, repl, sync, retry int) *Spec {
 	return sp
 }
 
-func (n *meshNode) newID(queue string, once bool) ID { return n.testShard.id(queue, once) }
+func (n *meshNode) newID(queue string, once bool) jobid.ID { return n.testShard.id(queue, once) }
 
 // add adds a job. waits says that the producer must wait for other nodes.
-func (n *meshNode) add(sp *Spec) (id ID, waits bool) {
+func (n *meshNode) add(sp *Spec) (id jobid.ID, waits bool) {
 	copy(sp.ID.Node()[:], n.id[:4])
 	sp.Adder = adder{sp.ID}
 	n.apply(func(s *Shard) {
@@ -442,14 +418,14 @@ func (n *meshNode) fetch(queue string, count int) (bodies []string) {
 	return bodies
 }
 
-func (n *meshNode) ack(id ID) (ok bool) {
+func (n *meshNode) ack(id jobid.ID) (ok bool) {
 	n.apply(func(s *Shard) { ok = s.Ack(n.mesh.now, &id, &n.fx) })
 	return ok
 }
 
 // states returns the state of a job at each node. It is "" if the node does not know the job, and "down" if the node is
 // down.
-func (m *mesh) states(id ID) (all []string) {
+func (m *mesh) states(id jobid.ID) (all []string) {
 	for _, n := range m.nodes {
 		st := ""
 		if j, ok := n.s.Get(&id); ok {
@@ -463,7 +439,7 @@ func (m *mesh) states(id ID) (all []string) {
 	return all
 }
 
-func (m *mesh) countInState(id ID, state string) (n int) {
+func (m *mesh) countInState(id jobid.ID, state string) (n int) {
 	for _, st := range m.states(id) {
 		if st == state {
 			n++

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/wire"
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // Observer is told where and when the commands of clients take effect, which their replies do not say. Only the simulator has one.
 // Its methods are called under the lock of the shard, before the change, and must not use the shard. They get values, so that
@@ -11,15 +14,12 @@ type Observer interface {
 	// Delivers is called when the lease of a job has begun. j is valid during the call.
 	Delivers(j *Job, how Taking)
 	// Returns is called when a delivery is taken back, because it has not reached its consumer.
-	Returns(id ID)
+	Returns(id jobid.ID)
 	// Moves is called when a job has got a new id in another queue, before anybody hears of it. j is valid during the call.
-	Moves(old ID, j *Job)
+	Moves(old jobid.ID, j *Job)
 	// Kicks is called when a dead job is put back.
-	Kicks(id ID)
+	Kicks(id jobid.ID)
 	// Runs is called when the node runs a command as the owner of a job, or in its place. live is false if it has no copy, or
 	// knows that the job has ended. The shard calls done with Receipt.Value.
 	Runs(c wire.Command, t wire.Target, live bool) (done func(value uint32))
 }
-
-// Observe gives the shard an observer.
-func (s *Shard) Observe(o Observer) { s.observer = o }

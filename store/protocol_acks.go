@@ -1,6 +1,8 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -26,7 +28,7 @@ func collectPause(tries uint8) int64 { return min(collectMax, int64(collectFirst
 
 // acknowledge makes a job an acknowledged one, and begins to tell the other holders.
 func (s *protocol) acknowledge(now int64, h uint32, j *slot, fx *Effects) {
-	if s.markAcked(now, h, j, ID{}, fx) {
+	if s.markAcked(now, h, j, jobid.ID{}, fx) {
 		s.collect(now, h, fx)
 	}
 }
@@ -44,37 +46,30 @@ func (s *protocol) markDiscarded(now int64, h uint32, fx *Effects) bool {
 	s.noteDeleted(now, h, fx)
 	s.freeKeyAtGivers(now, h, fx)
 	s.freeKey(&j.id, fx)
-	return s.markAcked(now, h, j, ID{}, fx)
+	return s.markAcked(now, h, j, jobid.ID{}, fx)
 }
 
 // noteDeleted notes that a job ends because it was deleted.
 func (s *protocol) noteDeleted(now int64, h uint32, fx *Effects) {
 	s.finishAs(now, h, wire.Deleted, fx)
-	s.dropKeep(h) // markAcked must not finish it as done,
-	s.ungate(h)   // or take it for a success
-	s.end(h, Gone, false, fx)
-	if s.keys.byID[s.slots.get(h).id] != nil {
-		s.noteEndWithUnknownKey(now)
+	s.dropKeep(h)     // markAcked must not finish it as done,
+	s.dropStanding(h) // or take it for a success
+	s.end(h, wire.Gone, false, fx)
+	if s.keys.Of(s.slots.get(h).id) != nil {
+		s.recentEnds.NoteUnknown(now)
 	}
 	if c := s.slots.copies(h); c != nil {
 		c.flags |= flagDeleted
 	}
 }
 
-// wasDeleted reports whether an acknowledged job was deleted or moved. Every SETACK and DELJOB about such a job must say
-// so, or the receiver reports the job as done.
-func (s *jobTable) wasDeleted(h uint32) bool {
-	c := s.slots.copies(h)
-	return c != nil && c.flags&flagDeleted != 0
-}
-
 // markAcked makes a job an acknowledged one. If no other node holds the job, it removes the job and returns false.
-func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Effects) bool {
-	outcome, added, deleted := Done, error(nil), uint16(0)
-	if successor != (ID{}) {
-		outcome, added, deleted = Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
+func (s *protocol) markAcked(now int64, h uint32, j *slot, successor jobid.ID, fx *Effects) bool {
+	outcome, added, deleted := wire.Done, error(nil), uint16(0)
+	if !successor.IsZero() {
+		outcome, added, deleted = wire.Gone, ErrRemoved, flagDeleted // it is not done, and may have too few copies
 	} else {
-		s.noteOutcome(now, h, true)
+		s.noteOutcome(now, h, !s.bringsFailure(&j.id))
 		s.finishAs(now, h, wire.Acknowledged, fx)
 	}
 	s.end(h, outcome, false, fx)
@@ -89,13 +84,15 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 	}
 	c := s.slots.copies(h)
 	s.reschedule(h, func() {
-		c.flags = c.flags&(flagPresent|flagWide|flagExternal|flagDeleted) | deleted
+		c.flags, c.waits = c.flags&(flagPresent|flagWide|flagExternal|flagDeleted)|deleted, 0
 		c.tries, c.actAt, c.location, c.until = 0, now+2*collectFirst+s.jitter(), locationUnknown, now
 	})
 	s.setPending(h, s.others(h))
-	s.toAcked(h, j, successor, fx)
-	if successor == (ID{}) { // MOVED is a removal and an addition in one
+	if successor.IsZero() { // MOVED is a removal and an addition in one
 		s.withhold(&j.id, fx.Replacement, fx)
+	}
+	if s.toAcked(h, j, successor, fx); s.bringsFailure(&j.id) {
+		s.rememberFailure(h, fx)
 	}
 	s.reviewAddition(&j.id, fx)
 	return true
@@ -105,21 +102,21 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor ID, fx *Eff
 func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	if c.tries >= giveUpTries {
-		s.setHolders(h, s.holders(h).And(s.view.Known.With(Self)))
+		s.setHolders(h, s.holders(h).And(s.view.Known.With(nodeset.Self)))
 	}
 	pending := s.pending(h)
 	if pending.Empty() && !s.isWithheld(&j.id) {
-		id, deleted, astray := j.id, s.wasDeleted(h), c.flags&flagAstray != 0
-		s.sendAfterLog(s.others(h), s.reused.DelJob(wire.DelJob{ID: id, Deleted: deleted}), fx)
+		id, deleted, untraced := j.id, s.wasDeleted(h), c.flags&flagUntraced != 0
+		s.sendAfterAOF(s.others(h), s.reused.DelJob(wire.DelJob{ID: id, Deleted: deleted}), fx)
 		s.drop(now, h, fx)
-		if astray {
+		if untraced {
 			s.keepOrphanAck(now, &id, ack{deleted: deleted, end: s.endOf(now, &id)}, fx)
 		}
 		return
 	}
 	s.sendAcked(now, h, pending, fx)
 	s.reschedule(h, func() {
-		c.flags &^= flagReleased
+		c.waits &^= waitsAfterRelease
 		c.actAt = now + collectPause(c.tries) + s.jitter()
 		if planted.Is(planted.NoRetryOfSetAck) {
 			c.actAt = j.etime
@@ -128,7 +125,7 @@ func (s *protocol) collect(now int64, h uint32, fx *Effects) {
 	})
 }
 
-// collectInTurn is collect for jobs of which there may be very many at once; see pace.go.
+// collectInTurn is collect for jobs of which there may be very many at once; see protocol_pace.go.
 func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
 	if at := s.ackPace.turn(now); at > now {
 		s.reschedule(h, func() { s.slots.copies(h).actAt = at })
@@ -139,9 +136,9 @@ func (s *protocol) collectInTurn(now int64, h uint32, fx *Effects) {
 
 // onSetAck is called when a holder says that a job is acknowledged. successor is the job's new id if it was moved.
 //
-// Invariant: GOTACK leaves only when the log has the acknowledgement, and when the sender knows all holders that this node
+// Invariant: GOTACK leaves only when the AOF has the acknowledgement, and when the sender knows all holders that this node
 // knows. Otherwise this node tells them itself, so none is left out.
-func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID, fx *Effects) {
+func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor jobid.ID, fx *Effects) {
 	h := s.index.Find(&m.ID)
 	if m.End != nil {
 		s.mergeEnd(now, &m.ID, m.End, fx)
@@ -155,6 +152,9 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID
 		s.freeKey(&m.ID, fx)
 	}
 	if h == 0 {
+		if successor.IsZero() {
+			s.earlyAcks.Add(&m.ID, 0)
+		}
 		if !s.view.Ending { // otherwise it may have handed the job to a node that the sender does not know yet
 			s.dropOrphanAck(&m.ID)
 			s.sendGotAck(from, &m.ID, false, fx)
@@ -163,12 +163,12 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID
 	}
 	knew, inFlight := s.holders(h), s.copyInFlight(h, from)
 	if changed := s.setHolders(h, knew.Or(m.Holders).With(from)); changed && s.slots.get(h).state == Acked {
-		s.logJob(h, fx)
+		s.journalJob(h, fx)
 	}
 	switch {
 	case !s.acceptAck(now, h, m.Deleted, successor, fx):
 		s.sendGotAck(from, &m.ID, true, fx)
-	case !knew.In(m.Holders.With(from).With(Self)):
+	case !knew.In(m.Holders.With(from).With(nodeset.Self)):
 		s.collect(now, h, fx)
 	default:
 		if s.sendGotAck(from, &m.ID, true, fx); inFlight {
@@ -179,7 +179,7 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor ID
 }
 
 // acceptAck marks a job as acknowledged because another node says so. It returns false if that has removed the job.
-func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor ID, fx *Effects) bool {
+func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor jobid.ID, fx *Effects) bool {
 	j := s.slots.get(h)
 	if j.state == Acked {
 		return true
@@ -193,22 +193,16 @@ func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor ID, fx
 	return s.markAcked(now, h, j, successor, fx)
 }
 
-func (s *protocol) sendGotAck(to uint16, id *ID, known bool, fx *Effects) {
-	s.sendAfterLog(SetOf(to), s.reused.GotAck(wire.GotAck{ID: *id, Known: known}), fx)
-}
-
-// handedOver reports whether this node has an at-most-once job only as a record that another node has it.
-func (s *jobTable) handedOver(h uint32) bool {
-	c := s.slots.copies(h)
-	return c != nil && c.flags&flagMoved != 0
+func (s *protocol) sendGotAck(to uint16, id *jobid.ID, known bool, fx *Effects) {
+	s.sendAfterAOF(nodeset.Of(to), s.reused.GotAck(wire.GotAck{ID: *id, Known: known}), fx)
 }
 
 // noteUnknown is called when a holder of an acknowledged job does not know it, or is a holder no longer. A node forgets
 // an at-most-once job that it has passed on. So if this node gave the job away, all nodes must hear of the
 // acknowledgement.
-func (s *jobTable) noteUnknown(h uint32) {
+func (s *protocol) noteUnknown(h uint32) {
 	if j := s.slots.get(h); j.state == Acked && j.retry == 0 && j.flags&flagDelivered != 0 {
-		s.slots.copies(h).flags |= flagAstray
+		s.slots.copies(h).flags |= flagUntraced
 	}
 }
 
@@ -235,11 +229,11 @@ func (s *protocol) onGotAck(now int64, from uint16, m *wire.GotAck, fx *Effects)
 		return
 	}
 	if m.Known {
-		s.addHolders(h, SetOf(from), fx)
+		s.addHolders(h, nodeset.Of(from), fx)
 	} else {
 		s.noteUnknown(h)
 		if next, moved := s.Successor(&m.ID); moved {
-			fx.Moved = append(fx.Moved, Moved{Old: m.ID, New: next, To: SetOf(from), Missed: true})
+			fx.Moved = append(fx.Moved, Moved{Old: m.ID, New: next, To: nodeset.Of(from), Missed: true})
 			return // TellMoved decides whether the answer counts
 		}
 	}
@@ -264,6 +258,9 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 	s.dropOrphanAck(&m.ID)
 	h := s.index.Find(&m.ID)
 	collecting := s.is(&m.ID, Acked) && s.slots.copies(h).tries > 0
+	if collecting { // if the sender knew further holders, it has told them instead of answering; all can answer now
+		s.sendAcked(now, h, s.pending(h), fx)
+	}
 	if h == 0 || collecting {
 		return
 	}
@@ -273,9 +270,9 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 		case !m.Deleted && !m.FreeKey:
 			s.noteOutcome(now, h, true)
 			s.finishAs(now, h, wire.Acknowledged, fx)
-			s.end(h, Done, false, fx)
+			s.end(h, wire.Done, false, fx)
 		case !s.handedOver(h): // otherwise only this copy is deleted
-			s.end(h, Gone, false, fx)
+			s.end(h, wire.Gone, false, fx)
 		}
 	}
 	s.drop(now, h, fx)
@@ -286,23 +283,23 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 func (s *protocol) passOnDelJob(h uint32, from uint16, m *wire.DelJob, fx *Effects) {
 	switch {
 	case s.handedOver(h) && s.slots.copies(h).handovers > 0: // the receiver may have passed it on, and forgotten it
-		s.sendAfterLog(s.view.Known.Without(from), m, fx)
+		s.sendAfterAOF(s.view.Known.Without(from), m, fx)
 	case s.copyInFlight(h, from):
-		s.sendAfterLog(s.others(h).Without(from), m, fx)
+		s.sendAfterAOF(s.others(h).Without(from), m, fx)
 	}
 }
 
 // answerAcked tells a node that a job is acknowledged that it sent a message about.
-func (s *protocol) answerAcked(now int64, h uint32, holders Set, from uint16, fx *Effects) {
+func (s *protocol) answerAcked(now int64, h uint32, holders nodeset.Set, from uint16, fx *Effects) {
 	s.addHolders(h, holders, fx)
 	s.setPending(h, s.pending(h).With(from))
-	s.sendAcked(now, h, SetOf(from), fx)
+	s.sendAcked(now, h, nodeset.Of(from), fx)
 }
 
 // onHolders is called when a node names holders of a job.
 //
 // Invariant: each node that was named as a holder gets the job's acknowledgement, also if that came first.
-func (s *protocol) onHolders(now int64, from uint16, id *ID, named Set, fx *Effects) {
+func (s *protocol) onHolders(now int64, from uint16, id *jobid.ID, named nodeset.Set, fx *Effects) {
 	switch h := s.index.Find(id); {
 	case h == 0:
 	case s.slots.get(h).state != Acked:
@@ -326,23 +323,24 @@ func (s *protocol) removeHolder(now int64, h uint32, node uint16, fx *Effects) {
 		s.collect(now, h, fx)
 		return
 	}
-	s.logHolders(h, fx)
+	s.journalHolders(h, fx)
+	s.inheritLease(h, fx)
 }
 
 // sendAcked tells nodes that a job is acknowledged. If it was moved, the caller of the change must call TellMoved.
-func (s *protocol) sendAcked(now int64, h uint32, to Set, fx *Effects) {
+func (s *protocol) sendAcked(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	j := s.slots.get(h)
 	if to.Empty() {
 		return
 	}
-	if note := s.arena.Get(j.body, j.chunk()); len(note) == len(ID{}) {
-		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: ID(note), To: to})
+	if note := s.arena.Get(j.body, j.chunk()); len(note) == len(jobid.ID{}) {
+		fx.Moved = append(fx.Moved, Moved{Old: j.id, New: jobid.ID(note), To: to})
 		return
 	}
 	if s.isWithheld(&j.id) {
 		return
 	}
-	m := wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.byID[j.id] == nil, End: s.endOf(now, &j.id)}
-	s.sendAfterLog(to, s.reused.SetAck(m), fx)
+	m := wire.SetAck{ID: j.id, Holders: s.holders(h), Deleted: s.wasDeleted(h), FreeKey: s.keys.Of(j.id) == nil, End: s.endOf(now, &j.id)}
+	s.sendAfterAOF(to, s.reused.SetAck(m), fx)
 	s.reused.Release()
 }

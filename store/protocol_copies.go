@@ -1,8 +1,7 @@
 package store
 
 import (
-	"errors"
-
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -10,25 +9,6 @@ import (
 // The node that takes an ADDJOB asks others to hold copies (REPLJOB). They confirm (GOTJOB). Until SYNC nodes hold the
 // job, the producer waits and the job is in the state WaitRepl; an element of a list is queued meanwhile. This node goes
 // on until REPLICATE nodes hold it.
-
-// These errors tell an Adder why a job is not added.
-var (
-	ErrRemoved = errors.New("store: job removed before enough nodes held it")
-	ErrRefused = errors.New("store: no other node takes a copy")
-)
-
-// Adder is a producer that waits until enough nodes hold its job.
-type Adder interface {
-	// Added ends the wait, with nil, ErrRemoved or ErrRefused. The store never calls it: Effects.Added lists what the
-	// caller must do, without holding the lock.
-	Added(err error)
-}
-
-// Added is how the wait of an Adder ended.
-type Added struct {
-	Adder Adder
-	Err   error
-}
 
 // How long a node waits for copies before it looks for other nodes, in milliseconds. The time doubles up to a maximum.
 const (
@@ -46,21 +26,25 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 	if planted.Is(planted.OneCopyLess) {
 		c.sync = max(1, c.sync-1)
 	}
-	own, wanted := SetOf(Self), int(spec.Repl)-1
+	own, wanted := nodeset.Of(nodeset.Self), int(spec.Repl)-1
 	if spec.External {
-		own, wanted = Set{}, wanted+1
+		own, wanted = nodeset.Set{}, wanted+1
 		c.flags |= flagExternal
 	}
-	var others Set
-	if spec.Side != 0 || s.queues[j.queue].gate != nil {
+	var others nodeset.Set
+	if spec.Side != 0 || s.queues[j.queue].limiter != nil {
 		others = s.pickSuccessors(wanted)
 	}
 	others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
 	if own.Len()+others.Len() < int(c.sync) { // ask also those that refused a job lately: the producer needs an answer
-		s.refusers = Set{}
+		s.refusers = nodeset.Set{}
 		others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
 	}
-	s.setHolders(h, own.Or(others)) // the others are pending
+	holders := own.Or(others)
+	if spec.firstLeader != nodeset.Self {
+		holders = holders.With(spec.firstLeader)
+	}
+	s.setHolders(h, holders) // the others are pending
 	c.actAt = now + copiesFirst
 	s.sendCopy(now, h, others, fx)
 	if own.Len() >= int(c.sync) {
@@ -77,17 +61,17 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 
 // pickNodes returns up to n nodes that can take over this node's copy of a job. It prefers zones in which the other
 // holders are not.
-func (s *protocol) pickNodes(now int64, n int, holders Set) Set {
+func (s *protocol) pickNodes(now int64, n int, holders nodeset.Set) nodeset.Set {
 	return s.pickCopies(now, n, holders.And(s.view.Reachable), holders)
 }
 
 // pickCopies returns up to n random nodes that can take a copy, without those in not. It prefers zones in which no node of
 // have is, and then nodes whose link answers.
-func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
+func (s *protocol) pickCopies(now int64, n int, have, not nodeset.Set) nodeset.Set {
 	not = not.Or(s.refusing(now)).Or(s.view.Full)
 	out := s.pickZones(n, have, not)
 	n, not = n-out.Len(), not.Or(out)
-	for _, from := range [...]Set{s.view.Linked.And(s.view.Reachable), s.view.Reachable.Minus(s.view.Linked)} {
+	for _, from := range [...]nodeset.Set{s.view.Linked.And(s.view.Reachable), s.view.Reachable.Minus(s.view.Linked)} {
 		from = from.Minus(not)
 		for ; !from.Empty() && n > 0; n-- {
 			x := s.anyOf(from)
@@ -98,12 +82,12 @@ func (s *protocol) pickCopies(now int64, n int, have, not Set) Set {
 }
 
 // sendCopy asks nodes to hold a job, unless a copy is on its way to them.
-func (s *protocol) sendCopy(now int64, h uint32, to Set, fx *Effects) {
-	s.offerCopy(now, h, to, Set{}, fx)
+func (s *protocol) sendCopy(now int64, h uint32, to nodeset.Set, fx *Effects) {
+	s.offerCopy(now, h, to, nodeset.Set{}, fx)
 }
 
 // offerCopy is sendCopy for nodes of which those in likely may well have a copy, and need only confirm it.
-func (s *protocol) offerCopy(now int64, h uint32, to, likely Set, fx *Effects) {
+func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Effects) {
 	m, j := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)}), s.slots.get(h)
 	delayEnd := j.qtime
 	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
@@ -130,18 +114,19 @@ func (s *protocol) offerCopy(now int64, h uint32, to, likely Set, fx *Effects) {
 	}
 	s.reused.Release()
 	s.setSent(h, s.sent(h).Or(to))
+	s.sendMovedAfter(h, to, fx)
 	s.sendExpiryAfter(now, h, to, fx)
 	s.sendBackOffAfter(now, h, to, fx)
 }
 
 // sendBackOffAfter is called after a copy was sent. A copy says only that its job backs off, and an announcement says how long.
-func (s *protocol) sendBackOffAfter(now int64, h uint32, to Set, fx *Effects) {
+func (s *protocol) sendBackOffAfter(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	switch {
 	case a == nil || a.flags&attrsOfBackOff == 0:
 	case c.leased(s.slots.get(h), now):
 		s.sendLeased(now, h, to, false, fx)
-	case c.location == locationLeased && c.node != Self && c.until > now:
+	case c.location == locationLeased && c.node != nodeset.Self && c.until > now:
 		s.forwardLocation(now, h, c, to, fx)
 	}
 }
@@ -149,7 +134,7 @@ func (s *protocol) sendBackOffAfter(now int64, h uint32, to Set, fx *Effects) {
 // isForLeader reports whether a node is the leader, and serves the queue of a job.
 func (s *protocol) isForLeader(h uint32, node uint16) bool {
 	j := s.slots.get(h)
-	return (j.isElement() || s.queues[j.queue].gate != nil) && s.follows(node)
+	return (j.isElement() || s.queues[j.queue].limiter != nil) && s.follows(node)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
@@ -157,23 +142,23 @@ func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
 	j := s.slots.get(h)
 	c := wire.Copy{
 		ID: j.id, Counts: j.counts(), Attributes: s.attributesOf(h), Holders: s.holders(h), Number: s.slots.copies(h).number,
-		Job: s.onWire(now, h),
+		Job: s.toWire(now, h),
 	}
-	if o := s.keys.byID[j.id]; o != nil {
-		c.Key, c.KeyLeft = o.key, timeLeft(now, o.until)
+	if o := s.keys.Of(j.id); o != nil {
+		c.Key, c.KeyLeft = o.Text, timeLeft(now, o.Until)
 	}
 	return c
 }
 
-// onWire returns a job as messages have it, without the rest of a delay.
-func (s *jobTable) onWire(now int64, h uint32) wire.Job {
-	job, l := s.jobView(h).onWire(now), &s.queues[s.slots.get(h).queue].list
+// toWire returns a job as messages have it, without the rest of a delay.
+func (s *protocol) toWire(now int64, h uint32) wire.Job {
+	job, l := s.jobView(h).toWire(now), &s.queues[s.slots.get(h).queue].list
 	job.Tail, job.Expiring = uint8(l.tail), l.expiresAt() != 0
 	return job
 }
 
-// onWire is jobTable.onWire for a job without its queue.
-func (j *Job) onWire(now int64) wire.Job {
+// toWire is protocol.toWire for a job without its queue.
+func (j *Job) toWire(now int64) wire.Job {
 	return wire.Job{
 		Queue: j.Queue, Body: j.Body, Created: j.Created, Pushed: j.pushed(), TTLLeft: max(1, j.Expires-now), Delay: j.Delay,
 		Retry: j.Retry, Repl: j.Repl, DefaultRepl: j.DefaultRepl,
@@ -199,12 +184,12 @@ func (s *protocol) onGotJob(now int64, from uint16, m *wire.GotJob, fx *Effects)
 	j := s.slots.get(h)
 	if j.state == Acked {
 		if j.retry > 0 && !s.holders(h).Has(from) {
-			s.answerAcked(now, h, SetOf(from), from, fx)
+			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		}
 		return
 	}
 	if j.retry > 0 {
-		s.addHolders(h, SetOf(from), fx)
+		s.addHolders(h, nodeset.Of(from), fx)
 	}
 	s.confirm(h, from)
 	c := s.slots.copies(h)
@@ -238,11 +223,11 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 	switch {
 	case !s.synced(h):
 	case j.state == WaitRepl && s.view.Starting:
-		c.flags |= flagHeldBack // a list command may follow, and the leader collects jobs only from nodes that it knows
+		c.waits |= waitsForStart // a list command may follow, and the leader collects jobs only from nodes that it knows
 	default:
 		s.notifyAdder(h, nil, fx)
 		if j.state == WaitRepl {
-			c.flags &^= flagHeldBack
+			c.waits &^= waitsForStart
 			s.endWaitRepl(now, h, j, fx)
 		}
 	}
@@ -272,20 +257,20 @@ func (s *protocol) endCopies(h uint32, c *copies, fx *Effects) {
 	if repairing {
 		s.trimCopies(h, fx)
 	}
-	s.logStateAndHolders(h, false, fx)
+	s.journalStateAndHolders(h, false, fx)
 }
 
 // endWaitRepl makes a job deliverable that waited for its copies.
 func (s *protocol) endWaitRepl(now int64, h uint32, j *slot, fx *Effects) {
-	s.reschedule(h, func() { j.state = Active })
-	if isDead(s.generation(h)) { // it was buried at another node meanwhile
-		s.markDead(now, h)
-		s.logStateAndAttributes(h, true, fx)
+	buried := isDead(s.generation(h)) // at another node, meanwhile
+	if !buried && j.qtime <= now {
+		s.serveWaiters(now, s.putInQueue(now, h, j), fx)
 		return
 	}
-	if j.qtime <= now {
-		q := s.putInQueue(now, h, j)
-		s.serveWaiters(now, q, fx)
+	s.reschedule(h, func() { j.state = Active })
+	if buried {
+		s.markDead(now, h)
+		s.journalStateAndAttributes(h, true, fx)
 	}
 }
 
@@ -324,14 +309,14 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 		able = confirmed
 	}
 	to := s.anyOf(able)
-	s.send(SetOf(to), s.enqueueMessage(h, max(0, j.qtime-now)), fx)
+	s.send(nodeset.Of(to), s.enqueueMessage(h, max(0, j.qtime-now)), fx)
 	if !s.holders(h).In(confirmed) && j.retry == 0 {
-		s.sendAfterLog(s.holders(h).Minus(SetOf(to)), &wire.DelJob{ID: j.id, Deleted: true}, fx)
+		s.sendAfterAOF(s.holders(h).Minus(nodeset.Of(to)), &wire.DelJob{ID: j.id, Deleted: true}, fx)
 	}
 	if silent := s.pending(h); !silent.Empty() && j.retry > 0 { // the others were told that these nodes would hold a copy
 		s.sendDoubt(h, confirmed, silent, fx)
 	}
-	s.sendAfterLog(s.holders(h), &wire.Dropped{ID: j.id}, fx) // they take this node for a holder
+	s.sendAfterAOF(s.holders(h), &wire.Dropped{ID: j.id}, fx) // they take this node for a holder
 	s.reschedule(h, func() { j.state = Active })              // the producer has its answer
 	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
@@ -352,12 +337,13 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 		return
 	}
 	confirmed := s.confirmed(h)
-	if j.state != WaitRepl && s.view.Reachable.Or(confirmed).Len() < int(c.sync) { // a new push would not wait either
+	asked := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
+	hasAllItCan := asked.Empty() && s.view.Reachable.Or(confirmed).Len() < int(c.sync)
+	if j.state != WaitRepl && hasAllItCan && !s.view.ByMajority { // a new push would not wait for more copies either
 		s.notifyAdder(h, ErrRefused, fx)
 	}
-	asked := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
 	if planted.Is(planted.Resend) {
-		s.setSent(h, Set{})
+		s.setSent(h, nodeset.Set{})
 	}
 	unsent := asked.Minus(s.sent(h)).And(s.view.Linked)
 	resends := !s.withRoom(unsent, fx).Empty()
@@ -395,13 +381,13 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 
 // pickMore returns further nodes to ask for a copy of a job. The nodes in asked have not answered yet. resends says that some of
 // them get their copy only now, so they are not late.
-func (s *protocol) pickMore(now int64, h uint32, asked Set, resends bool) Set {
+func (s *protocol) pickMore(now int64, h uint32, asked nodeset.Set, resends bool) nodeset.Set {
 	j, c, holders, confirmed := s.slots.get(h), s.slots.copies(h), s.holders(h), s.confirmed(h)
 	goal, awaited := int(j.repl), s.awaited(h)
 	if awaited {
 		goal = int(c.sync)
 	}
-	lacking := func(have Set) int {
+	lacking := func(have nodeset.Set) int {
 		return max(goal-have.Len(), s.view.Zones.missing(have, goal, s.answering().Minus(holders)))
 	}
 	coming := confirmed.Or(asked.And(s.answering()))
@@ -420,7 +406,7 @@ func (s *protocol) pickMore(now int64, h uint32, asked Set, resends bool) Set {
 		n = lacking(expected)
 	}
 	if n <= 0 || resends {
-		return Set{}
+		return nodeset.Set{}
 	}
 	able := s.standIns(h, waited)
 	if have.Len() >= goal { // only another zone helps

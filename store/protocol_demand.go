@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -30,26 +31,6 @@ const (
 	demandQueuesMax = 1 << 16 // queues of a shard for which requests are remembered
 )
 
-// imports says how a queue gets jobs from other nodes.
-type imports struct {
-	told            Set   // nodes that know that this queue needs a job
-	requested       Set   // nodes that may think so: also if a new link or a job from them has crossed the request
-	polls           bool  // what they know: no consumer waits, but some poll
-	needed          int64 // when a consumer last needed one
-	untaken         bool  // a job came since then
-	patience        int64 // for how long after that the last job is kept from nodes whose consumers poll
-	notBefore       int64 // no requests before
-	givers          []nodeTime
-	start, previous int64 // when the present interval began, and the one before
-	count, before   int   // jobs that came in them
-}
-
-// nodeTime is a node, and when it gave jobs last.
-type nodeTime struct {
-	node uint16
-	at   int64
-}
-
 // requestJobs tells other nodes that an empty queue needs jobs, if they do not know. lastTaken says that its last job
 // was just delivered; otherwise a consumer needs one.
 func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects) {
@@ -71,15 +52,19 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 	im := q.imports
 	im.needed = now
 	if im.polls && q.waiters.len > 0 {
-		im.told = Set{} // a consumer that waits is more urgent
+		im.told = nodeset.Set{} // a consumer that waits is more urgent
 	}
-	if now < im.notBefore || s.view.Linked.In(im.told) {
+	if now < im.notBefore {
+		s.askAgain(q)
+		return
+	}
+	if s.view.Linked.In(im.told) {
 		return
 	}
 	to := s.view.Linked.Minus(im.told)
 	im.told, im.requested, im.polls = im.told.Or(to), im.requested.Or(to), q.waiters.len == 0
 	im.givers = slices.DeleteFunc(im.givers, func(g nodeTime) bool { return now-g.at > giverLasts })
-	var givers Set
+	var givers nodeset.Set
 	for _, g := range im.givers {
 		givers = givers.With(g.node)
 	}
@@ -90,7 +75,7 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 }
 
 // sendNeedJobs tells nodes that a queue needs up to count jobs. 0 means that it needs none any more.
-func (s *protocol) sendNeedJobs(q *queue, to Set, count int, fx *Effects) {
+func (s *protocol) sendNeedJobs(q *queue, to nodeset.Set, count int, fx *Effects) {
 	s.send(to, &wire.NeedJobs{Queue: []byte(q.name), Count: uint32(count), Polls: q.waiters.len == 0}, fx)
 }
 
@@ -109,20 +94,9 @@ func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
 func (s *protocol) cancelRequest(q *queue, fx *Effects) {
 	if im := q.imports; im != nil && !im.requested.Empty() {
 		s.sendNeedJobs(q, im.requested, 0, fx)
-		im.told, im.requested = Set{}, Set{}
+		im.told, im.requested = nodeset.Set{}, nodeset.Set{}
+		s.askAgain(q)
 	}
-}
-
-// rate returns how many jobs came per second recently.
-func (im *imports) rate(now int64) int {
-	if im == nil || im.start == 0 || now-im.start > rateLasts {
-		return 0
-	}
-	from := im.start
-	if im.previous != 0 {
-		from = im.previous
-	}
-	return int((int64(im.before+im.count)*1000 + max(50, now-from) - 1) / max(50, now-from))
 }
 
 // countImport counts a job that a node gave to a queue.
@@ -186,6 +160,7 @@ func (s *protocol) refuseImport(now int64, name string) {
 func (s *protocol) endRequestTo(name string, node uint16) {
 	if q := s.names[name]; q != nil && q.imports != nil {
 		q.imports.told = q.imports.told.Without(node)
+		s.askAgain(q)
 	}
 }
 
@@ -196,7 +171,8 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 	s.dropDemand(from, demandKey(string(m.Queue)))
 	q := s.lookup(m.Queue)
 	canGive := q != nil && q.live && s.canServe(now, q) && s.view.Linked.Has(from)
-	if !canGive || m.Polls && (q.keepsLast(now) || s.isList(q)) {
+	keptHere := canGive && m.Polls && (q.keepsLast(now) || s.isList(q))
+	if !canGive || keptHere {
 		s.noteDemand(from, m)
 		return
 	}
@@ -215,7 +191,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *protocol) canServe(now int64, q *queue) bool {
-	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.gate != nil || q.list.mark.isAsked(now))
+	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.limiter != nil || q.list.mark.isAsked(now))
 	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList && !s.awaitsPurge(q)
 }
 

@@ -1,11 +1,11 @@
 package store
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sort"
 
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -39,24 +39,6 @@ type fairness struct {
 	consumed []*queue         // queues with deliveries in their present round, by the time of the first one
 	requests []earlierRequest // of other nodes, for which this one has jobs
 }
-
-// rank is the place of a job in the order of a queue.
-type rank struct {
-	priority uint32
-	ctime    int64 // nanoseconds
-}
-
-func (a rank) before(b rank) bool {
-	return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ctime, b.ctime)) < 0
-}
-
-// rankAt returns the rank of the i-th job of a queue, which must exist.
-func (s *jobTable) rankAt(q *queue, i int) rank {
-	h, _ := q.jobs.GetAt(i)
-	return s.rankOf(h)
-}
-
-func (s *jobTable) rankOf(h uint32) rank { return rank{s.priority(h), s.slots.get(h).ctime} }
 
 // deliveryRound has what the consumers of a queue took in a round.
 type deliveryRound struct {
@@ -97,11 +79,13 @@ func (s *protocol) noteTaken(q *queue, h uint32) {
 func (c *consumption) expectsEarlier(now int64) bool { return c != nil && now-c.ended <= earlierLasts }
 
 // HasFairnessWork reports whether RequestEarlier or GiveEarlier has something to do.
-func (s *Shard) HasFairnessWork() bool { return len(s.fairness.consumed)+len(s.fairness.requests) > 0 }
+func (s *protocol) HasFairnessWork() bool {
+	return len(s.fairness.consumed)+len(s.fairness.requests) > 0
+}
 
 // RequestEarlier ends the rounds that are over, and sends NEEDEARLIER to peers. It stops after about so many messages;
-// the other queues come first in the next call. It writes nothing to the log.
-func (s *Shard) RequestEarlier(now int64, peers Set, messages int, fx *Effects) {
+// the other queues come first in the next call. It writes nothing to the AOF.
+func (s *protocol) RequestEarlier(now int64, peers nodeset.Set, messages int, fx *Effects) {
 	s.fairness.consumed = slices.DeleteFunc(s.fairness.consumed, func(q *queue) bool {
 		c := q.consumption
 		if messages <= 0 || now-c.ended < roundMin {
@@ -123,7 +107,7 @@ func (c *consumption) endRound(now int64) {
 }
 
 // requestEarlier sends NEEDEARLIER for a queue whose round has ended, and returns to how many nodes.
-func (s *protocol) requestEarlier(now int64, q *queue, to Set, fx *Effects) int {
+func (s *protocol) requestEarlier(now int64, q *queue, to nodeset.Set, fx *Effects) int {
 	if im := q.imports; im != nil {
 		if now < im.notBefore {
 			return 0
@@ -150,7 +134,7 @@ func (s *protocol) requestEarlier(now int64, q *queue, to Set, fx *Effects) int 
 }
 
 // horizon returns how far the consumers of a queue will get in the next rounds, if no job comes from another node.
-func (s *jobTable) horizon(q *queue) rank {
+func (s *protocol) horizon(q *queue) rank {
 	last := q.consumption.last
 	ahead, horizon := roundsAhead*last.taken, last.reached
 	if n := min(ahead, q.jobs.Len()); n > 0 {
@@ -195,7 +179,7 @@ func (s *protocol) onNeedEarlier(now int64, from uint16, m *wire.NeedEarlier) {
 
 // GiveEarlier hands up to MostGiven jobs over to nodes that have sent NEEDEARLIER, and whose link has room. Requests take
 // turns. more says that it should be called again.
-func (s *Shard) GiveEarlier(now int64, hasRoom func(node uint16) bool, fx *Effects) (more bool) {
+func (s *protocol) GiveEarlier(now int64, hasRoom func(node uint16) bool, fx *Effects) (more bool) {
 	f := &s.fairness
 	for range len(f.requests) {
 		r := f.requests[0]
@@ -233,7 +217,7 @@ func (s *protocol) nextEarlier(now int64, r *earlierRequest, kept int) uint32 {
 
 // kept returns how many jobs at the front of a queue stay here, because consumers of this node take them about as soon
 // as those of the node that asks.
-func (s *jobTable) kept(now int64, r *earlierRequest) int {
+func (s *protocol) kept(now int64, r *earlierRequest) int {
 	q, c := r.queue, r.queue.consumption
 	if c == nil || c.stuck || !q.live {
 		return 0

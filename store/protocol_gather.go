@@ -1,6 +1,8 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -16,26 +18,30 @@ import (
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
 // a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover.
 //
-// If their queue has a gate, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
+// If their queue has a limiter, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
 // job has no copies, so it moves to the leader, in the same way as from a node that leaves.
 
 // isGathered reports whether a job changes its node by gathering.
-func (s *jobTable) isGathered(h uint32) bool {
+func (s *protocol) isGathered(h uint32) bool {
 	j := s.slots.get(h)
-	if s.view.Role == Unled || !j.isElement() || j.retry == 0 || j.flags&flagDelay != 0 {
+	if s.view.Role == Standalone || !j.isElement() || j.retry == 0 || j.flags&flagDelay != 0 {
 		return false
 	}
 	return s.view.Outdated.Empty() || s.slots.attributes(h) == nil && s.tokens[j.id].value == 0 // version 0.3 gathers no others
 }
 
 // Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
-// returns the position to continue from, -1 at the end, and ids with those to offer. PassStrays must follow the last call.
-func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx *Effects) (int64, []ID) {
+// returns the position to continue from, -1 at the end, and ids with those to offer. PassMisplaced must follow the last call.
+//
+// Invariant: an element that is offered for the leader's queue is in no queue here. The leader may claim it long after the offer,
+// so one that returns to its queue meanwhile is passed on.
+func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.ID, fx *Effects) (int64, []jobid.ID) {
 	s.changes.counting = false
 	if !s.HasLists() || !s.follows(s.view.Leader) || planted.Is(planted.NoGather) {
+		s.passesOn = s.follows(s.view.Leader)
 		return -1, ids
 	}
-	leader := SetOf(s.view.Leader)
+	leader := nodeset.Of(s.view.Leader)
 	next := s.walk(pos, n, func(h uint32) {
 		j := s.slots.get(h)
 		q := s.queues[j.queue]
@@ -43,15 +49,15 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 			s.offerList(now, q, j, question, fx)
 		}
 		switch {
-		case j.state == Queued && (!s.isGathered(h) || j.flags&flagDelivered != 0 || planted.Is(planted.NoStrays)): // the leader may know of an old lease
-			s.noteStrays(q)
-		case !j.isElement() && q.gate == nil:
+		case j.state == Queued && s.needsHandover(h):
+			s.noteMisplaced(q)
+		case !j.isElement() && q.limiter == nil:
 		case j.state == Acked:
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}
 		case s.reportBusy(now, h, leader, fx):
-			if q.gate != nil && s.shareWithLeader(h, question.Step, fx) {
+			if q.limiter != nil && s.shareWithLeader(h, question.Step, fx) {
 				ids = append(ids, j.id)
 			}
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
@@ -61,6 +67,7 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 			}
 		}
 	})
+	s.passesOn = s.passesOn || next < 0
 	return next, ids
 }
 
@@ -68,13 +75,14 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []ID, fx
 func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather, fx *Effects) {
 	if q.list.offeredIn != uint32(question.Round) {
 		q.list.offeredIn = uint32(question.Round)
-		s.sendList(now, q, j.id, SetOf(s.view.Leader), fx)
+		s.sendList(now, q, j.id, nodeset.Of(s.view.Leader), fx)
 	}
 }
 
 // reportBusy tells the leader why it must not queue its copy of an element, and reports whether there is a reason.
-func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool {
+func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
+	s.offerRevision(h, leader, fx)
 	a := s.slots.attributes(h)
 	mayKnowMore := s.tokens[j.id].value != 0 || a != nil && (j.isElement() || a.generation > 0)
 	if mayKnowMore && leader.In(s.holders(h)) {
@@ -86,7 +94,7 @@ func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool
 	case c == nil:
 	case c.leased(j, now):
 		s.reannounceLease(now, h, c.number, leader, fx)
-	case c.location == locationLeased && c.node != Self && !leader.Has(c.node) && c.until > now:
+	case c.location == locationLeased && c.node != nodeset.Self && !leader.Has(c.node) && c.until > now:
 		s.forwardLocation(now, h, c, leader, fx)
 	default:
 		return !s.isGathered(h) || !s.isStandby(h) || c.mayBeLeased(j)
@@ -98,24 +106,25 @@ func (s *protocol) reportBusy(now int64, h uint32, leader Set, fx *Effects) bool
 func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
 	c, leader := s.slots.copies(h), s.view.Leader
 	once := s.slots.get(h).retry == 0
-	leaderHasIt := !once && step == wire.AskStrays && c != nil && c.node == leader
-	if once && !s.movesToLeader(h) || s.isExternal(h) || leaderHasIt {
+	leaderHasIt := !once && step == wire.AskMisplaced && c != nil && c.node == leader
+	staysHere := once && !s.movesToLeader(h)
+	if staysHere || s.isExternal(h) || leaderHasIt {
 		return false
 	}
 	var newHolder bool
 	if s.reschedule(h, func() { newHolder = s.setHolders(h, s.holders(h).With(leader)) }); newHolder {
-		s.logStateAndHolders(h, false, fx)
+		s.journalStateAndHolders(h, false, fx)
 	}
 	return true
 }
 
-// movesToLeader reports whether this node has an at-most-once job that is delayed, delivered or dead, and that the leader's limits must count.
+// movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader's limits must count.
 func (s *protocol) movesToLeader(h uint32) bool {
 	j, v := s.slots.get(h), s.view
-	if j.retry > 0 || s.queues[j.queue].gate == nil || !s.follows(v.Leader) || v.Outdated.Has(v.Leader) || v.Leaving || v.LeaderEnds {
+	if j.retry > 0 || s.queues[j.queue].limiter == nil || !s.follows(v.Leader) || v.Outdated.Has(v.Leader) || v.Leaving || v.LeaderEnds {
 		return false
 	}
-	return j.state == Dead || s.class(h) == ClassDelayed || s.withConsumer(h, j)
+	return j.state == Dead || j.state == Active && !s.handedOver(h)
 }
 
 // moveToLeader sends the leader a copy of such a job. completeDrain goes on.
@@ -128,18 +137,27 @@ func (s *protocol) moveToLeader(now int64, h uint32, fx *Effects) {
 	})
 	s.setPending(h, s.pending(h).With(leader))
 	c.noteGiven(leader)
-	s.sendCopy(now, h, SetOf(leader), fx)
+	s.sendCopy(now, h, nodeset.Of(leader), fx)
 }
 
-// inheritDelivery is called when another node has left a job to this one. If that is a delivered at-most-once job, this node owns it now.
-func (s *protocol) inheritDelivery(h uint32, fx *Effects) {
-	if c := s.slots.copies(h); s.handedOver(h) && c.flags&flagMayBeLeased != 0 {
+// inheritUnqueued is called when another node has left a job to some holders, among them this node. If that is a delivered or dequeued
+// at-most-once job, this node owns it now.
+func (s *protocol) inheritUnqueued(h uint32, holders nodeset.Set, fx *Effects) {
+	switch c := s.slots.copies(h); {
+	case !s.handedOver(h):
+		return
+	case c.flags&flagMayBeLeased != 0:
 		s.reschedule(h, func() {
 			c.flags, c.actAt = c.flags&^flagMoved, 0
 			c.setOwn(locationLeased)
 		})
-		s.logStateAndHolders(h, false, fx)
+	case c.handovers == 0 && holders.Len() == 1:
+		s.takeBack(h, s.slots.get(h), c)
+		s.reschedule(h, func() { c.setOwn(locationUnknown) })
+	default:
+		return
 	}
+	s.journalStateAndHolders(h, false, fx)
 }
 
 // leaveToLeader notes that an element waits at the leader from now on.
@@ -161,26 +179,28 @@ func (s *protocol) leaveToLeader(now int64, h uint32, fx *Effects) {
 	})
 	switch {
 	case newHolder:
-		s.logStateAndHolders(h, false, fx)
+		s.journalStateAndHolders(h, false, fx)
 	case queued:
-		s.logState(h, false, fx)
+		s.journalState(h, false, fx)
 	}
 }
 
-// Wanted is called at the leader with ids that a follower offers. It appends those to wanted that this node does not know.
-func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []ID {
+// Wanted is called at the leader with ids that a follower offers. It appends those to wanted that this node lacks, or has with an earlier body.
+//
+// Invariant: the follower becomes a holder of each job that the leader knows, so it hears of the acknowledgement.
+func (s *protocol) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Effects) []jobid.ID {
 	for i := range ids {
 		s.Expect(&ids[i])
 	}
 	for i := range ids {
 		switch h := s.index.Find(&ids[i]); {
-		case h == 0:
+		case h == 0, s.isStale(h):
 			wanted = append(wanted, ids[i])
 		case s.slots.get(h).state == Acked:
-			s.answerAcked(now, h, SetOf(from), from, fx)
+			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
-			if s.addHolders(h, SetOf(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
-				s.strand(now, h) // Claim passes it over, unlike a follower of version 0.3 expects
+			if s.addHolders(h, nodeset.Of(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
+				s.markOwnerless(now, h) // Claim passes it over, unlike a follower of version 0.3 expects
 			}
 		}
 	}
@@ -188,8 +208,8 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []ID, fx *Effects) []
 }
 
 // SendWanted sends the leader copies of the first few of these elements, and returns of how many. They must be in this shard.
-// It writes nothing to the log.
-func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
+// It writes nothing to the AOF.
+func (s *protocol) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int) {
 	for ; done < len(ids) && len(fx.Outbox.Buf) < bulkBytes; done++ {
 		if leader := s.view.Leader; s.follows(leader) && s.lives(&ids[done]) {
 			switch h := s.index.Find(&ids[done]); {
@@ -198,7 +218,7 @@ func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
 				s.moveToLeader(now, h, fx)
 			case s.slots.get(h).retry > 0:
 				s.slots.copies(h).noteGiven(leader)
-				s.sendCopy(now, h, SetOf(leader), fx)
+				s.sendCopy(now, h, nodeset.Of(leader), fx)
 			}
 		}
 	}
@@ -207,7 +227,7 @@ func (s *Shard) SendWanted(now int64, ids []ID, fx *Effects) (done int) {
 
 // Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
 // first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
-func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
+func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 	if s.elements == 0 || !s.view.Role.leads() {
 		return -1
 	}
@@ -215,20 +235,25 @@ func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 		switch j := s.slots.get(h); {
 		case !j.isElement() || !s.isStandby(h) || s.slots.copies(h).isSetAside():
 		case !s.isGathered(h) || s.slots.copies(h).mayBeLeased(j):
-			s.strandIfGone(now, h)
+			s.markIfOwnerGone(now, h)
 		case s.dropIfExpired(now, h, fx):
 		default:
 			q := s.putInQueue(now, h, j)
 			q.unserved = q.waiters.len > 0
-			s.newest = max(s.newest, j.ctime)
+			s.newest = max(s.newest, s.slots.place(h))
 			s.expiries.resume(q)
-			s.logState(h, false, fx)
+			s.journalState(h, false, fx)
 		}
 	})
 }
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
-func (s *Shard) ServeLists(now int64, n int, fx *Effects) (more bool) {
+func (s *protocol) ServeLists(now int64, n int, fx *Effects) (more bool) {
 	s.changes.counting = true
 	return s.serveUnserved(now, n, fx)
+}
+
+// needsHandover reports whether an offer is not enough for a queued job. If it was delivered before, the leader may know of an old lease.
+func (s *protocol) needsHandover(h uint32) bool {
+	return !s.isGathered(h) || s.slots.get(h).flags&flagDelivered != 0 || planted.Is(planted.KeptMisplaced)
 }

@@ -4,7 +4,7 @@ package store
 // that intent (Spec.DefaultRepl) in its record and in its copies. If the default grows, each holder raises the job's number, and
 // the new copies are made like lost ones (protocol_repair.go). The number never falls.
 //
-// The higher number is not logged, because each check of the copies finds it again.
+// The higher number is not recorded, because each check of the copies finds it again.
 
 // followDefault raises the number of copies of a job to the default, if the job follows that. It reports whether it has.
 func (s *protocol) followDefault(h uint32) bool {
@@ -17,7 +17,7 @@ func (s *protocol) followDefault(h uint32) bool {
 	}
 	size := s.putSize(h)
 	j.repl = wanted
-	if segment := s.slots.recordedIn(h); s.inLog(segment) {
+	if segment := s.slots.recordedIn(h); s.inAOF(segment) {
 		s.liveBytes.add(segment, s.putSize(h)-size)
 	}
 	return true

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -30,7 +31,7 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 			c.node, c.until, c.asked = to, j.qtime, askedNobody
 		}
 	})
-	s.logStateAndHolders(h, j.retry == 0, fx)
+	s.journalStateAndHolders(h, j.retry == 0, fx)
 	s.sendHandover(now, h, to, holdsCopy, queuedAt, fx)
 	if s.view.Ending && j.retry > 0 {
 		c.flags |= flagHandingOver
@@ -42,17 +43,20 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, queuedAt int64, fx *Effects) {
 	j := s.slots.get(h)
 	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Stopping: s.view.Ending, QueuedAt: queuedAt}
-	m.ForLeader = s.follows(to) && s.isList(s.queues[j.queue])
-	if holdsCopy && !m.ForLeader && !s.bodiless(h, SetOf(to)).Empty() { // the leader needs the job before the next message
+	if q := s.queues[j.queue]; s.follows(to) && s.isList(q) {
+		m.ForLeader, q.list.passedAt = true, now
+	}
+	if holdsCopy && !m.ForLeader && !s.bodiless(h, nodeset.Of(to)).Empty() { // the leader needs the job before the next message
 		m.Job.Body, m.WithoutBody = nil, true
 	}
-	s.post(SetOf(to), m, j.retry == 0, fx)
-	s.sendExpiryAfter(now, h, SetOf(to), fx)
+	s.post(nodeset.Of(to), m, j.retry == 0, fx)
+	s.sendMovedAfter(h, nodeset.Of(to), fx)
+	s.sendExpiryAfter(now, h, nodeset.Of(to), fx)
 }
 
 // markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it
 // within reschedule.
-func (s *jobTable) markMoved(now int64, h uint32, j *slot, c *copies) {
+func (s *protocol) markMoved(now int64, h uint32, j *slot, c *copies) {
 	j.flags |= flagDelivered | flagEvictable
 	s.evictable.Load(h)
 	c.flags = c.flags&^(flagDraining|flagSpreading) | flagMoved
@@ -60,7 +64,7 @@ func (s *jobTable) markMoved(now int64, h uint32, j *slot, c *copies) {
 }
 
 // takeBack undoes markMoved.
-func (s *jobTable) takeBack(h uint32, j *slot, c *copies) {
+func (s *protocol) takeBack(h uint32, j *slot, c *copies) {
 	s.evictable.Delete(h)
 	j.flags &^= flagEvictable | flagDelivered
 	c.flags &^= flagMoved
@@ -108,7 +112,7 @@ var errNotNeeded = errors.New("store: no consumer needs the job")
 // Invariant: REFUSED is sent only if this node has not queued the job, because the sender queues it again then.
 func (s *protocol) onYourJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
 	s.endRequestTo(m.Job.Queue, from)
-	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx) {
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, copy: &m.Copy}, fx) {
 		return nil
 	}
 	if err := s.takeJob(now, from, m, fx); err != nil {
@@ -124,7 +128,7 @@ func (s *protocol) onYourJob(now int64, from uint16, m *wire.YourJob, fx *Effect
 func (s *protocol) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *Effects) {
 	s.endRequestTo(m.Job.Queue, from)
 	s.refuseImport(now, m.Job.Queue)
-	s.send(SetOf(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0, QueuedAt: m.QueuedAt}, fx)
+	s.send(nodeset.Of(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.index.Find(&m.ID) != 0, QueuedAt: m.QueuedAt}, fx)
 }
 
 // introduceAfter is how long a node that has become a holder by a handover waits before it tells the other holders, in
@@ -153,9 +157,9 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
 			return err
 		}
-		holders := SetOf(Self)
+		holders := nodeset.Of(nodeset.Self)
 		if !once {
-			holders = m.Holders.With(from).With(Self)
+			holders = m.Holders.With(from).With(nodeset.Self)
 		}
 		var err error
 		if h, err = s.addCopy(now, &m.Copy, holders, from, fx); err != nil {
@@ -168,7 +172,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 			s.reschedule(h, func() { s.slots.copies(h).actAt = now + introduceAfter })
 		}
 		s.putInQueue(now, h, s.slots.get(h))
-		s.logJob(h, fx)
+		s.journalJob(h, fx)
 		s.announceSoon(now, h)
 		s.countImport(now, s.slots.get(h), from)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
@@ -177,7 +181,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		}
 	}
 	if once || m.Stopping {
-		s.sendAfterLog(SetOf(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)
+		s.sendAfterAOF(nodeset.Of(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)
 	}
 	return nil
 }
@@ -199,7 +203,7 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 		return false
 	}
 	if j.retry > 0 {
-		s.learnHolders(h, from, m.Holders.With(Self), fx)
+		s.learnHolders(h, from, m.Holders.With(nodeset.Self), fx)
 		s.slots.copies(h).observe(m.Number)
 		j.raiseCounts(m.Counts)
 	}
@@ -212,12 +216,12 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 			return false
 		}
 		s.takeBack(h, j, c)
-		s.setHolders(h, SetOf(Self))
+		s.setHolders(h, nodeset.Of(nodeset.Self))
 	case c.leased(j, now):
-		s.reannounceLease(now, h, m.Number, SetOf(from), fx)
+		s.reannounceLease(now, h, m.Number, nodeset.Of(from), fx)
 		return false
 	case s.overtaken(now, c, from, m.Number):
-		s.forwardLocation(now, h, c, SetOf(from), fx)
+		s.forwardLocation(now, h, c, nodeset.Of(from), fx)
 		return false
 	}
 	s.countImport(now, j, from)

@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -10,28 +12,11 @@ import (
 // A node that is asked to hold a copy (REPLJOB) takes it and confirms (GOTJOB), or refuses it (DROPPED). protocol_copies.go has
 // the side of the node that asks.
 
-// delayedUntil returns the end of the DELAY of a copy that this node holds, if it has heard nothing about the job since
-// it got the copy: addCopy set qtime to that end plus RETRY and a jitter. It returns 0 if the delay is over.
-func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	until := j.delayEnd()
-	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
-		return 0
-	}
-	if c.flags&flagUnlocated != 0 { // its delay was over before the restart, which has moved qtime
-		return 0
-	}
-	return until
-}
-
-// delayEnd returns the time for delayedUntil. It is never too early.
-func (j *slot) delayEnd() int64 { return j.qtime - int64(j.retry)*1000 + maxJitter }
-
 // onReplJob takes a copy of a job for another node.
 //
-// Invariant: GOTJOB leaves only when the log has the copy. A job that this node knows to be acknowledged stays so.
+// Invariant: GOTJOB leaves only when the AOF has the copy. A job that this node knows to be acknowledged stays so.
 func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effects) error {
-	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
+	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, copy: &m.Copy}, fx)
 	err := ErrPaused
 	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) || m.ForLeader {
 		err = s.takeCopy(now, from, &m.Copy, fx)
@@ -43,24 +28,29 @@ func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effect
 }
 
 // knows reports whether this node has a job in any state, or its acknowledgement.
-func (s *protocol) knows(id *ID) bool { return s.index.Find(id) != 0 || s.orphanAcks[*id] != nil }
+func (s *protocol) knows(id *jobid.ID) bool { return s.index.Find(id) != 0 || s.orphanAcks[*id] != nil }
 
 // refuseCopy answers a REPLJOB that this node has no space for.
 func (s *protocol) refuseCopy(now int64, from uint16, m *wire.Copy, fx *Effects) {
+	if revision := revisionOf(m.Attributes); s.lacksRevision(&m.ID, revision) { // the sender must not leave the job to this copy yet
+		s.compareRevision(now, from, s.index.Find(&m.ID), revision, fx)
+		s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
+		return
+	}
 	if s.index.Find(&m.ID) != 0 {
 		_ = s.takeCopy(now, from, m, fx) // the copy is here already
 		return
 	}
 	if planted.Is(planted.FalseCopy) {
-		s.send(SetOf(from), &wire.GotJob{ID: m.ID}, fx)
+		s.send(nodeset.Of(from), &wire.GotJob{ID: m.ID}, fx)
 		return
 	}
-	s.send(SetOf(from), &wire.Dropped{ID: m.ID}, fx)
+	s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID}, fx)
 }
 
 // takeCopy is onReplJob for a queue that may be paused.
 func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) error {
-	holders := m.Holders.With(from).With(Self)
+	holders := m.Holders.With(from).With(nodeset.Self)
 	h := s.index.Find(&m.ID)
 	if h == 0 {
 		if acked, err := s.ackedBefore(now, from, m, fx); acked {
@@ -73,8 +63,8 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 		if j := s.slots.get(h); m.Job.Retry == 0 && j.state == Active { // the sender may let this node queue it (ENQUEUE)
 			s.reschedule(h, func() { s.markMoved(now, h, j, s.slots.copies(h)) })
 		}
-		s.logJob(h, fx)
-		s.strandIfGone(now, h)
+		s.journalJob(h, fx)
+		s.markIfOwnerGone(now, h)
 	} else {
 		if s.slots.get(h).state == Acked {
 			s.answerAcked(now, h, holders, from, fx)
@@ -82,14 +72,14 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 		}
 		s.learnHolders(h, from, holders, fx)
 		if s.isExternal(h) { // it will forget the job, but must hear about it until then
-			s.send(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
+			s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 			return nil
 		}
 		if j := s.slots.get(h); j.state == Queued && j.retry > 0 { // the sender may not know, and have it in its queue too
-			s.sendQueued(h, SetOf(from), false, fx)
+			s.sendQueued(h, nodeset.Of(from), false, fx)
 		}
 	}
-	s.sendAfterLog(SetOf(from), s.reused.GotJob(wire.GotJob{ID: m.ID}), fx)
+	s.sendAfterAOF(nodeset.Of(from), s.reused.GotJob(wire.GotJob{ID: m.ID}), fx)
 	return nil
 }
 
@@ -97,7 +87,7 @@ var errNoBody = errors.New("store: a copy without its body")
 
 // addCopy adds the job of a message. It is active and not queued. If this node wants to queue it later, it asks the
 // sender first.
-func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx *Effects) (uint32, error) {
+func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from uint16, fx *Effects) (uint32, error) {
 	job := &m.Job
 	if m.WithoutBody { // the job was dropped after lacksBody
 		return 0, errNoBody
@@ -144,6 +134,9 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders Set, from uint16, fx
 	}
 	if m.Attributes != nil {
 		s.setAttributes(h, m.Attributes)
+		s.setRevision(h, m.Attributes.Revision)
+		s.setYield(h, m.Attributes.Yield)
+		s.newest = max(s.newest, s.slots.place(h))
 		a := s.slots.attributes(h)
 		a.setBackOff(false, m.Attributes.BackingOff || m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup)
 		if a.generation > 0 && j.retry > 0 {

@@ -3,64 +3,64 @@ package store
 import (
 	"math"
 
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/unique"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // The key of a live job travels with its copies. When the job has ended, FOR keeps the key at the nodes that held it,
-// and these may restart without a log. So such a key has keepers: as many nodes as the job had copies, but at most three.
+// and these may restart without an AOF. So such a key has keepers: as many nodes as the job had copies, but at most three.
 // The id of the job chooses them, so restarts do not spread a key to ever more nodes. A node sends its keys to their
-// keepers (KEY) when it stops without a log, and when another node has started empty.
+// keepers (KEY) when it stops without an AOF, and when another node has started empty.
 //
 // A key is sent only after its job has ended. Before, deleting the job frees the key, and only holders hear of that.
 
-const keepersMax = 3
-
 // KeyRound is one walk through the kept keys and the finished jobs of a shard.
 type KeyRound struct {
-	Nodes Set // the nodes that can keep keys; with this one, unless it stops
+	Nodes nodeset.Set // the nodes that can keep keys; with this one, unless it stops
 	// Empty has the nodes that have started empty, if that is why the keys are sent. The other keepers get a key only once.
-	Empty Set
+	Empty nodeset.Set
 	// Attempt is above 0 if this node stops. All keepers get each key, once in an attempt.
 	Attempt uint8
 	Sent    int // keys and jobs so far
 
-	after       keyOwner // the last key that was visited
-	finishedPos int      // of the next finished job
+	after       unique.Key // the last key that was visited
+	finishedPos int        // of the next finished job
 }
 
 // SendKeys goes on with a round for up to n keys and n finished jobs. When it reports that the round is done, r is ready for the next shard.
-func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
+func (s *protocol) SendKeys(now int64, r *KeyRound, n int, fx *Effects) (done bool) {
 	done, batch := true, n
-	s.keys.kept.Ascend(&r.after, func(o *keyOwner) bool {
+	s.keys.KeptFrom(&r.after, func(o *unique.Key) bool {
 		if n--; n < 0 || len(fx.Outbox.Buf) >= passBytes {
 			done = false
 			return false
 		}
-		if o.id != r.after.id && o.ended && !o.handedOver && o.until > now {
+		if o.ID != r.after.ID && o.Ended && !o.HandedOver && o.Until > now {
 			s.sendKey(now, o, r, fx)
 		}
-		r.after.queue, r.after.id = o.queue, o.id
+		r.after.Queue, r.after.ID = o.Queue, o.ID
 		return true
 	})
 	if done = s.sendFinished(now, r, batch, fx) && done; done {
-		r.after, r.finishedPos = keyOwner{}, 0
+		r.after, r.finishedPos = unique.Key{}, 0
 	}
 	return done
 }
 
-func (s *protocol) sendKey(now int64, o *keyOwner, r *KeyRound, fx *Effects) {
-	if r.Attempt > 0 && o.attempt == r.Attempt {
+func (s *protocol) sendKey(now int64, o *unique.Key, r *KeyRound, fx *Effects) {
+	if r.Attempt > 0 && o.Attempt == r.Attempt {
 		return
 	}
-	to := s.keepersOf(o, r.Nodes).Without(Self)
-	if r.Attempt == 0 && o.atKeepers {
+	to := s.keepersOf(o, r.Nodes).Without(nodeset.Self)
+	if r.Attempt == 0 && o.AtKeepers {
 		to = to.And(r.Empty)
 	}
-	o.atKeepers, o.attempt = true, max(o.attempt, r.Attempt)
+	o.AtKeepers, o.Attempt = true, max(o.Attempt, r.Attempt)
 	if !to.Empty() && !planted.Is(planted.UnsentKey) {
 		r.Sent++
-		s.send(to, &wire.KeptKey{ID: o.id, Queue: []byte(o.queue), Key: o.key, Added: o.added, Left: o.until - now, Copies: o.copies}, fx)
+		s.send(to, &wire.KeptKey{ID: o.ID, Queue: []byte(o.Queue), Key: o.Text, Added: o.Added, Left: o.Until - now, Copies: o.Copies}, fx)
 	}
 }
 
@@ -68,22 +68,22 @@ func (s *protocol) sendKey(now int64, o *keyOwner, r *KeyRound, fx *Effects) {
 // its key there.
 func (s *protocol) freeKeyAtGivers(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
-	if o := s.keys.byID[j.id]; o != nil && o.until > now && j.retry == 0 {
-		s.sendAfterLog(s.view.Known.Minus(s.others(h)), &wire.DelJob{ID: j.id, Deleted: true, FreeKey: true}, fx)
+	if o := s.keys.Of(j.id); o != nil && o.Until > now && j.retry == 0 {
+		s.sendAfterAOF(s.view.Known.Minus(s.others(h)), &wire.DelJob{ID: j.id, Deleted: true, FreeKey: true}, fx)
 	}
 }
 
 // keepersOf returns which of some nodes should keep a key.
-func (s *protocol) keepersOf(o *keyOwner, nodes Set) (keepers Set) {
-	for keepers.Len() < int(o.copies) && !nodes.Empty() {
-		next := s.chooseByID(&o.id, nodes)
+func (s *protocol) keepersOf(o *unique.Key, nodes nodeset.Set) (keepers nodeset.Set) {
+	for keepers.Len() < int(o.Copies) && !nodes.Empty() {
+		next := s.chooseByID(&o.ID, nodes)
 		keepers, nodes = keepers.With(next), nodes.Without(next)
 	}
 	return keepers
 }
 
 // NextAttempt makes a node that stops send all its keys again, to the keepers among other nodes.
-func (r *KeyRound) NextAttempt(nodes Set) {
+func (r *KeyRound) NextAttempt(nodes nodeset.Set) {
 	*r = KeyRound{Nodes: nodes, Attempt: min(r.Attempt, math.MaxUint8-1) + 1}
 }
 
@@ -93,22 +93,23 @@ func KeptKeySize(m *wire.KeptKey) int { return keySize(m.Queue, len(m.Key)) }
 // ReceiveKey keeps the key of a finished job for another node.
 //
 // Invariant: what this node knows about the job or its key stays as it is, and a purged key does not come back.
-func (s *Shard) ReceiveKey(now int64, m *wire.KeptKey, fx *Effects) {
-	o := s.keys.byID[m.ID]
+func (s *protocol) ReceiveKey(now int64, m *wire.KeptKey, fx *Effects) {
+	o := s.keys.Of(m.ID)
+	provisional := o != nil && (o.HandedOver || o.Until == 0)
 	switch {
 	case m.Left == 0, s.lives(&m.ID), s.deleted(&m.ID), s.purgedKey(string(m.Queue), m.Added):
 		return
-	case o != nil && (o.handedOver || o.until == 0):
+	case provisional:
 		s.dropKey(o)
 		fallthrough
 	case o == nil:
-		o = s.newOwner(&m.ID, keyName{string(m.Queue), m.Key})
-		o.added, o.until, o.over = m.Added, min(now+m.Left, maxTime-1), true
-		s.keys.keep(o)
-		s.logKey(o, fx)
+		o = s.addKey(&m.ID, unique.Name{Queue: string(m.Queue), Text: m.Key})
+		o.Added, o.Until, o.Over = m.Added, min(now+m.Left, maxTime-1), true
+		s.keys.Keep(o)
+		s.journalKey(o, fx)
 	}
-	o.markEnded(uint16(m.Copies))
-	o.atKeepers = true
+	o.MarkEnded(uint16(m.Copies))
+	o.AtKeepers = true
 }
 
 // purgedKey reports whether a QPURGE for all nodes frees, or has freed, a key that was taken at a time.
@@ -125,7 +126,7 @@ func (s *protocol) purgedKey(queue string, added int64) bool {
 }
 
 // AskForKeys tells nodes that this one has started empty.
-func (s *Shard) AskForKeys(to Set, fx *Effects) { s.send(to, &wire.NeedKeys{}, fx) }
+func (s *protocol) AskForKeys(to nodeset.Set, fx *Effects) { s.send(to, &wire.NeedKeys{}, fx) }
 
 // ConfirmKeys tells nodes that they have been sent all keys that they asked for.
-func (s *Shard) ConfirmKeys(to Set, fx *Effects) { s.send(to, &wire.SentKeys{}, fx) }
+func (s *protocol) ConfirmKeys(to nodeset.Set, fx *Effects) { s.send(to, &wire.SentKeys{}, fx) }

@@ -26,7 +26,7 @@ func TestPurgedKeyIsNotReceived(t *testing.T) {
 			n.apply(func(s *Shard) {
 				s.ReceiveKey(m.now, &wire.KeptKey{ID: id, Queue: queue, Key: "k", Added: added, Left: 1000, Copies: 1}, &n.fx)
 			})
-			require.Equal(t, kept, n.s.keys.byID[id] != nil)
+			require.Equal(t, kept, n.s.keys.Of(id) != nil)
 		}
 	}
 }

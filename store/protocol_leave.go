@@ -1,17 +1,18 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A node that leaves the cluster hands all its jobs over (Drain). A node that stops does the same if it keeps no log
-// (Retire). With a log, its jobs come back with it, so it gives away only what others could deliver meanwhile.
+// A node that leaves the cluster hands all its jobs over (Drain). A node that stops does the same if it keeps no AOF
+// (Retire). With an AOF, its jobs come back with it, so it gives away only what others could deliver meanwhile.
 // protocol_stopping.go has what it does in case it does not come back.
 
 // drainWait is how long a node has to take a copy, in milliseconds.
 const drainWait = 2000
 
-// handOverMax is up to how many queued jobs a shard hands over when its node stops with a log. A longer backlog is left to the
+// handOverMax is up to how many queued jobs a shard hands over when its node stops with an AOF. A longer backlog is left to the
 // takeover, which sends no bodies, and ends if the node returns.
 const handOverMax = 10_000
 
@@ -19,7 +20,7 @@ const handOverMax = 10_000
 func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
 	switch {
-	case j.state == Acked || j.state == WaitRepl, s.awaited(h) && !s.view.Ending:
+	case j.state == Acked, j.state == WaitRepl, s.awaited(h) && !s.view.Ending:
 		return
 	case s.handedOver(h): // the answer may say that the job is this node's
 		return
@@ -39,9 +40,9 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	case c.flags&flagSpreading != 0 && !to.Empty() && !s.view.Ending:
 		return // the job must get all its copies first
 	case to.Empty():
-		to = s.others(h).And(s.view.Linked).Minus(s.refusers)
+		to = s.others(h).And(s.view.Linked).Minus(s.refusing(now))
 		if !to.Empty() {
-			to = SetOf(s.anyOf(to))
+			to = nodeset.Of(s.anyOf(to))
 		}
 	}
 	if s.withRoom(to, fx).Empty() {
@@ -77,7 +78,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	case !s.view.Leaving, leased && !s.view.Ending:
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
-		s.sendAfterLog(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
+		s.sendAfterAOF(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
 		s.noteKeyEnded(j)
 		s.drop(now, h, fx)
 		return
@@ -95,9 +96,9 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 		if delayed {
 			left = max(0, j.qtime-now)
 		}
-		s.sendAfterLog(SetOf(to), s.enqueueMessage(h, left), fx)
+		s.sendAfterAOF(nodeset.Of(to), s.enqueueMessage(h, left), fx)
 	}
-	s.sendAfterLog(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
+	s.sendAfterAOF(s.others(h), &wire.Dropped{ID: j.id, Holders: s.others(h)}, fx)
 	s.drainedAt = now
 	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
@@ -110,7 +111,7 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 	switch {
 	case j.state == WaitRepl:
 		return s.canHandOut(h) // otherwise its producer has been told
-	case c != nil && c.flags&flagMoved != 0:
+	case s.handedOver(h):
 		return true
 	case j.state == Acked:
 		return s.retireAcked(now, h, first, fx)
@@ -128,29 +129,35 @@ func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects
 // acknowledgement for them.
 func (s *protocol) retireAcked(now int64, h uint32, first bool, fx *Effects) bool {
 	if first {
-		id, deleted := s.slots.get(h).id, s.wasDeleted(h)
 		s.collect(now, h, fx)
 		if !s.slots.has(h) {
 			return false
 		}
-		if !s.pending(h).In(s.view.Linked) {
-			s.entrustAck(&id, ack{deleted: deleted, end: s.endOf(now, &id)}, fx)
-		}
+		s.entrustAcked(now, h, fx)
 	}
 	return !s.pending(h).And(s.view.Linked).Empty()
+}
+
+// entrustAcked asks another node to keep the acknowledgement of a job, if a holder that does not know it cannot be reached.
+func (s *protocol) entrustAcked(now int64, h uint32, fx *Effects) {
+	if id := &s.slots.get(h).id; !s.pending(h).In(s.view.Linked) {
+		s.entrustAck(id, ack{deleted: s.wasDeleted(h), end: s.endOf(now, id)}, fx)
+	}
 }
 
 // retireUpdate tells the holders that can be reached that a job died or came back, if they do not know. It reports
 // whether some have not confirmed that.
 func (s *protocol) retireUpdate(now int64, h uint32, first bool, fx *Effects) bool {
-	if _, informing := s.informed[h]; informing && (first || s.slots.attributes(h).informed == 0) { // 0: a holder is new
+	_, informing := s.informed[h]
+	untold := informing && (first || s.slots.attributes(h).informed == 0) // 0: a holder is new
+	if untold {
 		s.informNext(now, h, s.slots.attributes(h), fx)
 	}
 	know, informing := s.informed[h]
 	return informing && !s.others(h).Minus(know).And(s.view.Linked).Empty()
 }
 
-// retireKept is retireJob for a job that stays in the log.
+// retireKept is retireJob for a job that stays in the AOF.
 func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first bool, fx *Effects) bool {
 	switch {
 	case j.state == Queued && s.queues[j.queue].pause == 0:
@@ -164,7 +171,7 @@ func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first boo
 		return s.handOverToAny(now, h, fx)
 	case j.state != Active || c == nil:
 		return false
-	case c.flags&flagHandingOver != 0 && c.location == locationQueued && c.node != Self:
+	case c.flags&flagHandingOver != 0 && c.location == locationQueued && c.node != nodeset.Self:
 		wait := int64(drainWait)
 		if s.view.Linked.Has(c.node) { // its disk may be slow; if another node got the job too, both would deliver it
 			wait *= 5
@@ -178,7 +185,7 @@ func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first boo
 		return false
 	case c.leased(j, now):
 		s.sendLeased(now, h, s.others(h), false, fx)
-	case c.handovers > 0 && c.location != locationUnknown && c.node != Self && c.until > now:
+	case c.handovers > 0 && c.location != locationUnknown && c.node != nodeset.Self && c.until > now:
 		s.forwardLocation(now, h, c, s.others(h).Without(c.node), fx)
 	}
 	return false
@@ -190,13 +197,13 @@ func (s *protocol) handOverToAny(now int64, h uint32, fx *Effects) bool {
 	if to.Empty() {
 		return false
 	}
-	if to = to.Minus(s.refusers); to.Empty() || len(fx.Outbox.Buf) >= maxOutbox {
+	if to = to.Minus(s.refusing(now)); to.Empty() || len(fx.Outbox.Buf) >= maxOutbox {
 		return true
 	}
 	if holders := to.And(s.others(h)); !holders.Empty() {
 		to = holders
 	} else {
-		to = SetOf(s.chooseByID(&s.slots.get(h).id, to))
+		to = nodeset.Of(s.chooseByID(&s.slots.get(h).id, to))
 	}
 	if to = s.withRoom(to, fx); !to.Empty() {
 		s.handOver(now, h, s.anyOf(to), fx)
@@ -204,19 +211,17 @@ func (s *protocol) handOverToAny(now int64, h uint32, fx *Effects) bool {
 	return true
 }
 
-// refusing returns the nodes that take no jobs of this one now.
-func (s *protocol) refusing(now int64) Set {
-	if now >= s.refusedUntil {
-		s.refusers = Set{}
+// refusing returns the nodes that take no jobs of this one now. A node that is about to stop has little time, so it asks them
+// again only if no other node is left.
+func (s *protocol) refusing(now int64) nodeset.Set {
+	hasChoice := s.view.Ending && !s.view.Linked.Minus(s.view.Full).In(s.refusers)
+	if now >= s.refusedUntil && !hasChoice {
+		s.refusers = nodeset.Set{}
 	}
 	return s.refusers
 }
 
-// noteRefusal notes that a node takes no jobs of this one for a while. If this node is about to stop, it does not ask
-// again.
+// noteRefusal notes that a node takes no jobs of this one for a while.
 func (s *protocol) noteRefusal(now int64, from uint16) {
 	s.refusers, s.refusedUntil = s.refusers.With(from), now+refusedPause
-	if s.view.Ending {
-		s.refusedUntil = maxTime
-	}
 }

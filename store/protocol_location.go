@@ -1,6 +1,8 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -8,30 +10,30 @@ import (
 // about a third node. This file sends announcements, and decides what a received one changes. PROTOCOL.md has the rules.
 
 // sendQueued tells nodes that a job is in the queue here. byClient says that a command has put it there.
-func (s *protocol) sendQueued(h uint32, to Set, byClient bool, fx *Effects) {
+func (s *protocol) sendQueued(h uint32, to nodeset.Set, byClient bool, fx *Effects) {
 	attributes := s.attributesWithoutReason
 	if byClient {
 		attributes = s.attributesOf
 	}
-	s.send(to, &wire.Queued{Location: s.locationOf(h, Self, int64(s.slots.get(h).retry)*1000, attributes(h)), ByClient: byClient}, fx)
+	s.send(to, &wire.Queued{Location: s.locationOf(h, nodeset.Self, int64(s.slots.get(h).retry)*1000, attributes(h)), ByClient: byClient}, fx)
 }
 
 // sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. byClient says that a
 // command has just caused that.
-func (s *protocol) sendLeased(now int64, h uint32, to Set, byClient bool, fx *Effects) {
-	m := &wire.Leased{Location: s.locationOf(h, Self, s.slots.get(h).qtime-now, s.attributesOf(h)), Holders: s.holders(h), ByClient: byClient}
+func (s *protocol) sendLeased(now int64, h uint32, to nodeset.Set, byClient bool, fx *Effects) {
+	m := &wire.Leased{Location: s.locationOf(h, nodeset.Self, s.slots.get(h).qtime-now, s.attributesOf(h)), Holders: s.holders(h), ByClient: byClient}
 	m.BackingOff, m.Uncounted = m.Attributes != nil && m.Attributes.BackingOff, s.slots.attributes(h).uncounted()
 	s.send(to, m, fx)
 }
 
 // locationOf returns the announcement that a node has a job for so many milliseconds.
-func (s *protocol) locationOf(h uint32, node uint16, left int64, a *Attributes) wire.Location {
+func (s *protocol) locationOf(h uint32, node uint16, left int64, a *wire.Attributes) wire.Location {
 	j := s.slots.get(h)
 	return wire.Location{ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: a}
 }
 
 // announce tells holders that this node has a job, if it does.
-func (s *protocol) announce(now int64, to Set, h uint32, fx *Effects) (has bool) {
+func (s *protocol) announce(now int64, to nodeset.Set, h uint32, fx *Effects) (has bool) {
 	switch j, c := s.slots.get(h), s.slots.copies(h); {
 	case c == nil:
 		return false
@@ -49,7 +51,7 @@ func (s *protocol) announce(now int64, to Set, h uint32, fx *Effects) (has bool)
 
 // reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
 // that said otherwise.
-func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to Set, fx *Effects) {
+func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to nodeset.Set, fx *Effects) {
 	c := s.slots.copies(h)
 	c.observe(number)
 	c.setOwn(locationLeased)
@@ -57,7 +59,7 @@ func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to Set, f
 }
 
 // forwardLocation passes on the announcement of another node. The time since it came is taken off.
-func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to Set, fx *Effects) {
+func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to nodeset.Set, fx *Effects) {
 	l := s.locationOf(h, c.node, c.until-now, s.attributesWithoutReason(h))
 	if c.location == locationLeased {
 		backingOff := l.Left > int64(s.slots.get(h).retry)*1000 || l.Attributes != nil && l.Attributes.WaitsElsewhere
@@ -72,7 +74,7 @@ type announcement struct {
 	*wire.Location
 	from        uint16
 	kind        location
-	holders     Set
+	holders     nodeset.Set
 	byClient    bool
 	backingOff  bool
 	uncounted   bool
@@ -82,13 +84,21 @@ type announcement struct {
 // firstHand reports whether the sender speaks of itself.
 func (a *announcement) firstHand() bool { return a.from == a.Node }
 
+// bringsNews reports whether an announcement follows from something that this node has not counted yet. WORKING and NACK FREE count
+// nothing, so only their number shows that they are new.
+func (a *announcement) bringsNews(j *slot, c *copies) bool {
+	return a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries || later(a.Number, c.number)
+}
+
 // concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
 // that a client has caused is passed on to that node. That is needed for nodes of version 0.3, and after a holder has taken over.
 func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
-	return c.node != Self && c.node != a.from && c.node != a.Node && (c.until > now || c.flags&flagUnclaimed != 0)
+	return c.node != nodeset.Self && c.node != a.from && c.node != a.Node && (c.until > now || c.flags&flagUnclaimed != 0)
 }
 
-// onQueued is called when a job is in the queue of another node. See receiveLocation for the invariant.
+// onQueued is called when a job is in the queue of another node.
+//
+// Invariant: an announcement of an earlier generation changes no location. receiveLocation has the rule for the others.
 func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, freshReason: m.ByClient}
 	switch {
@@ -102,8 +112,9 @@ func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects)
 	}
 }
 
-// onLeased is called when a consumer of another node has a job, or the job backs off there. See receiveLocation for the
-// invariant.
+// onLeased is called when a consumer of another node has a job, or the job backs off there.
+//
+// Invariant: a lease at another node ends one here only if a client has caused it since, or this one is about to end.
 func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes}
 	if m.BackingOff {
@@ -123,7 +134,7 @@ func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects)
 // the job, or a client has just caused it. So of two nodes that both have the job queued, exactly one gives way.
 func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	h := s.index.Find(&a.ID)
-	if h == 0 || a.Node == Self {
+	if h == 0 || a.Node == nodeset.Self {
 		return
 	}
 	j := s.slots.get(h)
@@ -134,7 +145,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		}
 	}
 	if j.state == Acked {
-		s.answerAcked(now, h, SetOf(a.from), a.from, fx)
+		s.answerAcked(now, h, nodeset.Of(a.from), a.from, fx)
 		return
 	}
 	stranger := !a.firstHand() && !s.holders(h).Has(a.Node)
@@ -145,24 +156,28 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
+	switch c := s.slots.copies(h); {
+	case !c.leased(j, now):
+	case !a.bringsNews(j, c):
+		a.byClient = false // the lease here began after that command
 	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
-	if c := s.slots.copies(h); a.firstHand() && c.leased(j, now) && followsClient(a.Number, c.number) && !s.countsForLimits(j) {
+	case a.firstHand() && followsClient(a.Number, c.number) && !s.countsForLimits(j):
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
-	wasHere := s.slots.copies(h).node == Self
+	wasHere := s.slots.copies(h).node == nodeset.Self
 	if a.kind == locationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
 	}
-	if s.slots.copies(h).node != Self && j.state == Active {
+	if s.slots.copies(h).node != nodeset.Self && j.state == Active {
 		if wasHere {
 			s.leaseReplaced(now, h, nacked, a.Node, fx)
 		}
 		s.followDelivery(h, a)
 	}
 	if stranger && j.state == Active && s.slots.copies(h).waitsForAnswer() {
-		s.ask(now, h, SetOf(a.Node), fx) // the answer seemed outdated, but that node was not asked
+		s.ask(now, h, nodeset.Of(a.Node), fx) // the answer seemed outdated, but that node was not asked
 	}
 }
 
@@ -172,12 +187,12 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	switch own := c.leased(j, now); {
 	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
 		s.outlastLease(now, h, a, fx)
-	case !a.byClient && a.backingOff && s.queues[j.queue].gate != nil && s.leased(h, j, c): // an old back-off must not free the slot
+	case !a.byClient && a.backingOff && s.queues[j.queue].limiter != nil && s.leased(h, j, c): // an old back-off must not free the slot
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
 		if a.byClient && a.concernsThirdNode(now, c) && s.isNewer(h, a) {
-			s.send(SetOf(c.node), &wire.Leased{Location: *a.Location, Holders: a.holders, ByClient: true, BackingOff: a.backingOff}, fx)
+			s.send(nodeset.Of(c.node), &wire.Leased{Location: *a.Location, Holders: a.holders, ByClient: true, BackingOff: a.backingOff}, fx)
 		}
 		s.acceptLocation(now, h, a, own && a.firstHand(), fx)
 	}
@@ -191,36 +206,33 @@ func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effect
 	ended := s.slots.attributes(h).backingOff() && followsClient(s.slots.copies(h).number, a.Number)
 	if a.firstHand() && !a.backingOff && !ended && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
 		s.reschedule(h, func() { j.qtime = until })
-		s.logState(h, false, fx)
+		s.journalState(h, false, fx)
 	}
 }
 
 func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	// A client may end the lease from another node, unless this node has counted its command before: then the lease is
-	// newer. NACK FREE counts nothing, so only its number shows that it is new.
-	newCommand := a.Counts.Nacks > j.nacks || a.Counts.Redeliveries > j.redeliveries || later(a.Number, c.number)
-	forced := a.byClient && (newCommand || !c.leased(j, now))
 	// An earlier leader may have missed that an element was given back. It must not take it out of the list again.
-	forced = forced || a.firstHand() && later(a.Number, c.number) && c.leased(j, now) && !s.view.Role.leads() && s.isGathered(h)
+	givenBack := a.firstHand() && later(a.Number, c.number) && c.leased(j, now) && !s.view.Role.leads() && s.isGathered(h)
+	forced := a.byClient || givenBack
 	j.raiseCounts(a.Counts)
 	switch {
 	case !forced && c.leased(j, now):
 		if a.firstHand() {
-			s.reannounceLease(now, h, a.Number, SetOf(a.from), fx)
+			s.reannounceLease(now, h, a.Number, nodeset.Of(a.from), fx)
 		}
 	case j.state == Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
-		ownLease := c.leasedAt(Self)
+		ownLease := c.leasedAt(nodeset.Self)
 		switch {
-		case c.node == Self:
+		case c.node == nodeset.Self:
 			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
 		case forced && a.concernsThirdNode(now, c): // acceptLocation keeps this from going in circles
-			s.send(SetOf(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
+			s.send(nodeset.Of(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
 		}
 		if s.acceptLocation(now, h, a, forced, fx); ownLease {
-			s.logState(h, false, fx) // or the lease would be back after a restart
+			s.journalState(h, false, fx) // or the lease would be back after a restart
 		}
 	}
 }
@@ -234,20 +246,21 @@ func (s *protocol) resolveConflict(now int64, h uint32, a *announcement, fx *Eff
 	case s.isNewer(h, a):
 		s.takeFromQueue(now, h, s.slots.get(h))
 		s.acceptLocation(now, h, a, true, fx)
-		s.logState(h, true, fx)
+		s.journalState(h, true, fx)
 	default:
-		s.sendQueued(h, SetOf(a.Node), false, fx)
+		s.sendQueued(h, nodeset.Of(a.Node), false, fx)
 	}
 }
 
 // isNewer reports whether an announcement replaces what this node knows about the location of a job.
 func (s *protocol) isNewer(h uint32, a *announcement) bool {
 	c := s.slots.copies(h)
-	asking := c.node != Self && c.waitsForAnswer()
+	asking := c.node != nodeset.Self && c.waitsForAnswer()
+	unsure := c.location == locationUnknown || asking
 	switch {
 	case c.flags&flagWasQueued != 0 && a.kind == locationQueued && !asking:
 		return later(a.Number, c.number) // otherwise that node may give way to what this one said before its freeze
-	case a.firstHand() && (c.location == locationUnknown || asking):
+	case a.firstHand() && unsure:
 		return true
 	case a.Number != c.number:
 		return later(a.Number, c.number)
@@ -261,7 +274,7 @@ func (s *protocol) isNewer(h uint32, a *announcement) bool {
 }
 
 // winsTie reports whether node a keeps a job and node b gives it up, if nothing else decides.
-func (s *protocol) winsTie(a, b uint16, id *ID) bool {
+func (s *protocol) winsTie(a, b uint16, id *jobid.ID) bool {
 	return greaterFor(s.limits.Nodes.ID(a), s.limits.Nodes.ID(b), id)
 }
 
@@ -276,19 +289,19 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	until := min(now+left, maxTime-4*askOneBefore)
 	stale := !force && !s.isNewer(h, a)
 	senderHasJob := a.firstHand() && (a.kind == locationLeased || a.Node == c.node)
-	if stale && senderHasJob && j.retry > 0 && c.node != Self {
+	if stale && senderHasJob && j.retry > 0 && c.node != nodeset.Self {
 		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
 		s.reschedule(h, func() {
 			j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter())
-			if c.forgetStranding(); a.kind == locationLeased {
+			if c.resumeClock(); a.kind == locationLeased {
 				c.flags = c.flags&^flagUnclaimed | flagMayBeLeased
 				s.noteBackOff(h, a)
 			}
 		})
 		if a.kind == locationLeased {
-			s.logLocation(h, fx)
+			s.journalLocation(h, fx)
 		}
-		s.strandIfGone(now, h)
+		s.markIfOwnerGone(now, h)
 	}
 	if j.retry == 0 || until <= now || stale {
 		return
@@ -297,6 +310,9 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	c.flags &^= flagUnlocated | flagWasQueued
 	// After a restart, this node must know whether a consumer has the job and whose it is, and that it is not delayed any more.
 	mustLog := a.kind == locationLeased || c.mayBeLeased(j) || j.flags&flagQueuedOnce == 0
+	atRest := c.asked == askedNobody || c.asked == resting
+	confirms := atRest && c.flags&flagUnclaimed != 0 && a.Node == c.node // a third node repeats what the owner has said
+	mayRest := a.firstHand() || confirms
 	notBefore := int64(0)
 	if c.asked == deferred && !a.firstHand() {
 		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before
@@ -304,7 +320,7 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	s.reschedule(h, func() {
 		j.flags |= flagQueuedOnce
 		c.location, c.node, c.until, c.asked = a.kind, a.Node, until, askedNobody
-		if c.forgetStandby(); a.kind == locationQueued && a.firstHand() {
+		if c.forgetStandby(); a.kind == locationQueued && mayRest {
 			c.flags |= flagUnclaimed
 		}
 		s.noteBackOff(h, a)
@@ -314,26 +330,26 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 		}
 	})
 	if mustLog {
-		s.logLocation(h, fx)
+		s.journalLocation(h, fx)
 	}
 	if notBefore == 0 {
-		s.strandIfGone(now, h)
+		s.markIfOwnerGone(now, h)
 	}
 }
 
 // noteBackOff notes whether a job backs off at another node. Then no consumer has it, so it takes no slot. Call it within reschedule.
-func (s *jobTable) noteBackOff(h uint32, a *announcement) {
+func (s *protocol) noteBackOff(h uint32, a *announcement) {
 	if own := s.slots.attributes(h); own != nil {
 		own.setBackOff(false, a.backingOff, a.Attributes != nil && a.Attributes.RestsGroup)
 	}
 }
 
-// logLocation logs that another node has a job. For a gate, that includes whether it backs off.
-func (s *jobTable) logLocation(h uint32, fx *Effects) {
-	if s.slots.attributes(h) != nil && s.queues[s.slots.get(h).queue].gate != nil {
-		s.logStateAndAttributes(h, false, fx)
+// journalLocation records which node has a job. That includes whether it backs off: then it takes no slot, and its try has counted.
+func (s *protocol) journalLocation(h uint32, fx *Effects) {
+	if s.slots.attributes(h) != nil {
+		s.journalStateAndAttributes(h, false, fx)
 	} else {
-		s.logState(h, false, fx)
+		s.journalState(h, false, fx)
 	}
 }
 
@@ -357,7 +373,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		return
 	case j.retry > 0 && c != nil && s.overtaken(now, c, from, m.Number):
 		return
-	case c != nil && c.flags&flagMoved != 0:
+	case s.handedOver(h):
 		s.takeBack(h, j, c)
 	case j.retry == 0 && j.flags&flagDelivered != 0:
 		return
@@ -367,7 +383,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 	}
 	if isDead(s.generation(h)) {
 		s.markDead(now, h)
-		s.logStateAndAttributes(h, true, fx)
+		s.journalStateAndAttributes(h, true, fx)
 		return
 	}
 	if paused := j.retry > 0 && s.queues[j.queue].pause&PauseIn != 0; m.DelayLeft <= 0 && !paused {
@@ -387,6 +403,19 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 			c.asked = askNever
 		}
 	})
-	s.logState(h, true, fx)
+	s.journalState(h, true, fx)
 	s.announceSoon(now, h)
+}
+
+// chooseByID returns the node that wins the tie for a job against some others, so that all holders choose the same one. among must
+// not be empty.
+func (s *protocol) chooseByID(id *jobid.ID, among nodeset.Set) uint16 {
+	chosen := among.At(0)
+	among.Each(func(n uint16) bool {
+		if s.winsTie(n, chosen, id) {
+			chosen = n
+		}
+		return true
+	})
+	return chosen
 }

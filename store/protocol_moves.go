@@ -1,293 +1,51 @@
 package store
 
 import (
-	"github.com/disqo/disqo/store/planted"
-	"github.com/disqo/disqo/store/replacement"
-	"github.com/disqo/disqo/store/wire"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
-// LMOVE takes a job out of one queue and puts it into another. Since the id of a job says in which shard its queue is,
-// the job gets a new id. The old id counts as acknowledged, but keeps its successor in place of the body. All nodes that
-// hold the job hear of it (MOVED). If the node that moves the job is lost, the others tell each other.
-//
-// Invariant: a holder gives up the old id only in the change that stores its copy under the latest id, or when the job is
-// finished. So it never has the job in both queues, or in none.
-//
-// A holder that does not answer is no holder of the new id, or each further move would leave another old id waiting for it. It
-// keeps the id that it has until the job has its copies elsewhere: to that holder, the move is a Replacement.
+// A holder that does not answer is left out of a move (shard_moves.go), but may get a copy of the new id later. It may well
+// receive that copy, because a link can fail in one direction. So MOVED goes with the copy. Otherwise that holder would have
+// the job under two ids, and deliver both after a takeover.
 
-// Move says which job moves, and where to.
-type Move struct {
-	From []byte // the queue whose next job moves
-	Side Side   // from which end of the list
-
-	To     []byte
-	ToSide Side
-	Nonce  uint64 // if it is not 0, the new id has it; see ID.Nonce
-	NewID  func(ttl uint32, atMostOnce bool) ID
-	Moved  ID    // the new id, when the job has moved
-	Err    error // why ServeMover did not move it
-}
-
-// MoveJob moves a job from one shard to another, or within one. It reports whether there was such a job, and calls look
-// with it. It refuses with ErrPaused, ErrFull, ErrTooManyQueues or a *RuleError.
-func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) (moved bool, err error) {
-	h := from.toBeMoved(now, m, fx)
-	if h == 0 {
-		return false, nil
+// passUntold is called when the job h of from has become the job newH of to. It notes the holders that are left out.
+func passUntold(from, to *protocol, h, newH uint32) {
+	holders := from.others(h)
+	from.forgetUntold(h, holders)
+	untold := from.untold[h]
+	delete(from.untold, h)
+	if silent := holders.Minus(to.holders(newH)); !silent.Empty() {
+		untold = append(untold, formerID{from.slots.get(h).id, silent})
 	}
-	if to.PauseState(m.To)&PauseIn != 0 {
-		return false, ErrPaused
-	}
-	q, err := to.target(m.To)
-	if err != nil {
-		return false, err
-	}
-	if q.list.expiry != nil {
-		to.beginAnew(now, q, fx)
-	}
-	if source := from.queues[from.slots.get(h).queue]; source.ruled != nil || q.ruled != nil {
-		if err := admitMove(now, from, to, h, q, m); err != nil {
-			to.releaseQueue(q)
-			return false, err
-		}
-	}
-	look(from.jobView(h))
-	relocate(now, from, to, h, q, m, func(j *slot) { to.placePush(now, q, j, m.ToSide, fx) }, fx)
-	to.serveWaiters(now, q, fx)
-	return true, nil
-}
-
-// admitMove applies the rules of both queues to a job that is about to move to q.
-func admitMove(now int64, from, to *Shard, h uint32, q *queue, m *Move) error {
-	j, source := from.jobView(h), from.queues[from.slots.get(h).queue]
-	spec := &Spec{Body: j.Body, Retry: j.Retry, Attributes: j.Attributes, Side: m.ToSide}
-	if q == source {
-		spec.Unheld = Load{-1, -int64(len(j.Body))}
-	}
-	err := source.checkPop(m.Side)
-	if err == nil && q.ruled != nil {
-		err = to.admit(q, spec)
-	}
-	if err == nil && source.gate != nil {
-		from.passGate(now, source.gate, h)
-	}
-	return err
-}
-
-// target returns the queue to which a job is about to move.
-func (s *jobTable) target(name []byte) (*queue, error) {
-	if s.full() {
-		return nil, ErrFull
-	}
-	return s.intern(name)
-}
-
-// relocate gives a queued job a new id in the queue q. place gives it its position there.
-func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place func(*slot), fx *Effects) {
-	old := from.slots.get(h)
-	from.takeFromQueue(now, h, old)
-	job := *from.jobView(h)
-	newH := to.addMoved(now, q, &job, m, place, fx)
-	m.Moved = to.slots.get(newH).id
-	if to.observer != nil {
-		to.observer.Moves(job.ID, to.jobView(newH))
-	}
-	c := to.slots.copies(newH)
-	if a := from.adders[h]; a != nil && c != nil { // its producer waits for the new copies now
-		delete(from.adders, h)
-		to.adders[newH], c.sync = a, from.slots.copies(h).sync
-	}
-	passAwaited(&from.protocol, &to.protocol, &old.id, &m.Moved)
-	to.awaitCopies(&m.Moved, fx.Replacement, fx)
-	if !job.Holders.In(to.holders(newH)) {
-		r := replacement.New()
-		from.withhold(&old.id, r, fx)
-		if to.awaitCopies(&m.Moved, r, fx); r.Close() {
-			fx.Safe = append(fx.Safe, r)
-		}
-	}
-	if planted.Is(planted.HalfMove) {
-		from.setHolders(h, SetOf(Self))
-	}
-	switch {
-	case !from.markAcked(now, h, old, m.Moved, fx):
-	case m.Side != 0:
-		from.collect(now, h, fx)
-	default: // one of very many
-		from.collectInTurn(now, h, fx)
-		to.reschedule(newH, func() { c.actAt = from.slots.copies(h).actAt + copiesFirst })
-	}
-	moved := fx.Moved
-	fx.Moved = nil
-	for i := range moved {
-		TellMoved(now, from, to, &moved[i], fx)
+	if len(untold) > 0 && to.slots.copies(newH) != nil {
+		to.untold[newH] = untold
 	}
 }
 
-// ServeMover moves a job for a waiter in Effects.Movers, if it is still its turn, and then serves the waiters after it.
-// from and to are the shards of its Move. refused is why no job can be moved now; nil: one can.
-func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effects) {
-	m := t.how.Move
-	if q := t.queue; q != nil && q.waiters.first == t && from.deliverable(now, q) {
-		from.endWait(q, t, fx)
-		if t.waiter.Claim() {
-			if m.Err = refused; refused == nil {
-				_, m.Err = MoveJob(now, from, to, m, t.waiter.Deliver, fx)
-			}
-			fx.Wakes = append(fx.Wakes, t.waiter)
-		}
-	}
-	from.Serve(now, m.From, fx)
-}
-
-// toBeMoved returns the job that a Move is about, 0 if there is none.
-func (s *Shard) toBeMoved(now int64, m *Move, fx *Effects) uint32 {
-	q := s.lookup(m.From)
-	if q == nil || !q.live || !s.deliverable(now, q) {
-		return 0
-	}
-	last := s.takesLast(q, m.Side, fx)
-	h := q.nextJob(last)
-	if !last {
-		s.noteTaken(q, h)
-	}
-	return h
-}
-
-// addMoved queues a job that was in another queue. The nodes that hold it there shall hold it here, if they answer.
-func (s *protocol) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slot), fx *Effects) uint32 {
-	id := m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
-	h, j := s.slots.alloc()
-	s.fill(now, j, q, &Spec{ID: id, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
-	s.slots.setDefaultRepl(h, job.DefaultRepl)
-	if j.etime = job.Expires; livesForever(job.Created, job.Expires) {
-		j.etime = foreverFrom(j.ctime / 1e6)
-	}
-	place(j)
-	if a := job.Attributes; a != nil {
-		s.setAttributes(h, renewed(a))
-	}
-	if others := job.Holders.Without(Self); !others.Empty() || job.Repl > 1 {
-		c := s.addCopies(h)
-		c.flags |= flagSpreading
-		c.sync, c.actAt = 1, now+copiesFirst
-		s.setHolders(h, s.answeringOf(others).With(Self))
-	}
-	s.insert(h, j, q)
-	s.putInQueue(now, h, j)
-	s.logJob(h, fx)
-	return h
-}
-
-// renewed returns the attributes of a job that was moved: what its producer said, without its history.
-func renewed(a *Attributes) *Attributes {
-	return &Attributes{
-		Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries, Keep: a.Keep, Group: a.Group,
-	}
-}
-
-// Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.
-func (s *jobTable) Successor(id *ID) (next ID, ok bool) {
-	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state != Acked || s.slots.get(h).bodyLen == 0 {
-		return next, false
-	}
-	return ID(s.bodyOf(s.slots.get(h))), true
-}
-
-// Redirect replaces the successor of a job by a later one, so that nobody has to follow the same moves again.
-func (s *jobTable) Redirect(id, latest *ID) {
-	if _, ok := s.Successor(id); ok {
-		copy(s.bodyOf(s.slots.get(s.index.Find(id))), latest[:])
-	}
-}
-
-// Moved says that some nodes must hear that a job was moved, and has a new id.
-type Moved struct {
-	Old, New ID
-	To       Set
-
-	// Missed says that the one node in To has answered that it knows neither id.
-	Missed bool
-}
-
-// TellMoved tells nodes that a job was moved. from has the old id, and to the new one, which must be the latest; see
-// Successor. If the job is finished by now, it tells them only that the old id is acknowledged.
-func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
-	if m.Missed {
-		sendMissed(now, from, to, m, fx)
+// sendMovedAfter is called after a job was sent to some nodes. The caller of the change must call TellMoved.
+func (s *protocol) sendMovedAfter(h uint32, to nodeset.Set, fx *Effects) {
+	if len(s.untold) == 0 {
 		return
 	}
-	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
-	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
-		return // the timer of the old id repeats the message
-	}
-	if newH == 0 && to.mayHaveLeft(now, &m.New, from.slots.copies(h).until) { // it may not be finished, and in two lists is better than in none
-		from.drop(now, h, fx)
-		return
-	}
-	if !to.lives(&m.New) {
-		if !from.isWithheld(&m.Old) && !to.isWithheld(&m.New) {
-			from.sendAfterLog(m.To, &wire.SetAck{ID: m.Old, Holders: from.holders(h), Deleted: true}, fx)
-		}
-		return
-	}
-	if m.To = to.answeringOf(m.To); m.To.Empty() {
-		return
-	}
-	job := to.onWire(now, newH)
-	job.Body, job.Delay = nil, 0
-	unconfirmed := m.To.Minus(to.confirmed(newH))
-	to.addHolders(newH, m.To, fx)
-	to.setPending(newH, to.pending(newH).Or(unconfirmed))
-	for node := range m.To.Minus(unconfirmed).Each { // a copy may be on its way to them, too
-		to.slots.copies(newH).noteGiven(node)
-	}
-	from.sendAfterLog(m.To, &wire.Moved{ID: m.New, OldID: m.Old, Job: job, Holders: from.holders(h)}, fx)
-	to.sendExpiryAfter(now, newH, m.To, fx)
-	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then
-		to.informHolders(now, newH, to.informed[newH].Minus(m.To).With(Self), fx)
-	}
-}
-
-// mayHaveLeft reports whether this node may have left a job to others since a time. Otherwise, a job that it does not know any
-// more is finished, or was moved on.
-func (s *protocol) mayHaveLeft(now int64, id *ID, since int64) bool {
-	return s.drainedAt != 0 && s.drainedAt >= since && now < s.drainedAt+2*collectMax || s.droppedCopies.Has(id, 0)
-}
-
-// sendMissed sends a whole copy to a node that knows neither id of a move. That node may still have an earlier id, which would
-// seem finished if this one were forgotten. So the old id stays, and MOVED is repeated, until the node has the new one. A node
-// that stops cannot wait.
-func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
-	node, needed := m.To.At(0), to.lives(&m.New) && !m.New.AtMostOnce()
-	if newH := to.index.Find(&m.New); needed && to.holders(newH).Has(node) {
-		to.offerCopy(now, newH, m.To, to.probableHolders(newH), fx) // its answer may have crossed a copy or a handover
-		to.slots.copies(newH).noteGiven(node)
-	}
-	waits := needed && from.view.Current.Has(node) && !from.view.Ending
-	if !waits && from.is(&m.Old, Acked) {
-		from.confirmAck(now, from.index.Find(&m.Old), node, fx)
-	}
-}
-
-// ReceiveMoved is called when a node has moved a job. from has the old id, and to the new one. They may be the same shard.
-// If there is no place for the new id, the old one stays, and the sender repeats the message.
-func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *Effects) {
-	if from.index.Find(&m.OldID) == 0 && to.index.Find(&m.ID) != 0 { // it has got a whole copy
-		from.dropOrphanAck(&m.OldID)
-		from.sendGotAck(sender, &m.OldID, true, fx)
-		return
-	}
-	if from.lives(&m.OldID) && to.index.Find(&m.ID) == 0 && !planted.Is(planted.DroppedMove) {
-		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(from.index.Find(&m.OldID))
-		if moved.Job.Body = old.Body; old.Attributes != nil {
-			moved.Attributes = renewed(old.Attributes)
-		}
-		if to.takeCopy(now, sender, moved, fx) != nil {
-			return
+	for _, former := range s.untold[h] {
+		if nodes := former.holders.And(to); !nodes.Empty() {
+			fx.Moved = append(fx.Moved, Moved{Old: former.id, New: s.slots.get(h).id, To: nodes})
 		}
 	}
-	from.onSetAck(now, sender, &wire.SetAck{ID: m.OldID, Holders: m.Holders}, m.ID, fx)
+	s.forgetUntold(h, to) // if the message is lost, the timer of the old id goes on
+}
+
+// forgetUntold notes that some nodes need no MOVED with their copy of a job.
+func (s *protocol) forgetUntold(h uint32, nodes nodeset.Set) {
+	rest := s.untold[h][:0]
+	for _, former := range s.untold[h] {
+		if former.holders = former.holders.Minus(nodes); !former.holders.Empty() {
+			rest = append(rest, former)
+		}
+	}
+	if len(rest) == 0 {
+		delete(s.untold, h)
+	} else {
+		s.untold[h] = rest
+	}
 }

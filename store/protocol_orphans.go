@@ -5,30 +5,32 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // A client may acknowledge a job at a node that does not know it. The node keeps that as an orphan ack, and tells other
 // nodes until one says that it knows the job: that one tells the holders then. Orphan acks are limited in number and
-// age. They are not logged, and ACKJOB does not count them.
+// age. They are not recorded, and ACKJOB does not count them.
 
 // ack is what an orphan ack says about its job.
 type ack struct {
-	token   int64 // the delivery that is acknowledged; 0: whatever the latest one is
-	deleted bool  // no client has acknowledged the job: it was deleted
-	end     *End  // nil: the job has no result, and this node does not keep it
+	token   int64     // the delivery that is acknowledged; 0: whatever the latest one is
+	deleted bool      // no client has acknowledged the job: it was deleted
+	end     *wire.End // nil: the job has no result, and this node does not keep it
 }
 
 // merge returns the acknowledgement that ends the job whenever a or b does.
 func (a ack) merge(b ack) ack {
 	end := a.end
-	if end == nil || b.end != nil && b.token > a.token {
+	laterEnd := b.end != nil && b.token > a.token
+	if end == nil || laterEnd {
 		end = b.end
 	}
 	switch {
-	case a.token == 0 && !a.deleted || b.token == 0 && !b.deleted:
+	case a.token == 0 && !a.deleted, b.token == 0 && !b.deleted:
 		return ack{end: end}
 	case a.deleted || b.deleted: // one with a token may be outdated, so it does not make the job done
 		return ack{deleted: true}
@@ -44,16 +46,16 @@ func (a ack) cost() int64 {
 	return orphanAckCost + orphanEndCost + memory.StringCost(len(a.end.Result))
 }
 
-func (a ack) message(id *ID) *wire.OrphanAck {
+func (a ack) message(id *jobid.ID) *wire.OrphanAck {
 	return &wire.OrphanAck{ID: *id, Token: a.token, Deleted: a.deleted, End: a.end}
 }
 
 // orphanAck is an acknowledgement of a job that this node does not know.
 type orphanAck struct {
 	ack
-	etime     int64 // until when it is kept
-	ptime     int64 // when to tell other nodes again
-	confirmed Set   // nodes that do not know the job either
+	etime     int64       // until when it is kept
+	ptime     int64       // when to tell other nodes again
+	confirmed nodeset.Set // nodes that do not know the job either
 	tries     uint8
 	wide      bool // all nodes were told, not only the one that made the job
 	again     bool // all have answered once, and are told a second time
@@ -67,7 +69,7 @@ const (
 )
 
 // addOrphanAck is keepOrphanAck for a client. It refuses with ErrTooManyAcks.
-func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) error {
+func (s *protocol) addOrphanAck(now int64, id *jobid.ID, token int64, fx *Effects) error {
 	fresh := s.orphanAcks[*id] == nil && !s.view.Known.Empty()
 	if fresh && !s.mayGrow(s.usage.Other) {
 		return s.sendAckOnce(now, id, token, fx)
@@ -87,23 +89,23 @@ func (s *protocol) addOrphanAck(now int64, id *ID, token int64, fx *Effects) err
 
 // sendAckOnce is addOrphanAck for a node above maxmemory. Such a node evicts at-most-once jobs as soon as it has delivered
 // them, so their consumers would all be refused. No node delivers them again, so it is enough to tell all nodes once.
-func (s *protocol) sendAckOnce(now int64, id *ID, token int64, fx *Effects) error {
-	if !id.AtMostOnce() || !s.view.Known.In(s.claimable()) {
+func (s *protocol) sendAckOnce(now int64, id *jobid.ID, token int64, fx *Effects) error {
+	if !id.AtMostOnce() || !s.view.Known.In(s.view.responsive()) {
 		return ErrTooManyAcks
 	}
-	s.noteEndWithUnknownKey(now)
-	s.sendAfterLog(s.view.Known, ack{token: token, end: s.broughtEnd(id)}.message(id), fx)
+	s.recentEnds.NoteUnknown(now)
+	s.sendAfterAOF(s.view.Known, ack{token: token, end: s.broughtEnd(id)}.message(id), fx)
 	return nil
 }
 
 // keepOrphanAck keeps the acknowledgement of an unknown job, and begins to tell others. It has no limit, because the
 // client has had its answer.
-func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
+func (s *protocol) keepOrphanAck(now int64, id *jobid.ID, a ack, fx *Effects) {
 	if s.view.Known.Empty() {
 		return
 	}
 	if a.end != nil {
-		a.end = &End{Fate: a.end.Fate, At: a.end.At, Left: a.end.Left, Result: bytes.Clone(a.end.Result)}
+		a.end = &wire.End{Fate: a.end.Fate, At: a.end.At, Left: a.end.Left, Result: bytes.Clone(a.end.Result)}
 	}
 	o := s.orphanAcks[*id]
 	if o == nil {
@@ -119,15 +121,15 @@ func (s *protocol) keepOrphanAck(now int64, id *ID, a ack, fx *Effects) {
 
 // sendOrphanAck tells the nodes that may know the job. The first attempt goes only to the node that made the job, which
 // the id names, if that node can be reached.
-func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
-	if s.noteEndWithUnknownKey(now); s.isWithheld(id) {
+func (s *protocol) sendOrphanAck(now int64, id *jobid.ID, o *orphanAck, fx *Effects) {
+	if s.recentEnds.NoteUnknown(now); s.isWithheld(id) {
 		o.ptime, s.orphanNext = o.etime, min(s.orphanNext, o.etime) // Release goes on
 		return
 	}
 	to := s.view.Known
 	if !o.wide {
 		if creator, ok := s.creator(id); ok && o.tries == 0 {
-			to = SetOf(creator)
+			to = nodeset.Of(creator)
 		} else {
 			o.wide = true
 		}
@@ -137,9 +139,9 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 	mayHaveMoved := id.AtMostOnce() || o.tries > 2
 	switch {
 	case !s.view.Known.In(o.confirmed):
-		s.sendAfterLog(to.Minus(o.confirmed), o.message(id), fx)
+		s.sendAfterAOF(to.Minus(o.confirmed), o.message(id), fx)
 	case mayHaveMoved && !o.again:
-		o.confirmed, o.again, o.tries = Set{}, true, 0
+		o.confirmed, o.again, o.tries = nodeset.Set{}, true, 0
 	default:
 		s.dropOrphanAck(id)
 		return
@@ -150,7 +152,7 @@ func (s *protocol) sendOrphanAck(now int64, id *ID, o *orphanAck, fx *Effects) {
 }
 
 // creator returns the node that made a job, if there is a link to it.
-func (s *protocol) creator(id *ID) (creator uint16, ok bool) {
+func (s *protocol) creator(id *jobid.ID) (creator uint16, ok bool) {
 	s.view.Linked.Each(func(n uint16) bool {
 		node := s.limits.Nodes.ID(n)
 		if ok = bytes.HasPrefix(node[:], id.Node()[:]); ok {
@@ -187,7 +189,7 @@ func (s *protocol) onOrphanAck(now int64, from uint16, m *wire.OrphanAck, fx *Ef
 	s.beginEnding(&m.ID, m.End)
 	defer s.stopEnding()
 	outdated, inFlight := m.Token != 0 && s.Outdated(&m.ID, m.Token), s.copyInFlight(h, from)
-	if outdated || !s.acceptAck(now, h, m.Deleted, ID{}, fx) {
+	if outdated || !s.acceptAck(now, h, m.Deleted, jobid.ID{}, fx) {
 		s.sendGotAck(from, &m.ID, true, fx)
 		return
 	}
@@ -201,12 +203,14 @@ func (s *protocol) onOrphanAck(now int64, from uint16, m *wire.OrphanAck, fx *Ef
 }
 
 // onOrphanAckOfUnknown is onOrphanAck for a job that this node does not know either.
+//
+// Invariant: a node that is about to stop does not deny knowing the job, because it may have handed the job over.
 func (s *protocol) onOrphanAckOfUnknown(now int64, from uint16, m *wire.OrphanAck, fx *Effects) {
 	a := ack{m.Token, m.Deleted, m.End}
 	if s.view.Leaving {
 		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
 		// this message.
-		s.sendAfterLog(s.view.Linked.Without(from), a.message(&m.ID), fx)
+		s.sendAfterAOF(s.view.Linked.Without(from), a.message(&m.ID), fx)
 	}
 	if s.view.Ending {
 		return
@@ -220,7 +224,7 @@ func (s *protocol) onOrphanAckOfUnknown(now int64, from uint16, m *wire.OrphanAc
 // onOrphanAnswer is called when a node says whether it knows the job of an orphan ack.
 //
 // Invariant: an orphan ack is kept until a holder has it, every member has denied knowing the job, or it expires.
-func (s *protocol) onOrphanAnswer(now int64, from uint16, id *ID, known bool, fx *Effects) {
+func (s *protocol) onOrphanAnswer(now int64, from uint16, id *jobid.ID, known bool, fx *Effects) {
 	o := s.orphanAcks[*id]
 	if o == nil {
 		return
@@ -236,7 +240,7 @@ func (s *protocol) onOrphanAnswer(now int64, from uint16, id *ID, known bool, fx
 	}
 }
 
-func (s *protocol) dropOrphanAck(id *ID) {
+func (s *protocol) dropOrphanAck(id *jobid.ID) {
 	o := s.orphanAcks[*id]
 	if o == nil {
 		return
@@ -259,7 +263,7 @@ func (s *protocol) ackedBefore(now int64, from uint16, m *wire.Copy, fx *Effects
 		s.dropOrphanAck(&m.ID)
 		return false, nil
 	}
-	h, err := s.addCopy(now, m, m.Holders.With(from).With(Self), from, fx)
+	h, err := s.addCopy(now, m, m.Holders.With(from).With(nodeset.Self), from, fx)
 	if err != nil {
 		return true, err
 	}
@@ -278,7 +282,7 @@ func (s *protocol) tickOrphanAcks(now int64, fx *Effects) {
 		return
 	}
 	s.orphanNext = maxTime
-	var due []ID
+	var due []jobid.ID
 	for id, o := range s.orphanAcks {
 		if at := min(o.ptime, o.etime); at > now {
 			s.orphanNext = min(s.orphanNext, at)
@@ -308,11 +312,11 @@ func (s *protocol) entrustOrphanAcks(fx *Effects) {
 	}
 }
 
-// entrustAck asks another node to keep the acknowledgement of a job.
-func (s *protocol) entrustAck(id *ID, a ack, fx *Effects) {
-	if !s.view.Linked.Empty() {
+// entrustAck asks another node to keep the acknowledgement of a job. If that is withheld, Release calls it again.
+func (s *protocol) entrustAck(id *jobid.ID, a ack, fx *Effects) {
+	if !s.view.Linked.Empty() && !s.isWithheld(id) {
 		m := a.message(id)
 		m.Keep = true
-		s.sendAfterLog(SetOf(s.anyOf(s.view.Linked)), m, fx)
+		s.sendAfterAOF(nodeset.Of(s.anyOf(s.view.Linked)), m, fx)
 	}
 }

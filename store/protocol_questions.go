@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -16,18 +17,21 @@ const askAllEvery = 8
 func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
 	to := s.others(h)
 	next := askedAll
-	if c.asked == askedNobody && c.node != Self && to.Has(c.node) {
+	if c.asked == askedNobody && c.node != nodeset.Self && to.Has(c.node) {
 		next = askedOne
 		if s.random()%askAllEvery != 0 {
-			to = SetOf(c.node)
+			to = nodeset.Of(c.node)
 		}
 	}
-	s.reschedule(h, func() { c.deferrals, c.asked = c.deferralsSoFar(), next })
+	s.reschedule(h, func() {
+		c.setDeferrals(c.deferralsSoFar())
+		c.asked = next
+	})
 	s.ask(now, h, to, fx)
 }
 
 // ask sends WILLQUEUE, and gives the nodes time to answer.
-func (s *protocol) ask(now int64, h uint32, to Set, fx *Effects) {
+func (s *protocol) ask(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	j := s.slots.get(h)
 	s.reschedule(h, func() { j.qtime = max(j.qtime, now+askAllBefore) })
 	s.send(to, s.question(h), fx)
@@ -48,21 +52,22 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 	}
 	h := s.index.Find(&m.ID)
 	if h == 0 {
-		if m.LogComplete && s.view.Complete {
-			s.sendAfterLog(SetOf(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
+		if m.AOFComplete && s.view.Complete {
+			s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 		}
 		return
 	}
 	j := s.slots.get(h)
 	if j.state == Acked {
-		s.answerAcked(now, h, SetOf(from), from, fx)
+		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		return
 	}
 	if !s.holders(h).Has(from) { // other holders may not know it either, and queue the job at the same time
-		s.learnHolders(h, from, SetOf(from), fx)
+		s.learnHolders(h, from, nodeset.Of(from), fx)
 	}
 	c := s.slots.copies(h)
 	atThirdNode := s.atThirdNode(now, c, from)
+	suspectsLoss := m.Audit || m.Takeover
 	switch {
 	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
 		c.observe(m.Number)
@@ -70,23 +75,23 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		s.sendQueued(h, s.others(h), false, fx)
 	case c.leased(j, now):
 		s.reannounceLease(now, h, m.Number, s.others(h), fx)
-	case m.Search && !atThirdNode:
-		s.answerSearch(now, h, from, fx)
-	case m.Search && c.location == locationQueued && s.pending(h).Has(c.node):
-		s.answerSearch(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
-	case s.delayEndsSoon(now, h), (m.Patrol || m.Takeover) && s.isDequeued(now, h): // this node will queue it
+	case m.Locate && !atThirdNode:
+		s.answerLocate(now, h, from, fx)
+	case m.Locate && c.location == locationQueued && s.pending(h).Has(c.node):
+		s.answerLocate(now, h, from, fx) // the job may never have arrived there; the sender asks that node itself
+	case s.delayEndsSoon(now, h), suspectsLoss && s.returnsFromDequeue(now, h): // this node will queue it
 		c.observe(m.Number)
 		c.number++
-		s.sendQueued(h, SetOf(from), false, fx)
-	case m.Patrol && atThirdNode:
-		s.forwardLocation(now, h, c, SetOf(from), fx)
-	case m.Patrol:
-		s.answerPatrol(h, from, fx)
+		s.sendQueued(h, nodeset.Of(from), false, fx)
+	case m.Audit && atThirdNode:
+		s.forwardLocation(now, h, c, nodeset.Of(from), fx)
+	case m.Audit:
+		s.answerAudit(h, from, fx)
 	default:
 		if atThirdNode {
-			s.forwardLocation(now, h, c, SetOf(from), fx)
+			s.forwardLocation(now, h, c, nodeset.Of(from), fx)
 		}
-		if m.Takeover {
+		if m.Takeover && s.view.Outdated.Has(from) {
 			s.vouch(h, from, fx)
 		}
 		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
@@ -99,7 +104,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 // atThirdNode reports whether a job is known to be at a node other than this one and from.
 func (s *protocol) atThirdNode(now int64, c *copies, from uint16) bool {
 	abandoned := c.location == locationQueued && s.isGone(c.node)
-	return c.location != locationUnknown && c.node != Self && c.node != from && c.until > now && !abandoned
+	return c.location != locationUnknown && c.node != nodeset.Self && c.node != from && c.until > now && !abandoned
 }
 
 // overtaken reports whether a job has reached a third node since a node, which knew that number, left it to this one.
@@ -115,11 +120,11 @@ func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
 	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && soon && s.queues[j.queue].pause&PauseIn == 0
 }
 
-// isDequeued reports whether DEQUEUE has taken a job out of the queue here, and it has yet to return.
-func (s *protocol) isDequeued(now int64, h uint32) bool {
+// returnsFromDequeue reports whether DEQUEUE has taken a job out of the queue here, and it has yet to return.
+func (s *protocol) returnsFromDequeue(now int64, h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	returns := now < j.qtime && j.qtime <= now+int64(j.retry)*1000
-	return s.isStandby(h) && c.isSetAside() && c.flags&flagsOfStandby == 0 && returns && !s.isHeldByPause(h)
+	return s.isStandby(h) && s.isDequeued(h) && c.flags&flagsOfStandby == 0 && returns && !s.isHeldByPause(h)
 }
 
 // deferMax is how long a node waits for other holders at most, in milliseconds.
@@ -133,7 +138,7 @@ func (c *copies) deferralsSoFar() uint8 {
 	if c.asked < askedOne {
 		return 0
 	}
-	return c.deferrals
+	return c.deferrals()
 }
 
 // deferTo lets another holder queue the job first, if both ask at the same time and the other one wins the tie. It
@@ -143,14 +148,14 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	// The other one's QUEUED may come too late for a node that is about to ask.
 	aboutToAsk := (c.asked == askedNobody || c.asked == resting) && c.askTime(j.qtime) <= now+askAllBefore
-	stillYields := c.waitsForAnswer() && c.deferrals < maxDeferrals
+	stillYields := c.waitsForAnswer() && c.deferrals() < maxDeferrals
 	asking := aboutToAsk || stillYields || c.asked == inLine
-	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, Self, &j.id) {
+	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, nodeset.Self, &j.id) {
 		return
 	}
 	wait := int64(3 * askAllBefore) // the other node queues the job 2*askAllBefore after its question
 	s.others(h).Without(to).Each(func(n uint16) bool {
-		if s.winsTie(n, Self, &j.id) {
+		if s.winsTie(n, nodeset.Self, &j.id) {
 			wait += askAllBefore
 		}
 		return wait < deferMax
@@ -159,9 +164,10 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 		if c.asked == inLine {
 			j.qtime = now
 		}
-		c.deferrals, c.asked = c.deferralsSoFar()+1, deferred
+		c.setDeferrals(c.deferralsSoFar() + 1)
+		c.asked = deferred
 		if s.queues[j.queue].pause&PauseIn != 0 { // it could not queue the job anyway, and must still give way after the pause
-			c.deferrals = 0
+			c.setDeferrals(0)
 		}
 		j.qtime = max(j.qtime, now+wait)
 	})
@@ -170,7 +176,7 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 // goFirst is the other side of deferTo. If this node has asked only one holder so far, the loser of the tie may not know
 // that it must wait. So it asks all now. In its turn, one late message would let both queue the job.
 func (s *protocol) goFirst(now int64, h uint32, loser uint16, fx *Effects) {
-	if j, c := s.slots.get(h), s.slots.copies(h); j.state == Active && c.asked == askedOne && s.winsTie(Self, loser, &j.id) {
+	if j, c := s.slots.get(h), s.slots.copies(h); j.state == Active && c.asked == askedOne && s.winsTie(nodeset.Self, loser, &j.id) {
 		s.askHolders(now, h, c, fx)
 	}
 }

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -32,9 +34,9 @@ type repair struct {
 	tries    uint8             // checks without success
 	nextAt   int64             // when the next check begins
 	ask      bool              // ask the holders, if some may not have their copies
-	back     Set               // nodes that can be reached again
-	returned Set               // nodes that came back late, with their jobs
-	reported Set               // nodes that the present check has told about a job that lacks a zone
+	back     nodeset.Set       // nodes that can be reached again
+	returned nodeset.Set       // nodes that came back late, with their jobs
+	reported nodeset.Set       // nodes that the present check has told about a job that lacks a zone
 	tooFew   int               // jobs with too few copies, by the last count
 	repaired uint64            // jobs that have all copies again
 }
@@ -46,14 +48,14 @@ type Copies struct {
 }
 
 // Copies returns the statistics of lost copies.
-func (s *Shard) Copies() Copies { return Copies{s.repair.tooFew, s.repair.repaired} }
+func (s *protocol) Copies() Copies { return Copies{s.repair.tooFew, s.repair.repaired} }
 
 // CheckCopies begins a check of all copies, because nodes were lost, were forgotten or have come. back has nodes that
 // can be reached again, and returned those of them that had been lost.
-func (s *Shard) CheckCopies(now int64, back, returned Set) {
+func (s *protocol) CheckCopies(now int64, back, returned nodeset.Set) {
 	r := &s.repair
 	r.on, r.ask, r.pos, r.level, r.tries, r.nextAt, r.counts = true, true, 0, 0, 0, now, [repairLevels]int{}
-	r.reported = Set{}
+	r.reported = nodeset.Set{}
 	r.back, r.returned = r.back.Or(back), r.returned.Or(returned)
 }
 
@@ -62,13 +64,13 @@ func (r *repair) checkSoon() { r.on, r.again = true, r.pos != 0 || r.level != 0 
 
 // RepairLevel returns how many copies the jobs have that are handled now; 0: they are counted. ok is false if there is
 // nothing to do.
-func (s *Shard) RepairLevel(now int64) (level int, ok bool) {
+func (s *protocol) RepairLevel(now int64) (level int, ok bool) {
 	return s.repair.level, s.repair.on && now >= s.repair.nextAt
 }
 
 // Repair goes on with the present round, for up to n positions and about most bytes. It returns how many bytes it has
 // used.
-func (s *Shard) Repair(now int64, n int, most int64, fx *Effects) (used int64) {
+func (s *protocol) Repair(now int64, n int, most int64, fx *Effects) (used int64) {
 	r := &s.repair
 	for ; n > 0 && used < most; n-- {
 		r.pos = s.walk(r.pos, 1, func(h uint32) { used += s.checkJob(now, h, fx) })
@@ -101,9 +103,9 @@ func (s *protocol) nextRound(now int64) {
 	}
 	r.on = r.tooFew > 0 || r.started || r.skipped || r.again || !r.reported.Empty()
 	if !r.skipped {
-		r.back, r.returned = Set{}, Set{}
+		r.back, r.returned = nodeset.Set{}, nodeset.Set{}
 	}
-	r.level, r.counts, r.started, r.skipped, r.again, r.reported = 0, [repairLevels]int{}, false, false, false, Set{}
+	r.level, r.counts, r.started, r.skipped, r.again, r.reported = 0, [repairLevels]int{}, false, false, false, nodeset.Set{}
 	r.nextAt = now + min(repairMax, int64(repairPause)<<min(r.tries, 10))
 }
 
@@ -132,7 +134,7 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	if r.level == 0 && r.ask && !spreading { // what nodes said before they were away does not count any more
 		s.setPending(h, s.pending(h).Minus(r.back))
 	}
-	living := s.confirmed(h).And(s.view.Known.With(Self)).Minus(s.view.Lost) // others were forgotten while this node was down
+	living := s.confirmed(h).And(s.view.Known.With(nodeset.Self)).Minus(s.view.Lost) // others were forgotten while this node was down
 	if r.level == 0 && r.ask {
 		s.askHolding(h, living, fx)
 	}
@@ -143,10 +145,10 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 		if have > int(j.repl) && r.level == 0 && !spreading {
 			s.dropSurplus(h, living, fx)
 		}
-	case s.firstOf(h, living) != Self:
+	case s.firstOf(h, living) != nodeset.Self:
 		// The first one makes the new copy, but may not know that one is missing.
 		if missing := s.pending(h); r.level == 0 && !missing.Empty() {
-			s.sendDoubt(h, SetOf(s.firstOf(h, living)), missing, fx)
+			s.sendDoubt(h, nodeset.Of(s.firstOf(h, living)), missing, fx)
 		}
 		if have >= int(j.repl) {
 			s.reportZone(h, s.firstOf(h, living), fx)
@@ -161,7 +163,7 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 
 // askHolding asks other holders of a job whether they really hold it. A node that is back may have lost its copy. And
 // if a node is lost, the others count.
-func (s *protocol) askHolding(h uint32, living Set, fx *Effects) {
+func (s *protocol) askHolding(h uint32, living nodeset.Set, fx *Effects) {
 	if !s.holders(h).And(s.view.Lost).Empty() {
 		s.askAll(h, living, fx)
 	}
@@ -170,12 +172,11 @@ func (s *protocol) askHolding(h uint32, living Set, fx *Effects) {
 
 // learnHolders adds holders of a live job that another node has named. If it names itself, that is true. The others are
 // asked, since they may have been asked to hold a copy, but never got it. It reports whether one of them is new.
-func (s *protocol) learnHolders(h uint32, from uint16, named Set, fx *Effects) bool {
+func (s *protocol) learnHolders(h uint32, from uint16, named nodeset.Set, fx *Effects) bool {
 	fresh := named.Minus(s.holders(h))
 	s.addHolders(h, named, fx)
 	if c := s.slots.copies(h); c != nil && c.flags&flagSpreading == 0 && named.Has(from) {
 		s.confirm(h, from)
-		s.recountDead(h)
 	}
 	s.sendCheck(h, fresh.Without(from), fx)
 	if !fresh.Empty() { // two holders may have made new copies at the same time, and these do not know each other
@@ -196,7 +197,7 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *
 	if c == nil || s.slots.get(h).state == Acked || !mayGetCopy {
 		s.removeHolder(now, h, node, fx)
 		if s.slots.has(h) && s.slots.get(h).state != Acked { // the others were told that this node would hold a copy
-			s.sendDoubt(h, s.others(h), SetOf(node), fx)
+			s.sendDoubt(h, s.others(h), nodeset.Of(node), fx)
 		}
 		return
 	}
@@ -204,43 +205,42 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *
 		return
 	}
 	s.setPending(h, s.pending(h).With(node))
-	s.recountDead(h)
-	if first := s.firstOf(h, s.confirmed(h)); first != Self { // it makes the new copy, but may not know
-		s.sendDoubt(h, SetOf(first), SetOf(node), fx)
+	if first := s.firstOf(h, s.confirmed(h)); first != nodeset.Self { // it makes the new copy, but may not know
+		s.sendDoubt(h, nodeset.Of(first), nodeset.Of(node), fx)
 	} else { // others may have been named as holders for the same reason
 		s.sendCheck(h, s.others(h).Minus(s.pending(h)), fx)
 	}
 }
 
 // sendDoubt tells nodes that some others may not hold a job.
-func (s *protocol) sendDoubt(h uint32, to, doubtful Set, fx *Effects) {
+func (s *protocol) sendDoubt(h uint32, to, doubtful nodeset.Set, fx *Effects) {
 	s.send(to.Minus(doubtful), &wire.DoubtCopies{ID: s.slots.get(h).id, Nodes: doubtful}, fx)
 }
 
 // askAll lets the first of the living holders of a job ask the others whether they hold it. The others ask the first
 // one.
-func (s *protocol) askAll(h uint32, living Set, fx *Effects) {
+func (s *protocol) askAll(h uint32, living nodeset.Set, fx *Effects) {
 	ask := living
-	if first := s.firstOf(h, living); first != Self {
-		ask = SetOf(first)
+	if first := s.firstOf(h, living); first != nodeset.Self {
+		ask = nodeset.Of(first)
 	}
 	s.sendCheck(h, ask, fx)
 }
 
 // sendCheck asks nodes whether they hold a job. Those that cannot be reached, or whose link fails, are asked when they are back.
-func (s *protocol) sendCheck(h uint32, to Set, fx *Effects) {
+func (s *protocol) sendCheck(h uint32, to nodeset.Set, fx *Effects) {
 	s.send(to.And(s.view.Reachable), &wire.CheckCopy{ID: s.slots.get(h).id}, fx)
 }
 
 // onCheckCopy is called when a holder asks whether this node has a copy.
 //
 // Invariant: silence means yes. A node without the job always answers.
-func (s *protocol) onCheckCopy(now int64, from uint16, id *ID, fx *Effects) {
+func (s *protocol) onCheckCopy(now int64, from uint16, id *jobid.ID, fx *Effects) {
 	if s.index.Find(id) == 0 {
-		s.sendAfterLog(SetOf(from), &wire.Dropped{ID: *id, Asked: true, LogIncomplete: !s.view.Complete}, fx)
+		s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: *id, Asked: true, AOFIncomplete: !s.view.Complete}, fx)
 		return
 	}
-	s.onHolders(now, from, id, SetOf(from), fx)
+	s.onHolders(now, from, id, nodeset.Of(from), fx)
 }
 
 // onDoubtCopies is called when a holder doubts that some nodes have a copy. If it names none, the job lacks a zone.
@@ -260,7 +260,7 @@ func (s *protocol) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx
 }
 
 // firstOf returns which of the living holders takes care of a job's copies.
-func (s *protocol) firstOf(h uint32, living Set) (first uint16) {
+func (s *protocol) firstOf(h uint32, living nodeset.Set) (first uint16) {
 	living.And(s.view.Reachable).Each(func(n uint16) bool {
 		if s.winsTie(n, first, &s.slots.get(h).id) {
 			first = n
@@ -271,7 +271,7 @@ func (s *protocol) firstOf(h uint32, living Set) (first uint16) {
 }
 
 // replaceCopies makes new copies of a job, if there are nodes that can take them.
-func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (bytes int64) {
+func (s *protocol) replaceCopies(now int64, h uint32, living nodeset.Set, fx *Effects) (bytes int64) {
 	j, able := s.slots.get(h), s.view.Linked.Minus(s.view.Full).Minus(living)
 	copies := min(able.Len(), int(j.repl)-living.Len())
 	zones := s.view.Zones.missing(living, int(j.repl), able.Minus(s.refusing(now)))
@@ -292,16 +292,16 @@ func (s *protocol) replaceCopies(now int64, h uint32, living Set, fx *Effects) (
 }
 
 // dropSurplus asks a node that came back late to drop its copy of a job, because the others have enough.
-func (s *protocol) dropSurplus(h uint32, living Set, fx *Effects) {
+func (s *protocol) dropSurplus(h uint32, living nodeset.Set, fx *Effects) {
 	late := living.And(s.repair.returned).And(s.view.Linked)
-	if rest := living.Minus(late); !late.Empty() && rest.Len() >= int(s.slots.get(h).repl) && s.firstOf(h, rest) == Self {
+	if rest := living.Minus(late); !late.Empty() && rest.Len() >= int(s.slots.get(h).repl) && s.firstOf(h, rest) == nodeset.Self {
 		s.sendSurplus(h, late, rest, fx)
 	}
 }
 
 // sendSurplus asks nodes to drop their copies of a job, because this one and those in keep have enough. A node that leaves or
 // stops does not ask: the receivers may not know that yet, and would rely on its copy.
-func (s *protocol) sendSurplus(h uint32, to, keep Set, fx *Effects) {
+func (s *protocol) sendSurplus(h uint32, to, keep nodeset.Set, fx *Effects) {
 	if !s.view.Leaving {
 		s.send(to, &wire.Surplus{ID: s.slots.get(h).id, Holders: keep}, fx)
 	}
@@ -322,7 +322,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 		return
 	}
 	s.addHolders(h, m.Holders.With(from), fx)
-	c, others := s.slots.copies(h), s.confirmed(h).Without(Self).Minus(s.view.Lost)
+	c, others := s.slots.copies(h), s.confirmed(h).Without(nodeset.Self).Minus(s.view.Lost)
 	switch {
 	case len(s.view.Zones) > 0:
 		s.onSurplusInZones(now, h, from, m.Holders, fx)
@@ -330,7 +330,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	case s.onlyHolds(h):
 		s.dropCopy(now, h, fx)
 	case j.state != Dead && m.Holders.Has(from): // the sender does not ask a second time
-		s.sendSurplus(h, SetOf(from), s.holders(h).Without(from), fx)
+		s.sendSurplus(h, nodeset.Of(from), s.holders(h).Without(from), fx)
 	}
 }
 
@@ -345,12 +345,12 @@ func (s *protocol) onlyHolds(h uint32) bool {
 // countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot
 // and its place in its group, wherever the job is.
 func (s *protocol) countsForLimits(j *slot) bool {
-	return s.view.Role.leads() && s.queues[j.queue].gate != nil
+	return s.view.Role.leads() && s.queues[j.queue].limiter != nil
 }
 
 // dropCopy forgets a job that other nodes hold, and tells them.
 func (s *protocol) dropCopy(now int64, h uint32, fx *Effects) {
-	s.sendAfterLog(s.others(h), &wire.Dropped{ID: s.slots.get(h).id, Holders: s.others(h)}, fx)
+	s.sendAfterAOF(s.others(h), &wire.Dropped{ID: s.slots.get(h).id, Holders: s.others(h)}, fx)
 	s.droppedCopies.Add(&s.slots.get(h).id, 0)
 	s.drop(now, h, fx)
 }
@@ -368,11 +368,15 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	if !s.slots.has(h) {
 		return
 	}
-	if m.Holders.Has(Self) {
-		s.inheritDelivery(h, fx)
+	if !m.Asked && s.onlyHolds(h) && s.earlyAcks.Has(&m.ID, 0) { // the sender has left the job, so it cannot repeat the SETACK
+		s.dropCopy(now, h, fx)
+		return
+	}
+	if m.Holders.Has(nodeset.Self) {
+		s.inheritUnqueued(h, m.Holders, fx)
 	}
 	c := s.slots.copies(h)
-	if c != nil && m.LogIncomplete && c.flags&flagUnlocated != 0 {
+	if c != nil && m.AOFIncomplete && c.flags&flagUnlocated != 0 {
 		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
 		s.endRest(now, h)
 	}
@@ -391,18 +395,19 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 		s.notAt(now, h, from)
 	}
 	s.noteAbsent(h, from)
-	if s.endSearch(now, h, fx); !s.slots.has(h) {
+	if s.endLocating(now, h, fx); !s.slots.has(h) {
 		return
 	}
 	switch c := s.slots.copies(h); {
 	case c == nil:
 	case c.flags&flagSpreading != 0:
-		if !m.Asked || len(s.view.Zones) == 0 && !s.view.Ending { // a zone that has come back empty answers many questions, but takes copies
+		mayAvoid := len(s.view.Zones) == 0 && !s.view.Ending
+		if !m.Asked || mayAvoid { // a zone that has come back empty answers many questions, but takes copies
 			s.noteRefusal(now, from)
 		}
 		s.copyRefused(now, h, fx)
 	case s.view.Ending && c.flags&flagDraining != 0:
-		if !m.Asked { // a refusal lasts until the end, and the node that was only asked may be the last one that stays
+		if !m.Asked { // the node that was only asked may be the last one that stays
 			s.noteRefusal(now, from)
 		}
 		s.reschedule(h, func() { c.flags, c.actAt = c.flags&^flagDraining, 0 }) // the next round asks another node

@@ -5,19 +5,21 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A job is stranded if the node that had it is gone (View.Gone), has restarted, or says that it does not have it. Then
+// A job is ownerless if the node that had it is gone (View.Gone), has restarted, or says that it does not have it. Then
 // another holder takes it over: it asks all holders, as before any retry, and queues its copy if none has the job.
 //
-// Stranded jobs stand in a line for each queue, in their order of delivery, and the caller sets the pace. Of a job's
-// holders, its heir goes first. The others wait for as long as somebody else works the line off. A job that a consumer
+// Ownerless jobs stand in a line for each queue, in their order of delivery, and the caller sets the pace. Of a job's
+// holders, its first successor goes first. The others wait for as long as somebody else works the line off. A job that a consumer
 // has is left to its retry clock, and a delayed one gets in line when its delay ends.
 
 const (
-	// backupWait is how long a holder waits for the heir, or for a node that is back, in milliseconds since their last
+	// backupWait is how long a holder waits for the first successor, or for a node that is back, in milliseconds since their last
 	// progress. With each job in line, it may wait backupStep microseconds longer in all.
 	backupWait = 1000
 	backupStep = 40
@@ -26,49 +28,49 @@ const (
 	turnLeast = 16 // jobs of a queue that are asked about in its turn, however many queues there are
 )
 
-// takeover has the stranded jobs of a shard that this node may have to queue.
+// takeover has the ownerless jobs of a shard that this node may have to queue.
 type takeover struct {
-	lines     []*strandedLine // served in turn
-	byQueue   map[uint32]*strandedLine
+	lines     []*ownerlessLine // served in turn
+	byQueue   map[uint32]*ownerlessLine
 	questions []askedJob // oldest question first
 }
 
-// strandedLine has the stranded jobs of a queue. An entry stays when its job leaves the line, and is skipped later.
-type strandedLine struct {
+// ownerlessLine has the ownerless jobs of a queue. An entry stays when its job leaves the line, and is skipped later.
+type ownerlessLine struct {
 	queue        uint32
-	own, backup  strandedJobs // those that this node takes over, and those for which it waits
-	backupAt     int64        // when it stops waiting, unless others make progress
-	backupLatest int64        // and when it does in any case, in microseconds
+	own, backup  ownerlessJobs // those that this node takes over, and those for which it waits
+	backupAt     int64         // when it stops waiting, unless others make progress
+	backupLatest int64         // and when it does in any case, in microseconds
 }
 
-// strandedJob is a place in a line.
-type strandedJob struct {
-	ctime    int64
+// ownerlessJob is a place in a line.
+type ownerlessJob struct {
+	place    int64 // when it got in line
 	priority uint32
 	h        uint32
 }
 
-// askedJob is a stranded job whose holders have time to answer.
+// askedJob is an ownerless job whose holders have time to answer.
 type askedJob struct {
-	strandedJob
+	ownerlessJob
 	qtime int64 // of its slot; an answer changes it
 }
 
-// strandedJobs implements heap.Interface. The first job is the one that is delivered first.
-type strandedJobs []strandedJob
+// ownerlessJobs implements heap.Interface. The first job is the one that is delivered first.
+type ownerlessJobs []ownerlessJob
 
-func (l strandedJobs) Len() int      { return len(l) }
-func (l strandedJobs) Swap(a, b int) { l[a], l[b] = l[b], l[a] }
-func (l *strandedJobs) Push(x any)   { *l = append(*l, x.(strandedJob)) }
+func (l ownerlessJobs) Len() int      { return len(l) }
+func (l ownerlessJobs) Swap(a, b int) { l[a], l[b] = l[b], l[a] }
+func (l *ownerlessJobs) Push(x any)   { *l = append(*l, x.(ownerlessJob)) }
 
-func (l strandedJobs) Less(a, b int) bool {
+func (l ownerlessJobs) Less(a, b int) bool {
 	if l[a].priority != l[b].priority {
 		return l[a].priority < l[b].priority
 	}
-	return l[a].ctime < l[b].ctime
+	return l[a].place < l[b].place
 }
 
-func (l *strandedJobs) Pop() any {
+func (l *ownerlessJobs) Pop() any {
 	last := (*l)[len(*l)-1]
 	*l = (*l)[:len(*l)-1]
 	return last
@@ -76,31 +78,66 @@ func (l *strandedJobs) Pop() any {
 
 // isGone reports whether another node cannot deliver jobs any more.
 func (s *protocol) isGone(node uint16) bool {
-	return node != Self && (s.view.Gone.Has(node) || !s.view.Known.Has(node))
+	return node != nodeset.Self && (s.view.Gone.Has(node) || !s.view.Known.Has(node))
+}
+
+// isOverdue reports whether the owner of a job with copies has been absent for the job's RETRY.
+func (s *protocol) isOverdue(h uint32) bool {
+	silence, absent := s.view.Absent[s.slots.copies(h).node]
+	return absent && int64(s.slots.get(h).retry)*1000 <= silence
+}
+
+// isAbandoned reports whether the owner of a job with copies has lost it to the other holders.
+func (s *protocol) isAbandoned(h uint32) bool {
+	return s.isGone(s.slots.copies(h).node) || s.isOverdue(h)
+}
+
+// ownerRecheck is how long a job waits because of leaveToOwner, in milliseconds.
+const ownerRecheck = 1000
+
+// leaveToOwner is called when a job is due. If another node may have it but cannot say so, or has a later body, it lets the job
+// wait, and reports true.
+func (s *protocol) leaveToOwner(now int64, h uint32) bool {
+	j, c, v := s.slots.get(h), s.slots.copies(h), s.view
+	var waits bool
+	switch {
+	case c == nil || j.retry == 0:
+	case s.isStale(h):
+		waits = true
+	case v.Minority:
+		waits = !s.others(h).Empty()
+	case v.Distant.Empty() || !s.isStandby(h):
+	case v.ByMajority && !c.isSetAside(): // it may have moved to any holder
+		waits = !s.others(h).And(v.Distant).Empty()
+	default:
+		waits = v.Distant.Has(c.node)
+	}
+	if waits {
+		s.reschedule(h, func() {
+			if j.qtime = now + askOneBefore + ownerRecheck; c.asked != askNever {
+				c.asked = askedOne // it asks all holders next, and does not rest
+			}
+		})
+	}
+	return waits
 }
 
 // answers reports whether the link to a node works.
-func (s *protocol) answers(node uint16) bool { return !s.answeringOf(SetOf(node)).Empty() }
+func (s *protocol) answers(node uint16) bool { return !s.answeringOf(nodeset.Of(node)).Empty() }
 
 // answeringOf returns those of some nodes whose link works.
-func (s *protocol) answeringOf(nodes Set) Set {
-	return s.view.Linked.Or(s.view.Leavers).Or(s.view.Congested).Minus(s.view.Gone).And(nodes)
-}
-
-// isStandby reports whether this node only holds a copy of a job that another one has, or had.
-func (s *jobTable) isStandby(h uint32) bool {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	return c != nil && j.state == Active && j.retry > 0 && j.flags&flagQueuedOnce != 0 && c.asked != askNever && !c.leasedAt(Self)
+func (s *protocol) answeringOf(nodes nodeset.Set) nodeset.Set {
+	return s.view.responsive().Minus(s.view.Gone).And(nodes)
 }
 
 // knowsWhere reports whether this node takes a job to be at one of its other holders.
-func (s *jobTable) knowsWhere(h uint32, c *copies) bool {
-	return c.node != Self && s.confirmed(h).Has(c.node)
+func (s *protocol) knowsWhere(h uint32, c *copies) bool {
+	return c.node != nodeset.Self && s.confirmed(h).Has(c.node)
 }
 
-// FindStranded is called when nodes are gone or have restarted. It visits up to n jobs from position pos on (0 at first),
+// FindOwnerless is called when nodes are gone or have restarted. It visits up to n jobs from position pos on (0 at first),
 // and returns the position to continue from, -1 at the end. No message of the restarted nodes may have been received yet.
-func (s *Shard) FindStranded(now, pos int64, n int, restarted Set) int64 {
+func (s *protocol) FindOwnerless(now, pos int64, n int, restarted nodeset.Set) int64 {
 	present := s.view.Known.Minus(s.view.Gone).Minus(restarted)
 	return s.walk(pos, n, func(h uint32) {
 		if !s.isStandby(h) || s.isGathered(h) {
@@ -108,33 +145,58 @@ func (s *Shard) FindStranded(now, pos int64, n int, restarted Set) int64 {
 		}
 		switch c := s.slots.copies(h); {
 		case c.asked == inLine && c.flags&flagInherited != 0, planted.Is(planted.NoTakeover):
-		case c.node != Self && !present.Has(c.node), !s.knowsWhere(h, c) && !s.others(h).In(present):
-			s.strand(now, h)
+		case c.node != nodeset.Self && !present.Has(c.node), s.isOverdue(h), !s.knowsWhere(h, c) && !s.others(h).In(present):
+			s.markOwnerless(now, h)
+		case s.isUnlocated(h) && c.flags&flagWasQueued != 0 && s.others(h).Empty(): // no holder is left to answer
+			s.markOwnerless(now, h)
 		}
 	})
 }
 
-// strandIfGone is called when a message says where a job is. Its sender may have died since.
-func (s *protocol) strandIfGone(now int64, h uint32) {
-	if c := s.slots.copies(h); c != nil && s.view.Gone.Has(c.node) && !planted.Is(planted.NoTakeover) {
-		s.strand(now, h)
+// markIfOwnerGone is called when a message says where a job is. Its sender may have died since.
+func (s *protocol) markIfOwnerGone(now int64, h uint32) {
+	c := s.slots.copies(h)
+	if c == nil || planted.Is(planted.NoTakeover) {
+		return
+	}
+	if s.view.Gone.Has(c.node) || s.isOverdue(h) {
+		s.markOwnerless(now, h)
 	}
 }
 
-// strand is called when a job may be at no node.
+// inheritLease makes the last holder of a job the owner of its lease or back-off, which keeps its time. From then on, this node
+// records it, counts it and passes it on like one of its own.
+func (s *protocol) inheritLease(h uint32, fx *Effects) {
+	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
+	if !s.others(h).Empty() || !s.isStandby(h) || !c.mayBeLeased(j) {
+		return
+	}
+	s.reschedule(h, func() {
+		j.flags |= flagDelivered
+		j.flags += 1 << seqShift // an earlier consumer of this node has no claim to this lease
+		c.setOwn(locationLeased)
+		c.asked = askedNobody
+		if a != nil {
+			a.setBackOff(a.flags&attrWaitsElsewhere != 0, false, a.flags&attrRestsGroup != 0)
+		}
+	})
+	s.journalLocation(h, fx)
+}
+
+// markOwnerless is called when a job may be at no node.
 //
 // Invariant: a job does not get in line before the end of its delay, or of a lease that this node has heard of.
-func (s *protocol) strand(now int64, h uint32) {
+func (s *protocol) markOwnerless(now int64, h uint32) {
 	if !s.isStandby(h) {
 		return
 	}
-	c, heir := s.slots.copies(h), s.isHeir(h)
-	if c.asked == inLine && !heir {
+	c, successor := s.slots.copies(h), s.isFirstSuccessor(h)
+	if c.asked == inLine && !successor {
 		return
 	}
 	leased := c.mayBeLeased(s.slots.get(h)) && !planted.Is(planted.HastyTakeover)
 	s.reschedule(h, func() {
-		if heir && c.node != Self {
+		if successor && c.node != nodeset.Self {
 			c.flags |= flagInherited
 		}
 		if leased || c.waitsForAnswer() {
@@ -148,23 +210,23 @@ func (s *protocol) strand(now int64, h uint32) {
 		return
 	}
 	j := s.slots.get(h)
-	line, job := s.lineOf(j.queue), strandedJob{j.ctime, s.priority(h), h}
-	if heir {
+	line, job := s.lineOf(j.queue), ownerlessJob{s.slots.place(h), s.priority(h), h}
+	if successor {
 		heap.Push(&line.own, job)
 	} else {
 		line.addBackup(now, job)
 	}
 }
 
-// isHeir reports whether this node is the first to take over a job. For all jobs of a queue the holders rank the same, so
+// isFirstSuccessor reports whether this node is the first to take over a job. For all jobs of a queue the holders rank the same, so
 // that the jobs stay together.
-func (s *protocol) isHeir(h uint32) bool {
+func (s *protocol) isFirstSuccessor(h uint32) bool {
 	hash := uint64(s.slots.get(h).id.Hash())
 	rank := func(node uint16) uint64 {
 		id := s.limits.Nodes.ID(node)
 		return mix(binary.LittleEndian.Uint64(id[:]) ^ binary.LittleEndian.Uint64(id[12:]) + hash)
 	}
-	own, first := rank(Self), true
+	own, first := rank(nodeset.Self), true
 	rivals := s.confirmed(h).And(s.view.Linked.Or(s.view.Congested)).Without(s.slots.copies(h).node)
 	rivals.Each(func(node uint16) bool {
 		first = !s.view.Leaving && own > rank(node)
@@ -174,19 +236,19 @@ func (s *protocol) isHeir(h uint32) bool {
 }
 
 // lineOf returns the line of a queue. It makes one if there is none.
-func (s *protocol) lineOf(queue uint32) *strandedLine {
+func (s *protocol) lineOf(queue uint32) *ownerlessLine {
 	t := &s.takeover
 	if t.byQueue[queue] == nil {
 		if t.byQueue == nil {
-			t.byQueue = map[uint32]*strandedLine{}
+			t.byQueue = map[uint32]*ownerlessLine{}
 		}
-		t.byQueue[queue] = &strandedLine{queue: queue}
+		t.byQueue[queue] = &ownerlessLine{queue: queue}
 		t.lines = append(t.lines, t.byQueue[queue])
 	}
 	return t.byQueue[queue]
 }
 
-func (l *strandedLine) addBackup(now int64, job strandedJob) {
+func (l *ownerlessLine) addBackup(now int64, job ownerlessJob) {
 	if len(l.backup) == 0 {
 		l.backupAt, l.backupLatest = now+backupWait, (now+backupWait)*1000
 	}
@@ -195,18 +257,19 @@ func (l *strandedLine) addBackup(now int64, job strandedJob) {
 }
 
 // isAt reports whether the job of an entry is still there, and how far this node is with asking is as given.
-func (s *jobTable) isAt(job strandedJob, stage asked) bool {
-	return s.slots.has(job.h) && s.slots.get(job.h).ctime == job.ctime && s.isStandby(job.h) && s.slots.copies(job.h).asked == stage
+func (s *protocol) isAt(job ownerlessJob, stage asked) bool {
+	same := s.slots.has(job.h) && s.slots.get(job.h).ctime <= job.place && job.place <= s.slots.place(job.h) // it may have yielded since
+	return same && s.isStandby(job.h) && s.slots.copies(job.h).asked == stage
 }
 
-// HasStranded reports whether AskStranded or QueueStranded may have something to do.
-func (s *Shard) HasStranded() bool { return len(s.takeover.lines)+len(s.takeover.questions) > 0 }
+// HasOwnerless reports whether AskOwnerless or QueueOwnerless may have something to do.
+func (s *protocol) HasOwnerless() bool { return len(s.takeover.lines)+len(s.takeover.questions) > 0 }
 
-// AskStranded asks the holders about up to n stranded jobs, and returns how many these were. The queues take turns. more
-// says that further ones may be due. Call QueueStranded some time later.
-func (s *Shard) AskStranded(now int64, n int, fx *Effects) (asked int, more bool) {
+// AskOwnerless asks the holders about up to n ownerless jobs, and returns how many these were. The queues take turns. more
+// says that further ones may be due. Call QueueOwnerless some time later.
+func (s *protocol) AskOwnerless(now int64, n int, fx *Effects) (asked int, more bool) {
 	t := &s.takeover
-	if now < s.rejoinedAt || s.view.Ending {
+	if now < s.rejoinedAt || s.view.Ending || s.view.Minority {
 		return 0, false
 	}
 	share, skips := max(turnLeast, n/max(1, len(t.lines))), n*skipMax
@@ -233,12 +296,12 @@ func (s *Shard) AskStranded(now int64, n int, fx *Effects) (asked int, more bool
 }
 
 // nextInLine takes the next job from a line, if one is due. It passes over at most skips entries, and counts them down.
-func (s *protocol) nextInLine(now int64, l *strandedLine, skips *int) (job strandedJob, ok bool) {
+func (s *protocol) nextInLine(now int64, l *ownerlessLine, skips *int) (job ownerlessJob, ok bool) {
 	for ; len(l.own) > 0 && *skips > 0; *skips-- {
-		if job = heap.Pop(&l.own).(strandedJob); !s.isAt(job, inLine) {
+		if job = heap.Pop(&l.own).(ownerlessJob); !s.isAt(job, inLine) {
 			continue
 		}
-		if c := s.slots.copies(job.h); !s.knowsWhere(job.h, c) || s.isGone(c.node) {
+		if c := s.slots.copies(job.h); !s.knowsWhere(job.h, c) || s.isAbandoned(job.h) {
 			return job, true
 		}
 		l.addBackup(now, job) // the node is back, and may still have the job
@@ -248,7 +311,7 @@ func (s *protocol) nextInLine(now int64, l *strandedLine, skips *int) (job stran
 			if now < min(l.backupAt, l.backupLatest/1000) {
 				break
 			}
-			return heap.Pop(&l.backup).(strandedJob), true
+			return heap.Pop(&l.backup).(ownerlessJob), true
 		}
 		heap.Pop(&l.backup)
 		l.backupAt = now + backupWait
@@ -256,19 +319,20 @@ func (s *protocol) nextInLine(now int64, l *strandedLine, skips *int) (job stran
 	return job, false
 }
 
-// askBeforeTakeover asks all holders whether they have a stranded job.
-func (s *protocol) askBeforeTakeover(now int64, job strandedJob, fx *Effects) {
+// askBeforeTakeover asks all holders whether they have an ownerless job.
+func (s *protocol) askBeforeTakeover(now int64, job ownerlessJob, fx *Effects) {
 	j, c := s.slots.get(job.h), s.slots.copies(job.h)
-	s.reschedule(job.h, func() { j.qtime, c.asked, c.deferrals = now+askOneBefore, askedAll, 0 })
+	s.reschedule(job.h, func() { j.qtime, c.asked = now+askOneBefore, askedAll })
+	c.setDeferrals(0)
 	m := s.question(job.h)
 	m.Takeover = true
 	s.send(s.others(job.h).Minus(s.view.Gone), m, fx)
 	s.takeover.questions = append(s.takeover.questions, askedJob{job, j.qtime})
 }
 
-// QueueStranded queues up to n stranded jobs about which no holder has said anything in time. Their timers would do that a
+// QueueOwnerless queues up to n ownerless jobs about which no holder has said anything in time. Their timers would do that a
 // little later, but not in their order. more says that further ones are due.
-func (s *Shard) QueueStranded(now int64, n int, fx *Effects) (more bool) {
+func (s *protocol) QueueOwnerless(now int64, n int, fx *Effects) (more bool) {
 	t := &s.takeover
 	due := slices.IndexFunc(t.questions[:min(n, len(t.questions))], func(job askedJob) bool { return now < job.qtime-askAllBefore })
 	if due < 0 {
@@ -279,10 +343,10 @@ func (s *Shard) QueueStranded(now int64, n int, fx *Effects) (more bool) {
 		t.questions = nil
 	}
 	for _, job := range batch {
-		if !s.isAt(job.strandedJob, askedAll) || s.slots.get(job.h).qtime != job.qtime {
+		if !s.isAt(job.ownerlessJob, askedAll) || s.slots.get(job.h).qtime != job.qtime {
 			continue
 		}
-		if j := s.slots.get(job.h); !s.isHeldByPause(job.h) {
+		if j := s.slots.get(job.h); !s.isHeldByPause(job.h) && !s.leaveToOwner(now, job.h) {
 			s.timeIsUp(now, job.h, j, fx)
 		}
 	}
@@ -297,20 +361,23 @@ func (s *protocol) isHeldByPause(h uint32) bool {
 		return false
 	}
 	wasQueued := c != nil && c.flags&flagUnclaimed != 0 && (c.location == locationQueued || j.flags&flagDelay == 0)
-	return !wasQueued || !s.isGone(c.node)
+	return !wasQueued || !s.isAbandoned(h)
 }
 
-// vouch answers a node that is about to take over a job, if this node can still reach the one that has it.
+// vouch answers a node that is about to take over a job, if this node can still reach the one that has it. Only nodes of
+// version 0.3 need that and do that, because they exchange no contacts.
 func (s *protocol) vouch(h uint32, to uint16, fx *Effects) {
 	if c := s.slots.copies(h); c.flags&flagUnclaimed != 0 && c.node != to && s.answers(c.node) {
-		s.send(SetOf(to), &wire.Queued{Location: s.locationOf(h, c.node, 0, s.attributesWithoutReason(h)), Vouched: true}, fx)
+		s.send(nodeset.Of(to), &wire.Queued{Location: s.locationOf(h, c.node, 0, s.attributesWithoutReason(h)), Vouched: true}, fx)
 	}
 }
 
 // onVouched is called when another holder can reach the node that has a job. If this node cannot, it leaves the job there.
+//
+// Invariant: it only postpones a takeover, by one retry period, and only for the node that this one takes for the owner.
 func (s *protocol) onVouched(now int64, m *wire.Queued) {
 	h := s.index.Find(&m.ID)
-	if h == 0 || !s.isStandby(h) || !s.isGone(m.Node) {
+	if h == 0 || !s.isStandby(h) || !s.isAbandoned(h) {
 		return
 	}
 	if c := s.slots.copies(h); c.node == m.Node && c.waitsForAnswer() {
@@ -319,16 +386,18 @@ func (s *protocol) onVouched(now int64, m *wire.Queued) {
 }
 
 // onDelayed is called when a node says that it will queue a job at the end of its delay.
-func (s *protocol) onDelayed(now int64, from uint16, id *ID, fx *Effects) {
-	s.onHolders(now, from, id, SetOf(from), fx)
+//
+// Invariant: it changes only which node is taken for the owner. The delay of the copy here stays as it is.
+func (s *protocol) onDelayed(now int64, from uint16, id *jobid.ID, fx *Effects) {
+	s.onHolders(now, from, id, nodeset.Of(from), fx)
 	h := s.index.Find(id)
 	if h == 0 || !s.isStandby(h) || s.delayedUntil(now, h) == 0 {
 		return
 	}
 	c := s.slots.copies(h)
 	s.reschedule(h, func() {
-		c.forgetStranding()
+		c.resumeClock()
 		c.node, c.flags = from, c.flags|flagUnclaimed
 	})
-	s.strandIfGone(now, h)
+	s.markIfOwnerGone(now, h)
 }

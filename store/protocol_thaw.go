@@ -2,22 +2,32 @@ package store
 
 import "github.com/disqo/disqo/store/planted"
 
+// AnyRetry makes Thaw cover all jobs.
+const AnyRetry = 1 << 62
+
 // Thaw is called when the process has stood still for so long that the other nodes may have taken over its jobs. It must
-// come before any other change. As after a restart, the jobs that others hold too leave their queues until the search has
-// shown that no other node has them, and nothing is queued without asking. It writes nothing to the log.
-func (s *Shard) Thaw(now int64) {
+// come before any other change. As after a restart, the jobs that others hold too leave their queues until locating has
+// shown that no other node has them, and nothing is queued without asking. It writes nothing to the AOF.
+//
+// It covers the elements of lists, and the jobs with a RETRY of up to maxRetry milliseconds; see View.Absent.
+func (s *protocol) Thaw(now, maxRetry int64) {
 	if planted.Is(planted.NoThaw) {
 		return
 	}
 	for pos := int64(0); pos >= 0; {
-		pos = s.walk(pos, slabSlots, func(h uint32) { s.thawJob(now, h) })
+		pos = s.walk(pos, slabSlots, func(h uint32) {
+			if j := s.slots.get(h); j.isElement() || int64(j.retry)*1000 <= maxRetry {
+				s.thawJob(now, h)
+			}
+		})
 	}
-	s.search, s.rejoinedAt = search{on: true}, now+rejoinTime
+	s.locating, s.rejoinedAt = locating{on: true}, now+rejoinTime
 }
 
 func (s *protocol) thawJob(now int64, h uint32) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.retry == 0 || s.others(h).Empty() || j.state != Queued && j.state != Active {
+	deliverable := j.state == Queued || j.state == Active
+	if j.retry == 0 || s.others(h).Empty() || !deliverable {
 		return
 	}
 	queued := j.state == Queued
@@ -37,3 +47,6 @@ func (s *protocol) thawJob(now int64, h uint32) {
 		}
 	})
 }
+
+// rejoinTime is how long a node that starts waits for the others, in milliseconds, before it queues what they may have.
+const rejoinTime = 3000

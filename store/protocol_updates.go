@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -20,11 +22,11 @@ func (s *protocol) announceUpdate(now int64, h uint32, fx *Effects) {
 	if s.others(h).Empty() || planted.Is(planted.UntoldDeath) {
 		return
 	}
-	s.informHolders(now, h, SetOf(Self), fx)
+	s.informHolders(now, h, nodeset.Of(nodeset.Self), fx)
 }
 
 // informHolders begins to tell the holders of a job that it died or came back, except those that know.
-func (s *protocol) informHolders(now int64, h uint32, know Set, fx *Effects) {
+func (s *protocol) informHolders(now int64, h uint32, know nodeset.Set, fx *Effects) {
 	a := s.slots.attributes(h)
 	s.informed[h], a.informed = know, 0
 	s.informNext(now, h, a, fx)
@@ -35,14 +37,14 @@ func (s *protocol) informHolders(now int64, h uint32, know Set, fx *Effects) {
 func (s *protocol) informLater(now int64, h uint32, a *attributes, from uint16) {
 	a.informAt, a.informed = 0, 0
 	delete(s.informed, h)
-	if know := SetOf(Self, from); !s.others(h).In(know) {
+	if know := nodeset.Of(nodeset.Self, from); !s.others(h).In(know) {
 		s.informed[h], a.informAt = know, now+4*collectFirst+s.jitter()
 	}
 }
 
 // informAgain prepares to tell nodes again that a job died or came back, if they hold it. They have restarted, and may
 // have lost what they confirmed, or this node did not know them as holders.
-func (s *protocol) informAgain(now int64, h uint32, nodes Set) {
+func (s *protocol) informAgain(now int64, h uint32, nodes nodeset.Set) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	if a == nil || a.generation == 0 || j.retry == 0 || j.state == Acked || s.others(h).And(nodes).Empty() {
 		return
@@ -53,7 +55,7 @@ func (s *protocol) informAgain(now int64, h uint32, nodes Set) {
 		know, span = s.others(h), resumeSpan
 	}
 	s.reschedule(h, func() {
-		s.informed[h], a.informed = know.Minus(nodes).With(Self), 0
+		s.informed[h], a.informed = know.Minus(nodes).With(nodeset.Self), 0
 		a.informAt = now + int64(s.random()%span)
 	})
 }
@@ -77,8 +79,8 @@ func (s *protocol) informNext(now int64, h uint32, a *attributes, fx *Effects) {
 }
 
 // sendUpdate sends the attributes of a job.
-func (s *protocol) sendUpdate(h uint32, to Set, fx *Effects) {
-	s.sendAfterLog(to, new(s.updateOf(h)), fx)
+func (s *protocol) sendUpdate(h uint32, to nodeset.Set, fx *Effects) {
+	s.sendAfterAOF(to, new(s.updateOf(h)), fx)
 }
 
 func (s *protocol) updateOf(h uint32) wire.Update {
@@ -96,17 +98,17 @@ func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects)
 	h := s.index.Find(&m.ID)
 	switch {
 	case h == 0:
-		s.send(SetOf(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
+		s.send(nodeset.Of(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
 	case s.slots.get(h).state == Acked:
-		s.answerAcked(now, h, SetOf(from), from, fx)
+		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 	default:
-		s.sendAfterLog(SetOf(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
+		s.sendAfterAOF(nodeset.Of(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
 		if s.slots.get(h).retry == 0 {
 			return // an at-most-once job has one holder
 		}
 		knew, told := s.others(h), m.Holders.With(from)
 		s.learnHolders(h, from, told, fx)
-		know := s.informed[h].With(Self).With(from)
+		know := s.informed[h].With(nodeset.Self).With(from)
 		switch more := knew.Minus(told).Minus(know); {
 		case !more.Empty() && generationOf(m.Attributes) == 0: // a priority is told once
 			s.sendUpdate(h, more, fx)
@@ -129,7 +131,7 @@ func (s *protocol) onGotUpdate(now int64, from uint16, m *wire.GotUpdate, fx *Ef
 	if m.Known {
 		s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
 	} else if s.slots.get(h).state != Acked {
-		s.sendCheck(h, s.confirmed(h).And(SetOf(from)), fx)
+		s.sendCheck(h, s.confirmed(h).And(nodeset.Of(from)), fx)
 	}
 	know, informing := s.informed[h]
 	behind := m.Known && generationOf(m.Attributes) != s.generation(h)
@@ -146,7 +148,7 @@ func (s *protocol) onGotUpdate(now int64, from uint16, m *wire.GotUpdate, fx *Ef
 }
 
 // generationOf returns the generation of a job with these attributes, which may be nil.
-func generationOf(a *Attributes) uint32 {
+func generationOf(a *wire.Attributes) uint32 {
 	if a == nil {
 		return 0
 	}
@@ -155,11 +157,12 @@ func generationOf(a *Attributes) uint32 {
 
 // report is what a message says about the attributes of its job.
 type report struct {
-	id          ID
-	attributes  *Attributes  // nil: the sender knows of none
-	counts      *wire.Counts // nil: the message has none
-	freshReason bool         // a failure has just caused it, so its reason is the latest
-	newFailures bool         // set by mergeReport: the sender has counted more failed deliveries than this node had
+	id          jobid.ID
+	attributes  *wire.Attributes // nil: the sender knows of none
+	counts      *wire.Counts     // nil: the message has none
+	copy        *wire.Copy       // nil: the message does not bring the job
+	freshReason bool             // a failure has just caused it, so its reason is the latest
+	newFailures bool             // set by mergeReport: the sender has counted more failed deliveries than this node had
 }
 
 // mergeReport takes over attributes from a message that are newer than those here. It returns false if the sender is
@@ -167,7 +170,7 @@ type report struct {
 //
 // Invariant: the generation of a job never falls, and what a message says about a job's location counts only within it.
 func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (current bool) {
-	if s.gates.inUse && r.counts != nil {
+	if s.limiters.inUse && r.counts != nil {
 		s.noteReportedFailure(now, r)
 	}
 	if r.attributes == nil && s.slots.attributed == 0 {
@@ -177,14 +180,21 @@ func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (
 	if h == 0 || s.slots.get(h).state == Acked {
 		return true
 	}
+	if r.copy != nil && r.attributes != nil {
+		s.mergeCopy(now, r.copy, fx)
+	}
+	s.compareRevision(now, from, h, revisionOf(r.attributes), fx)
+	if r.attributes != nil {
+		s.receiveYield(now, h, r.attributes.Yield, fx)
+	}
 	switch own, its := s.generation(h), generationOf(r.attributes); {
 	case its > own:
 		s.adoptGeneration(now, h, from, r, fx)
 	case its < own:
 		if s.slots.get(h).retry > 0 {
-			s.addHolders(h, SetOf(from), fx)
+			s.addHolders(h, nodeset.Of(from), fx)
 		}
-		s.sendUpdate(h, SetOf(from), fx)
+		s.sendUpdate(h, nodeset.Of(from), fx)
 		return false
 	case r.attributes != nil:
 		s.mergeAttributes(h, r, fx)
@@ -232,10 +242,10 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 		jobs.Load(h)
 	}
 	switch dead := isDead(a.generation); {
-	case j.state == WaitRepl, c != nil && c.flags&flagMoved != 0, j.retry == 0 && j.flags&flagDelivered != 0:
+	case j.state == WaitRepl, s.handedOver(h), j.retry == 0 && j.flags&flagDelivered != 0:
 	case dead && j.state != Dead:
 		s.markDead(now, h)
-		s.end(h, Died, false, fx)
+		s.end(h, wire.Died, false, fx)
 	case !dead && j.state == Dead:
 		s.revive(now, h)
 	case !dead:
@@ -248,7 +258,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 	if wasKicked {
 		s.renewTTL(now, h, fx)
 	}
-	s.logStateAndAttributes(h, true, fx)
+	s.journalStateAndAttributes(h, true, fx)
 }
 
 // forgetLocation is called when a job died and came back without this node knowing. Nobody knows where the job is now.
@@ -284,6 +294,9 @@ func (s *protocol) mergeAttributes(h uint32, r *report, fx *Effects) {
 		s.setPriority(h, its.Priority, its.PriorityChanges)
 	}
 	if *a != was {
-		s.logStateAndAttributes(h, false, fx)
+		s.journalStateAndAttributes(h, false, fx)
 	}
 }
+
+// resumeSpan is the time over which Resume spreads the work, in milliseconds.
+const resumeSpan = 2000

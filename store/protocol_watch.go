@@ -3,7 +3,9 @@ package store
 import (
 	"bytes"
 
-	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/internal/named"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -14,24 +16,13 @@ import (
 // A job is gone if no node knows it. But it may move from a node that has not answered yet to one that has. So all nodes
 // are asked twice, and a node that gets a watched job in between says so before its second answer.
 
-// Ended says how a job ended.
-type Ended struct {
-	ID      ID
-	Queue   string
-	Outcome Outcome
-	Reason  string // of a dead job
-	Result  []byte // of a job that is done; nil: there is none
-	Watched bool   // a client of this node waits for that
-	Here    bool   // it died here: other nodes do not report that
-}
-
 // watch is a job whose end somebody waits for.
 type watch struct {
-	own    bool  // a client of this node does
-	silent Set   // nodes that have not said yet whether they know the job
-	again  bool  // they are asked for the second time
-	nodes  Set   // nodes whose clients do
-	until  int64 // when these are forgotten, unless they ask again
+	own    bool        // a client of this node does
+	silent nodeset.Set // nodes that have not said yet whether they know the job
+	again  bool        // they are asked for the second time
+	nodes  nodeset.Set // nodes whose clients do
+	until  int64       // when these are forgotten, unless they ask again
 }
 
 // watches has the jobs whose end somebody waits for.
@@ -45,7 +36,7 @@ type watches struct {
 func (w *watches) hurry() { w.nextAt = 0 }
 
 // of returns the watch of a job, or nil.
-func (w *watches) of(id *ID) *watch {
+func (w *watches) of(id *jobid.ID) *watch {
 	if w.Len() == 0 { // each job that ends comes here
 		return nil
 	}
@@ -61,56 +52,56 @@ const (
 
 // Watch lets the end of a job be reported in Effects.Ended. It returns at once how the job ended if that is known. ok is
 // false if the job is not here, and there is no space for another watch.
-func (s *Shard) Watch(id *ID, fx *Effects) (outcome Outcome, ok bool) {
-	if outcome = s.outcome(id); outcome != Lives && outcome != wire.Unknown {
+func (s *protocol) Watch(id *jobid.ID, fx *Effects) (outcome wire.Outcome, ok bool) {
+	if outcome = s.outcome(id); outcome != wire.Lives && outcome != wire.Unknown {
 		return outcome, true
 	}
 	w := s.watchOf(id)
 	if w == nil {
-		return Lives, false
+		return wire.Lives, false
 	}
 	if s.askOutcome(id, w, false, fx) {
 		w.own = true
-		return Lives, true
+		return wire.Lives, true
 	}
 	if w.own { // other clients have waited before
-		fx.Ended = append(fx.Ended, Ended{ID: *id, Outcome: Gone, Watched: true})
+		fx.Ended = append(fx.Ended, Ended{ID: *id, Outcome: wire.Gone, Watched: true})
 	}
 	s.dropWatch(id)
-	return Gone, true
+	return wire.Gone, true
 }
 
 // askOutcome asks the other nodes to say how a job ends. It returns false if the job is gone, because there is none to ask.
-func (s *protocol) askOutcome(id *ID, w *watch, again bool, fx *Effects) bool {
-	w.silent, w.again = s.claimable(), again
+func (s *protocol) askOutcome(id *jobid.ID, w *watch, again bool, fx *Effects) bool {
+	w.silent, w.again = s.view.responsive(), again
 	if s.gone(id, w) {
 		return false
 	}
 	s.send(w.silent, &wire.Watch{ID: *id}, fx)
 	if s.outcome(id) != wire.Unknown {
-		w.silent = Set{}
+		w.silent = nodeset.Set{}
 	}
 	return true
 }
 
 // noteArrival is called when this node gets a copy of a job. Those who wait for it must not take it for gone.
-func (s *protocol) noteArrival(id *ID, fx *Effects) {
+func (s *protocol) noteArrival(id *jobid.ID, fx *Effects) {
 	if w := s.watches.of(id); w != nil {
-		w.silent = Set{}
-		s.send(w.nodes, &wire.Ended{ID: *id, Outcome: Lives}, fx)
+		w.silent = nodeset.Set{}
+		s.send(w.nodes, &wire.Ended{ID: *id, Outcome: wire.Lives}, fx)
 	}
 }
 
 // gone reports whether no node knows a job. One that is down may come back with it, until it counts as lost.
-func (s *protocol) gone(id *ID, w *watch) bool {
+func (s *protocol) gone(id *jobid.ID, w *watch) bool {
 	return s.outcome(id) == wire.Unknown && w.silent.Empty() && s.view.Known.Minus(s.view.Lost).In(s.view.Linked)
 }
 
 // watchOf returns the watch of a job. It makes one if there is none, unless the job is not here and there is no space.
-func (s *protocol) watchOf(id *ID) *watch {
+func (s *protocol) watchOf(id *jobid.ID) *watch {
 	w := s.watches.of(id)
 	space := s.watches.Len() < watchesMax && s.mayGrow(s.usage.Other)
-	if w == nil && (space || s.lives(id)) {
+	if allowed := space || s.lives(id); w == nil && allowed {
 		w = &watch{}
 		s.watches.Set(string(id[:]), w)
 		s.account(&s.usage.Other, watchCost)
@@ -118,15 +109,15 @@ func (s *protocol) watchOf(id *ID) *watch {
 	return w
 }
 
-func (s *protocol) dropWatch(id *ID) {
+func (s *protocol) dropWatch(id *jobid.ID) {
 	s.watches.Delete(string(id[:]))
 	s.account(&s.usage.Other, -watchCost)
 }
 
 // outcome returns what this node knows about the end of a job.
-func (s *protocol) outcome(id *ID) Outcome {
-	if f := s.finished.find(id); f != nil {
-		return f.outcome()
+func (s *protocol) outcome(id *jobid.ID) wire.Outcome {
+	if f := s.finished.Find(id); f != nil {
+		return f.Outcome()
 	}
 	h := s.index.Find(id)
 	if h == 0 {
@@ -135,30 +126,33 @@ func (s *protocol) outcome(id *ID) Outcome {
 	switch s.slots.get(h).state {
 	case Acked:
 		if s.wasDeleted(h) && !planted.Is(planted.DoneForDeleted) {
-			return Gone
+			return wire.Gone
 		}
-		return Done
+		if s.rememberedFailure(id) != nil {
+			return wire.Died
+		}
+		return wire.Done
 	case Dead:
-		return Died
+		return wire.Died
 	}
-	return Lives
+	return wire.Lives
 }
 
 // RenewWatches goes on with asking the other nodes again about the jobs that clients of this node wait for, and with
 // forgetting the others.
-func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
+func (s *protocol) RenewWatches(now int64, waits func(*jobid.ID) bool, fx *Effects) {
 	all := &s.watches
 	if all.renewed.Done() && now >= all.nextAt {
 		all.renewed, all.nextAt = named.Cursor{}, now+watchRenew
 	}
 	all.Step(&all.renewed, func(name string, w *watch) bool {
-		id := ID([]byte(name))
+		id := jobid.ID([]byte(name))
 		if w.until <= now {
-			w.nodes = Set{}
+			w.nodes = nodeset.Set{}
 		}
 		if w.own = w.own && waits(&id); w.own && !s.askOutcome(&id, w, false, fx) {
 			w.own = false
-			fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: Gone, Watched: true})
+			fx.Ended = append(fx.Ended, Ended{ID: id, Outcome: wire.Gone, Watched: true})
 		}
 		if !w.own && w.nodes.Empty() {
 			s.dropWatch(&id)
@@ -168,11 +162,11 @@ func (s *Shard) RenewWatches(now int64, waits func(*ID) bool, fx *Effects) {
 }
 
 // flushWatches is called before all jobs are dropped. Those that no other node holds are gone. The other watches stay.
-func (s *protocol) flushWatches(now int64, fx *Effects) {
+func (s *protocol) flushWatches(fx *Effects) {
 	for _, name := range s.watches.Keys() {
-		id := ID([]byte(name))
+		id := jobid.ID([]byte(name))
 		if h := s.index.Find(&id); h != 0 && s.others(h).Empty() {
-			s.end(h, Gone, false, fx)
+			s.end(h, wire.Gone, false, fx)
 		}
 	}
 	s.watches.hurry()
@@ -182,34 +176,45 @@ func (s *protocol) flushWatches(now int64, fx *Effects) {
 //
 // Invariant: the sender gets an answer now. Unless the job has ended, it gets another one at the end, or is asked to
 // repeat.
-func (s *protocol) onWatch(now int64, from uint16, id *ID, fx *Effects) {
+func (s *protocol) onWatch(now int64, from uint16, id *jobid.ID, fx *Effects) {
 	outcome := s.outcome(id)
-	if outcome == Lives || outcome == wire.Unknown {
+	if outcome == wire.Lives || outcome == wire.Unknown {
 		if w := s.watchOf(id); w != nil {
 			w.nodes, w.until = w.nodes.With(from), now+watchLasts
 		} else {
 			s.NoteMissed(from)
 		}
 	}
-	s.sendEnded(id, SetOf(from), outcome, fx)
+	s.sendEnded(id, nodeset.Of(from), outcome, fx)
 }
 
-// sendEnded tells nodes how a job has ended. "Done" waits for the log, so that no restart takes it back.
-func (s *protocol) sendEnded(id *ID, to Set, outcome Outcome, fx *Effects) {
-	m := &wire.Ended{ID: *id, Outcome: outcome}
-	if f := s.finished.find(id); f != nil {
+// sendEnded tells nodes how a job has ended. An acknowledgement waits for the AOF, so that no restart takes it back.
+func (s *protocol) sendEnded(id *jobid.ID, to nodeset.Set, outcome wire.Outcome, fx *Effects) {
+	m, acknowledged := s.describeEnd(id, outcome)
+	s.post(to, m, acknowledged, fx)
+}
+
+// describeEnd returns what those who wait for a job are told. To them, a job that was acknowledged as a failure is dead. The
+// texts belong to the store.
+func (s *protocol) describeEnd(id *jobid.ID, outcome wire.Outcome) (m *wire.Ended, acknowledged bool) {
+	m = &wire.Ended{ID: *id, Outcome: outcome}
+	if f := s.finished.Find(id); f != nil {
 		m.Queue = []byte(f.Job.Queue)
-	}
-	if outcome == Done {
-		m.Result = s.resultOf(id)
 	}
 	if h := s.index.Find(id); h != 0 {
 		m.Queue = []byte(s.queues[s.slots.get(h).queue].name) // not every user may hear of every queue
-		if a := s.attributesOf(h); a != nil && outcome == Died {
+		if a := s.attributesOf(h); a != nil && outcome == wire.Died {
 			m.Reason = a.Reason
 		}
 	}
-	s.post(to, m, outcome == Done, fx)
+	if end := s.endOf(0, id); end != nil && end.Fate == wire.Failed {
+		m.Outcome, m.Reason = wire.Died, end.Result
+		return m, true
+	}
+	if outcome == wire.Done {
+		m.Result = s.resultOf(id)
+	}
+	return m, outcome == wire.Done
 }
 
 // onEnded is called when another node says how a job has ended there.
@@ -222,8 +227,8 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 	}
 	outcome := m.Outcome
 	switch outcome {
-	case Lives:
-		w.silent = Set{}
+	case wire.Lives:
+		w.silent = nodeset.Set{}
 		return
 	case wire.Unknown:
 		knew := w.silent.Has(from)
@@ -233,7 +238,7 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 		if !w.again && s.askOutcome(&m.ID, w, true, fx) {
 			return
 		}
-		outcome = Gone
+		outcome = wire.Gone
 	}
 	e := Ended{ID: m.ID, Queue: string(m.Queue), Outcome: outcome, Reason: string(m.Reason), Result: bytes.Clone(m.Result), Watched: true}
 	if w.own = false; w.nodes.Empty() {
@@ -243,22 +248,17 @@ func (s *protocol) onEnded(from uint16, m *wire.Ended, fx *Effects) {
 }
 
 // end tells those who wait for the end of a job. A dead job is always reported.
-func (s *protocol) end(h uint32, outcome Outcome, here bool, fx *Effects) {
+func (s *protocol) end(h uint32, outcome wire.Outcome, here bool, fx *Effects) {
 	j := s.slots.get(h)
-	if outcome != Died {
+	if outcome != wire.Died {
 		s.noteKeyEnded(j)
 	}
 	w := s.watches.of(&j.id)
 	if w == nil && !here {
 		return
 	}
-	e := Ended{ID: j.id, Queue: s.queues[j.queue].name, Outcome: outcome, Here: here}
-	if a := s.slots.attributes(h); a != nil && outcome == Died {
-		e.Reason = string(a.view(&s.arena).Reason)
-	}
-	if outcome == Done {
-		e.Result = bytes.Clone(s.resultOf(&j.id))
-	}
+	m, _ := s.describeEnd(&j.id, outcome)
+	e := Ended{ID: j.id, Queue: s.queues[j.queue].name, Outcome: m.Outcome, Reason: string(m.Reason), Result: bytes.Clone(m.Result), Here: here}
 	if w != nil {
 		e.Watched = w.own
 		if !planted.Is(planted.UnreportedEnd) {

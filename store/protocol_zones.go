@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+)
 
 // The copies of a job are in as many zones as possible. Zones change three decisions:
 //
@@ -11,7 +14,7 @@ import "github.com/disqo/disqo/store/planted"
 //     its own (trimCopies).
 
 // answering returns the nodes that take copies now. A congested link does not lose its zone: producers wait for it.
-func (s *protocol) answering() Set {
+func (s *protocol) answering() nodeset.Set {
 	v := s.view
 	return v.Linked.Or(v.Congested).And(v.Reachable).Minus(v.Full).Minus(s.refusers)
 }
@@ -32,7 +35,7 @@ func (s *protocol) synced(h uint32) bool {
 }
 
 // lacksZone reports whether a job at these nodes should be in another zone too, which may be down now.
-func (s *protocol) lacksZone(h uint32, nodes Set) bool {
+func (s *protocol) lacksZone(h uint32, nodes nodeset.Set) bool {
 	if len(s.view.Zones) == 0 || planted.Is(planted.NoZoneRepair) {
 		return false
 	}
@@ -41,13 +44,13 @@ func (s *protocol) lacksZone(h uint32, nodes Set) bool {
 
 // pickZones returns up to n random nodes that take copies, without those in not. Each is in another zone, in which no node of
 // have is.
-func (s *protocol) pickZones(n int, have, not Set) (out Set) {
+func (s *protocol) pickZones(n int, have, not nodeset.Set) (out nodeset.Set) {
 	zones := s.view.Zones
 	if len(zones) == 0 {
 		return out
 	}
 	able := s.answering().Minus(not)
-	for _, from := range [...]Set{able.And(s.view.Linked), able.Minus(s.view.Linked)} {
+	for _, from := range [...]nodeset.Set{able.And(s.view.Linked), able.Minus(s.view.Linked)} {
 		for ; n > 0; n-- {
 			if from = zones.apart(from, have.Or(out)).Minus(out); from.Empty() {
 				break
@@ -60,7 +63,7 @@ func (s *protocol) pickZones(n int, have, not Set) (out Set) {
 
 // withoutLate returns the living holders of a job without those that came back late, if the others have enough copies but
 // lack their zone. They may have come back empty. So they must confirm a new copy before another node drops its own.
-func (s *protocol) withoutLate(h uint32, living Set) Set {
+func (s *protocol) withoutLate(h uint32, living nodeset.Set) nodeset.Set {
 	rest, repl := living.Minus(s.repair.returned), int(s.slots.get(h).repl)
 	if rest.Len() >= repl && s.view.Zones.missing(rest, repl, living) > 0 {
 		return rest
@@ -73,7 +76,7 @@ func (s *protocol) withoutLate(h uint32, living Set) Set {
 func (s *protocol) reportZone(h uint32, first uint16, fx *Effects) {
 	if r := &s.repair; !r.reported.Has(first) {
 		r.reported = r.reported.With(first)
-		s.sendDoubt(h, SetOf(first), Set{}, fx)
+		s.sendDoubt(h, nodeset.Of(first), nodeset.Set{}, fx)
 	}
 }
 
@@ -95,50 +98,37 @@ func (s *protocol) trimCopies(h uint32, fx *Effects) {
 
 // chooseHolders returns up to REPLICATE holders of a job in as many zones as possible, this node among them, and the other
 // holders. It leaves out nodes without a link, because they may come back empty.
-func (s *protocol) chooseHolders(h uint32, holders Set) (keep, surplus Set) {
+func (s *protocol) chooseHolders(h uint32, holders nodeset.Set) (keep, surplus nodeset.Set) {
 	j := s.slots.get(h)
-	keep, surplus = SetOf(Self), holders.And(s.view.Linked)
+	keep, surplus = nodeset.Of(nodeset.Self), holders.And(s.view.Linked)
 	for keep.Len() < int(j.repl) && !surplus.Empty() {
 		from := s.view.Zones.apart(surplus, keep)
 		if from.Empty() {
 			from = surplus
 		}
-		best := s.bestOf(from, &j.id)
+		best := s.chooseByID(&j.id, from) // so two holders that trim at once do not each rely on a copy that the other drops
 		keep, surplus = keep.With(best), surplus.Without(best)
 	}
 	return keep, surplus
-}
-
-// bestOf returns the node that wins a tie for a job against the others. So two holders that trim at the same time keep the same
-// copies, and do not each rely on one that the other has dropped. nodes must not be empty.
-func (s *protocol) bestOf(nodes Set, id *ID) uint16 {
-	best := nodes.At(0)
-	nodes.Each(func(n uint16) bool {
-		if s.winsTie(n, best, id) {
-			best = n
-		}
-		return true
-	})
-	return best
 }
 
 // onSurplusInZones is onSurplus in a cluster with zones. If this node needs its copy, one of the nodes that were to keep
 // theirs drops it instead.
 //
 // Invariant: a copy is dropped only if REPLICATE other nodes keep theirs, and the job stays in as many zones.
-func (s *protocol) onSurplusInZones(now int64, h uint32, from uint16, named Set, fx *Effects) {
+func (s *protocol) onSurplusInZones(now int64, h uint32, from uint16, named nodeset.Set, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	stay := named.With(from).And(s.view.Reachable)
-	// This node may yet queue the job: if the receiver of a handover refuses it, a search finds it nowhere, or it is stranded.
+	// This node may yet queue the job: if the receiver of a handover refuses it, locating finds it nowhere, or it is ownerless.
 	mayQueue := c.handedOverTo(c.node) || c.flags&flagWasQueued != 0 || c.asked == awaitsDelay || c.asked == inLine
 	idle := s.onlyHolds(h) && !mayQueue
 	changing := c.flags&flagsUnsettled&^(flagUnlocated|flagWasQueued) != 0
 	switch {
 	case j.retry == 0 || j.state == Dead || stay.Len() < int(j.repl) || changing:
-	case idle && s.view.Zones.missing(stay, int(j.repl), SetOf(Self)) == 0:
+	case idle && s.view.Zones.missing(stay, int(j.repl), nodeset.Of(nodeset.Self)) == 0:
 		s.dropCopy(now, h, fx)
 	case named.Has(from): // this node does not name itself, so the receiver does not pass the message on
 		keep, surplus := s.chooseHolders(h, stay)
-		s.sendSurplus(h, surplus, keep.Without(Self), fx)
+		s.sendSurplus(h, surplus, keep.Without(nodeset.Self), fx)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 const t0 = int64(1_700_000_000_000)
@@ -14,7 +15,7 @@ const t0 = int64(1_700_000_000_000)
 // testShard is a shard with a clock. Most methods call one of the shard, and then check its invariants.
 type testShard struct {
 	checkRarely bool // check all jobs only at each 40th call
-	fuzzedLog   bool // the log was not written by a node, so its jobs may be impossible
+	fuzzedLog   bool // the AOF was not written by a node, so its jobs may be impossible
 	checks      int
 	t           testing.TB
 	s           *Shard
@@ -24,18 +25,18 @@ type testShard struct {
 }
 
 func newTestShard(t testing.TB) *testShard {
-	return &testShard{t: t, s: NewShard(t0, Limits{Nodes: &listIndex{{1}}}), now: t0, rnd: rand.New(rand.NewPCG(1, 1))}
+	return &testShard{t: t, s: NewShard(t0, Limits{Nodes: &nodeset.List{{1}}}), now: t0, rnd: rand.New(rand.NewPCG(1, 1))}
 }
 
-func (r *testShard) id(queue string, once bool) ID {
-	return jobid.New(Hash16([]byte(queue)), [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, once)
+func (r *testShard) id(queue string, once bool) jobid.ID {
+	return jobid.New(jobid.Hash16([]byte(queue)), [2]uint64{r.rnd.Uint64(), r.rnd.Uint64()}, [4]byte{}, 86400, once)
 }
 
 func (r *testShard) spec(queue, body string) *Spec {
 	return &Spec{ID: r.id(queue, false), Queue: []byte(queue), Body: []byte(body), Retry: 300, TTL: 86400, Repl: 1}
 }
 
-func (r *testShard) add(spec *Spec) ID {
+func (r *testShard) add(spec *Spec) jobid.ID {
 	r.t.Helper()
 	spec.ID = r.id(string(spec.Queue), spec.Retry == 0)
 	require.NoError(r.t, errorOf(r.s.Add(r.now, spec, &r.fx)))
@@ -57,7 +58,7 @@ func (r *testShard) fetch(queue string, n int) (bodies []string) {
 	return bodies
 }
 
-func (r *testShard) get(id ID) Job {
+func (r *testShard) get(id jobid.ID) Job {
 	j, ok := r.s.Get(&id)
 	if !ok {
 		require.Fail(r.t, "job is gone")
@@ -92,7 +93,7 @@ type testWaiter struct {
 	claimed bool
 	body    string
 	lease   int64
-	id      ID
+	id      jobid.ID
 }
 
 func (b *testWaiter) Claim() bool { won := !b.claimed; b.claimed = true; return won }

@@ -2,11 +2,7 @@ package store
 
 import (
 	"go/ast"
-	"go/parser"
-	"go/token"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 	"unsafe"
 
@@ -21,41 +17,30 @@ func TestTimesChangeInReschedule(t *testing.T) {
 	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
 	exempt := []string{
 		"fill", "addCopy", "addMoved", "startCopies", "placeLast", "setPosition", // before insert
-		"settleState", "settleCopies", "informLater", "markMoved", "forgetStranding", "forgetLocation", // within reschedule, or before insert
+		"settleState", "settleCopies", "informLater", "markMoved", "markQueued", "resumeClock", "forgetLocation", // within reschedule, or before insert
 	}
-	entries, err := os.ReadDir(".")
-	require.NoError(t, err)
 	found := 0
-	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") {
-			continue
+	eachFunction(t, func(file string, f *ast.FuncDecl) {
+		if slices.Contains(exempt, f.Name.Name) {
+			return
 		}
-		files := token.NewFileSet()
-		file, err := parser.ParseFile(files, e.Name(), nil, 0)
-		require.NoError(t, err)
-		for _, d := range file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok || slices.Contains(exempt, f.Name.Name) {
-				continue
-			}
-			ast.Inspect(f, func(n ast.Node) bool {
-				switch n := n.(type) {
-				case *ast.CallExpr:
-					if s, ok := n.Fun.(*ast.SelectorExpr); ok && s.Sel.Name == "reschedule" {
-						found++
-						return false
-					}
-				case *ast.AssignStmt:
-					for _, to := range n.Lhs {
-						if s, ok := to.(*ast.SelectorExpr); ok && slices.Contains(fields, s.Sel.Name) {
-							t.Errorf("%v: %s changes outside of reschedule", files.Position(to.Pos()), s.Sel.Name)
-						}
+		ast.Inspect(f, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.CallExpr:
+				if s, ok := n.Fun.(*ast.SelectorExpr); ok && s.Sel.Name == "reschedule" {
+					found++
+					return false
+				}
+			case *ast.AssignStmt:
+				for _, to := range n.Lhs {
+					if s, ok := to.(*ast.SelectorExpr); ok && slices.Contains(fields, s.Sel.Name) {
+						t.Errorf("%s: %s changes %s outside of reschedule", file, f.Name, s.Sel.Name)
 					}
 				}
-				return true
-			})
-		}
-	}
+			}
+			return true
+		})
+	})
 	require.Greater(t, found, 20)
 }
 

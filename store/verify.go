@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/store/arena"
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/record"
 )
 
 // Verify checks everything that must be true between two changes. It returns an error that describes the first wrong
@@ -22,7 +25,7 @@ func (s *Shard) Verify(now int64) error {
 	hashes := make([]uint16, len(s.queues))
 	for num, q := range s.queues {
 		if q != nil {
-			hashes[num] = Hash16([]byte(q.name))
+			hashes[num] = jobid.Hash16([]byte(q.name))
 		}
 	}
 	for h := range s.slots.all {
@@ -48,7 +51,7 @@ func (s *Shard) VerifyCounts() error {
 		}
 		named++
 		refs += int(q.refs)
-		least += queueCost(len(q.name))
+		least += QueueBytes(len(q.name))
 		if q.live {
 			live++
 			queued += q.jobs.Len()
@@ -103,7 +106,7 @@ func (r *recount) all() (sum [numJobClasses]int) {
 	return sum
 }
 
-// verifyStructure checks what must be true even if the log was wrong about the jobs.
+// verifyStructure checks what must be true even if the AOF was wrong about the jobs.
 func (s *Shard) verifyStructure(now int64) error {
 	if err := s.VerifyCounts(); err != nil {
 		return err
@@ -174,6 +177,12 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 		if !s.arena.Claim(sum.chunks, t.reason, t.chunk()) {
 			return s.badJob(h, "its reason is missing, or belongs to another job")
 		}
+		if s.revision(h) != 0 {
+			sum.used += revisionCost
+		}
+		if s.slots.yield(h) != 0 {
+			sum.used += yieldCost
+		}
 		if t.informAt != 0 {
 			sum.informed++
 		}
@@ -211,23 +220,23 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	if home := s.slots.recordedIn(h); home == neverRecorded {
 		return s.badJob(h, "its record is in no segment")
-	} else if s.inLog(home) {
+	} else if s.inAOF(home) {
 		sum.live[home] += s.putSize(h)
 	}
 	return nil
 }
 
 // wideSet reports whether nodes can be the high part of a Set.
-func wideSet(nodes []uint16) bool {
-	_, high := SetOf(nodes...).Parts()
-	return slices.Equal(high, nodes)
+func wideSet(nodes *nodeset.High) bool {
+	_, high := nodeset.Of(nodes.Numbers()...).Parts()
+	return slices.Equal(high.Numbers(), nodes.Numbers())
 }
 
 // verifySums compares what the shard counts with the sums.
 func (s *Shard) verifySums(sum *recount) error {
 	sum.used += int64(tokenCost * len(s.tokens))
 	parts := s.recountUsage()
-	sum.used += parts.Total() - parts.Queues + s.gateBytes() // verifyQueues has added the queues themselves
+	sum.used += parts.Total() - parts.Queues + s.limiterBytes() // verifyQueues has added the queues themselves
 	switch {
 	case !memory.ListsFree(s.freeQueues, len(s.queues), func(i int) bool { return s.queues[i] == nil }):
 		return broken("the free places of queues are not %v", s.freeQueues)
@@ -261,26 +270,26 @@ func (s *Shard) verifySums(sum *recount) error {
 	if s.segment == 0 { // a queue that is dropped then says nothing of its record
 		return nil
 	}
-	if s.inLog(s.clock.recordedIn) {
-		sum.live[s.clock.recordedIn] += clockSize
+	if s.inAOF(s.clock.recordedIn) {
+		sum.live[s.clock.recordedIn] += record.ClockSize
 	}
 	for _, t := range s.tokens {
-		if s.inLog(t.recordedIn) {
-			sum.live[t.recordedIn] += int64(TokenSize)
+		if s.inAOF(t.recordedIn) {
+			sum.live[t.recordedIn] += int64(record.TokenSize)
 		}
 	}
-	for _, o := range s.keys.byID {
-		if s.inLog(o.recordedIn) {
-			sum.live[o.recordedIn] += o.recordSize()
+	for _, o := range s.keys.All {
+		if s.inAOF(o.RecordedIn) {
+			sum.live[o.RecordedIn] += keyRecordSize(o)
 		}
 	}
-	for _, f := range s.finished.places() {
-		if f != nil && s.inLog(f.recordedIn) {
-			sum.live[f.recordedIn] += f.recordSize()
+	for _, f := range s.finished.Places() {
+		if f != nil && s.inAOF(f.RecordedIn) {
+			sum.live[f.RecordedIn] += finishedRecordSize(f)
 		}
 	}
 	for row := range s.settings.All {
-		if s.inLog(row.Segment) {
+		if s.inAOF(row.Segment) {
 			sum.live[row.Segment] += entryRecordSize(row.Entry)
 		}
 	}
@@ -314,7 +323,7 @@ func (s *Shard) verifyOthers() error {
 			return broken("job %s has a token, but is unknown or acknowledged", id)
 		}
 	}
-	if err := cmp.Or(s.verifyKeys(), s.verifyFinished(), s.verifyGates()); err != nil {
+	if err := cmp.Or(s.verifyKeys(), s.finished.Verify(), s.verifyLimiters()); err != nil {
 		return err
 	}
 	for name, nodes := range s.demand {
@@ -322,7 +331,7 @@ func (s *Shard) verifyOthers() error {
 			return broken("queue %q: no node needs its jobs", name)
 		}
 		for i, n := range nodes {
-			if n.node == Self || slices.ContainsFunc(nodes[:i], func(o need) bool { return o.node == n.node }) {
+			if n.node == nodeset.Self || slices.ContainsFunc(nodes[:i], func(o need) bool { return o.node == n.node }) {
 				return broken("queue %q: these nodes need its jobs: %v", name, nodes)
 			}
 		}
@@ -332,32 +341,14 @@ func (s *Shard) verifyOthers() error {
 
 // verifyKeys checks the keys of jobs, and the claims for keys.
 func (s *Shard) verifyKeys() error {
-	k, named, over, listed := s.keys, 0, 0, 0
-	for name, o := range k.byName {
-		for ; o != nil; o = o.next {
-			if named++; o.keyName != name || k.byID[o.id] != o {
-				return broken("job %s is listed with the key %q", o.id, name)
-			}
-		}
+	if err := s.keys.Verify(s.inAOF); err != nil {
+		return broken("%v", err)
 	}
-	for id, o := range k.byID {
-		if o.over && o.until != 0 {
-			over++
-		}
+	for id, o := range s.keys.All {
 		live := s.lives(&id)
-		if !s.loading && (live == o.over || o.over && o.until == 0 && s.index.Find(&id) == 0) {
-			return broken("job %s has the key %q, alive %t, over %t, until %d", id, o.keyName, live, o.over, o.until)
+		if !s.loading && (live == o.Over || o.Over && o.Until == 0 && s.index.Find(&id) == 0) {
+			return broken("job %s has the key %q, alive %t, over %t, until %d", id, o.Name, live, o.Over, o.Until)
 		}
-	}
-	for o, last := k.records.newer, uint32(0); o != &k.records; o = o.newer {
-		listed++
-		if s.inLog(o.recordedIn) && o.recordedIn < last {
-			return broken("the record of the key of job %s in segment %d is listed after one in %d", o.id, o.recordedIn, last)
-		}
-		last = max(last, o.recordedIn)
-	}
-	if all := len(k.byID); all != named || all != listed || over != k.over.Len() || over != k.kept.Len() {
-		return broken("%d keys: %d by name, %d records, %d over of %d", all, named, listed, over, k.over.Len())
 	}
 	for id, c := range s.claims.byID {
 		if c.spec.ID != id || c.due < s.claims.next || c.stage != claimPaused && s.claims.first[c.name] != c {
@@ -397,7 +388,7 @@ func (s *Shard) verifyState(h uint32, hashes []uint16) error {
 		return s.badJob(h, "its adder waits, but it does not wait for copies")
 	case c == nil && (j.state == Acked || j.state == WaitRepl):
 		return s.badJob(h, "its state needs other holders, but it has none")
-	case !s.holders(h).Has(Self) && (c == nil || c.flags&flagExternal == 0):
+	case !s.holders(h).Has(nodeset.Self) && (c == nil || c.flags&flagExternal == 0):
 		return s.badJob(h, "this node is no holder")
 	case c == nil:
 		return nil
@@ -410,15 +401,15 @@ func (s *Shard) verifyCopies(h uint32, j *slot, c *copies) error {
 	switch {
 	case j.state == Acked && (c.flags&(flagSpreading|flagMoved|flagDraining) != 0 || c.actAt == 0 || j.qtime != 0):
 		return s.badJob(h, "it is acknowledged, but has timers or flags of a live job")
-	case j.state == Acked && j.bodyLen != 0 && int(j.bodyLen) != len(ID{}):
+	case j.state == Acked && j.bodyLen != 0 && int(j.bodyLen) != len(jobid.ID{}):
 		return s.badJob(h, "it is acknowledged, but has a body")
 	case !s.pending(h).In(s.others(h)):
 		return s.badJob(h, "it waits for answers of nodes that are no holders")
-	case j.state == Acked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.flags&flagReleased == 0:
+	case j.state == Acked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.waits&waitsAfterRelease == 0:
 		return s.badJob(h, "it is acknowledged everywhere, but still here")
 	case j.state == WaitRepl && (c.flags&flagSpreading == 0 || j.flags&keptFlags != 0):
 		return s.badJob(h, "it waits for copies, but this node makes none, or it was queued before")
-	case j.state == WaitRepl && c.flags&(flagExternal|flagHeldBack) == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
+	case j.state == WaitRepl && !s.isExternal(h) && c.waits&waitsForStart == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
 		return s.badJob(h, "it waits for copies that it has")
 	case j.state == Active && (c.isDormant() || c.flags&flagInherited != 0) && !s.isStandby(h):
 		return s.badJob(h, "this node has it, but leaves it to another one")
@@ -440,7 +431,7 @@ func (s *Shard) badJob(h uint32, format string, a ...any) error {
 	j := *s.slots.get(h)
 	others := "no copies"
 	if c := s.slots.copies(h); c != nil {
-		others = fmt.Sprintf("copies %+v %v", *c, s.wide[h])
+		others = fmt.Sprintf("copies %+v %v %v %v", *c, s.wide[h].holders, s.wide[h].pending, s.wide[h].sent)
 	}
 	return broken("job %s: %s; handle %d, created %d, expires %d, next queue %d, queue number %d, retry %d, state %d, flags %#x, nacks %d, redeliveries %d, repl %d, body %#x of %d; %s",
 		j.id, fmt.Sprintf(format, a...), h, j.ctime, j.etime, j.qtime, j.queue, j.retry, j.state, j.flags, j.nacks, j.redeliveries, j.repl, j.body, j.bodyLen, others)

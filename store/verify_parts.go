@@ -1,7 +1,8 @@
 package store
 
 import (
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // known reports whether h is the handle of a job. h may be any number.
@@ -58,7 +59,7 @@ func (sl *slab) verify(num int) error {
 	var free [slabSlots]bool
 	left := uint32(0)
 	for i := sl.free; i != 0; i = sl.slot[i-1].next {
-		if i > min(sl.bump, slabSlots) || free[i-1] || sl.slot[i-1].id != (ID{}) {
+		if i > min(sl.bump, slabSlots) || free[i-1] || sl.slot[i-1].id != (jobid.ID{}) {
 			return broken("slab %d: the list of free slots has %d", num, i)
 		}
 		free[i-1] = true
@@ -69,7 +70,7 @@ func (sl *slab) verify(num int) error {
 	}
 	for i := range uint32(slabSlots) {
 		none := free[i] || i >= sl.bump
-		if none != (sl.slot[i].id == ID{}) {
+		if none != (sl.slot[i].id == jobid.ID{}) {
 			return broken("slab %d: slot %d is live and free: %+v", num, i+1, sl.slot[i])
 		}
 		if none && sl.recordedIn != nil && sl.recordedIn[i] != neverRecorded && sl.recordedIn[i] != 0 {
@@ -126,23 +127,4 @@ func (w *wheel) verify() error {
 		}
 	}
 	return broken("%d timers for %d jobs", timers, w.slots.live)
-}
-
-// verifyFinished checks that each finished job is in the index and in both orders.
-func (s *jobTable) verifyFinished() error {
-	t, jobs := s.finished, 0
-	for _, f := range t.places() {
-		if f == nil {
-			continue
-		}
-		byEnd, _ := t.byEnd.Get(f)
-		byUntil, _ := t.byUntil.Get(f)
-		if jobs++; t.find(&f.ID) != f || byEnd != f || byUntil != f {
-			return broken("the finished job %s is not listed", f.ID)
-		}
-	}
-	if t != nil && (jobs == 0 || jobs != t.byID.Len() || jobs != t.byEnd.Len() || jobs != t.byUntil.Len() || jobs+len(t.free) != len(t.all)) {
-		return broken("%d finished jobs, %d in the index, %d and %d in the orders", jobs, t.byID.Len(), t.byEnd.Len(), t.byUntil.Len())
-	}
-	return nil
 }

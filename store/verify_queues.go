@@ -1,6 +1,10 @@
 package store
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/disqo/disqo/store/record"
+)
 
 // This file verifies the queues.
 
@@ -36,7 +40,7 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 	case w.len == 0 && (q.waitedNext != nil || q.waitedPrev != nil || s.waited == q):
 		return badQueue(q, "it has no waiters, but is listed with those that have")
 	case !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || q.unserved:
-	case w.len > 0 && q.gate != nil:
+	case w.len > 0 && q.limiter != nil:
 		return s.verifyAlarm(q)
 	case w.len > 0:
 		return badQueue(q, "it has jobs and waiters")
@@ -50,15 +54,15 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if q == nil {
 			continue
 		}
-		sum.used += queueCost(len(q.name))
-		if s.inLog(q.recordedIn) {
-			sum.live[q.recordedIn] += int64(queueHead + len(q.name))
+		sum.used += QueueBytes(len(q.name))
+		if s.inAOF(q.recordedIn) {
+			sum.live[q.recordedIn] += int64(record.QueueFixed + len(q.name))
 		}
-		if s.inLog(q.list.recordedIn) {
-			sum.live[q.list.recordedIn] += int64(listFixed + len(q.name))
+		if s.inAOF(q.list.recordedIn) {
+			sum.live[q.list.recordedIn] += int64(record.ListFixed + len(q.name))
 		}
-		if e := q.list.expiry; e != nil && s.inLog(e.recordedIn) {
-			sum.live[e.recordedIn] += int64(expiryFixed + len(q.name))
+		if e := q.list.expiry; e != nil && s.inAOF(e.recordedIn) {
+			sum.live[e.recordedIn] += int64(record.ExpiryFixed + len(q.name))
 		}
 		if int(q.list.elements) != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
 			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
@@ -78,6 +82,23 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if err := s.verifyOrders(q, sum.classes[num]); err != nil {
 			return err
 		}
+	}
+	return s.verifyDirectory()
+}
+
+// verifyDirectory checks that the directory has all queues, and counts those with queued jobs.
+func (s *Shard) verifyDirectory() error {
+	d, uncounted := &s.directory, 0
+	if d.byName.Len()+len(d.unsorted) != len(s.names) || d.byPosition.Len() != d.byName.Len() {
+		return broken("%d queues, %d by name, %d by position, %d unsorted", len(s.names), d.byName.Len(), d.byPosition.Len(), len(d.unsorted))
+	}
+	for _, q := range s.names {
+		if q.live && q.jobs.Len() > 0 {
+			uncounted++
+		}
+	}
+	if s.CountLists(func(_, lists int) { uncounted -= lists }); uncounted != 0 {
+		return broken("the directory counts %d lists too few", uncounted)
 	}
 	return nil
 }

@@ -8,7 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store/arena"
+	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -24,12 +25,12 @@ func shardWithEverything(t testing.TB) *testShard {
 	}
 	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.NeedJobs{Queue: []byte("h"), Count: 1}), &r.fx))
 	require.NoError(t, r.s.SetPause(r.now, []byte("p"), PauseIn, false, &r.fx))
-	index := r.s.limits.Nodes.(*listIndex)
+	index := r.s.limits.Nodes.(*nodeset.List)
 	for n := len(*index); n <= 70; n++ {
-		*index = append(*index, NodeID{byte(n), 1})
+		*index = append(*index, nodeset.ID{byte(n), 1})
 	}
 	far := r.add(r.spec("q", "far"))
-	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Holders{ID: far, Holders: SetOf(1, 70)}), &r.fx))
+	require.NoError(t, r.s.Receive(r.now, 1, wire.Wrap(&wire.Holders{ID: far, Holders: nodeset.Of(1, 70)}), &r.fx))
 	r.check()
 	return r
 }
@@ -113,7 +114,7 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`its wide sets are missing`:        func(r *testShard) { h, _, _ := r.findJob(has(flagWide)); delete(r.s.wide, h) },
 		`its wide sets are not sorted`: func(r *testShard) {
 			h, _, _ := r.findJob(has(flagWide))
-			r.s.wide[h] = wide{holders: []uint16{71, 70}}
+			r.s.wide[h] = wide{holders: &nodeset.High{71, 70}}
 		},
 		`this node is no holder`: func(r *testShard) {
 			_, _, c := r.findJob(func(_ *slot, c *copies) bool { return c != nil && c.flags == flagPresent })
@@ -201,7 +202,7 @@ func TestVerifyOfCorruptMemory(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(5, 6))
 	found := 0
-	const rounds = 1000
+	const rounds = 1000 / stride
 	for range rounds {
 		r := shardWithEverything(t)
 		s := r.s

@@ -3,11 +3,11 @@ package store
 // recountUsage returns what jobTable.usage must be.
 func (s *Shard) recountUsage() (u Usage) {
 	for _, q := range s.names {
-		u.Queues += queueCost(len(q.name))
+		u.Queues += QueueBytes(len(q.name))
 	}
-	u.Queues += s.gateBytes()
-	for _, o := range s.keys.byID {
-		u.Keys += o.cost()
+	u.Queues += s.limiterBytes()
+	for _, o := range s.keys.All {
+		u.Keys += o.Cost()
 	}
 	for row := range s.settings.All {
 		*u.entryPart(row.Entry) += row.Cost()
@@ -21,9 +21,9 @@ func (s *Shard) recountUsage() (u Usage) {
 	for _, d := range s.demand {
 		u.Other += demandCost(d)
 	}
-	for _, f := range s.finished.places() {
+	for _, f := range s.finished.Places() {
 		if f != nil {
-			u.Finished += f.cost()
+			u.Finished += f.Cost()
 		}
 	}
 	for _, o := range s.orphanAcks {

@@ -1,13 +1,15 @@
 package store
 
+import "github.com/disqo/disqo/store/nodeset"
+
 // Zones has the nodes of each zone, this node included. A zone is a group of nodes that may fail together. Without zones
 // it is empty.
 //
 // A node without a zone is in none of the sets. It shares a zone with no other node, so its copy counts as one more zone.
-type Zones []Set
+type Zones []nodeset.Set
 
 // count returns in how many zones these nodes are, and how many of them are in none.
-func (z Zones) count(nodes Set) (zones, without int) {
+func (z Zones) count(nodes nodeset.Set) (zones, without int) {
 	without = nodes.Len()
 	for _, zone := range z {
 		if n := nodes.And(zone).Len(); n > 0 {
@@ -22,7 +24,7 @@ func (z Zones) count(nodes Set) (zones, without int) {
 //
 // A job needs a node without a zone only to leave a single zone. Otherwise the last nodes that get their zone in a rolling
 // restart would first get a copy of every job.
-func (z Zones) missing(have Set, copies int, able Set) int {
+func (z Zones) missing(have nodeset.Set, copies int, able nodeset.Set) int {
 	if len(z) == 0 {
 		return 0
 	}
@@ -33,7 +35,7 @@ func (z Zones) missing(have Set, copies int, able Set) int {
 }
 
 // apart returns those of the candidates that share a zone with none of the nodes.
-func (z Zones) apart(candidates, nodes Set) Set {
+func (z Zones) apart(candidates, nodes nodeset.Set) nodeset.Set {
 	for _, zone := range z {
 		if !nodes.And(zone).Empty() {
 			candidates = candidates.Minus(zone)

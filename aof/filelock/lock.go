@@ -1,4 +1,3 @@
-// Package filelock locks files, so that two processes do not use the same data.
 package filelock
 
 import (

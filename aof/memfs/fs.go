@@ -60,7 +60,8 @@ func (f *FS) do(kind Kind, path string, operation func() error) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if kind == Create || kind == Rename || kind == Link || kind == Mkdir && !f.dirs[path] {
+	newDir := kind == Mkdir && !f.dirs[path]
+	if kind == Create || kind == Rename || kind == Link || newDir {
 		if err := f.checkRewrite(1); err != nil { // the directory itself needs space
 			return pathError(kind.String(), path, err)
 		}

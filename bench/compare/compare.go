@@ -38,7 +38,7 @@ type Options struct {
 }
 
 // Parts are the possible measurements.
-var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "groups", "edits"}
+var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "groups", "edits", "redis"}
 
 // Report has the results of Run. Compare only figures of the same report, because the speed of a machine changes over
 // time.
@@ -59,6 +59,7 @@ type Report struct {
 	Growth     []Growth     `json:"growth,omitempty"`
 	Breadth    []Breadth    `json:"breadth,omitempty"`
 	Edits      []Edit       `json:"edits,omitempty"`
+	Redis      []Setup      `json:"redis,omitempty"`
 }
 
 const (
@@ -101,7 +102,12 @@ func (o *Options) fill() error {
 		if s.kind.policy != "" && s.kind.policy != o.Policy {
 			return fmt.Errorf("compare: %s is measured only with the policy %s", s.Name, s.kind.policy)
 		}
-		if o.Nodes == 1 && s.kind.at == aFollower {
+		startsDisqo := s.kind.program == "disqo" && s.addr == nil
+		if slices.Contains(o.Parts, "redis") && !startsDisqo {
+			return fmt.Errorf("compare: the part redis starts Redis itself, and takes only binaries of disqo: leave out %s", s.Name)
+		}
+		needsPeer := s.kind.at == aFollower || s.kind.copies > 1
+		if o.Nodes == 1 && needsPeer {
 			return fmt.Errorf("compare: %s needs at least two nodes", s.Name)
 		}
 	}
@@ -141,10 +147,7 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 	defer func() { _ = os.RemoveAll(dir) }()
 	r = Report{
 		Began: time.Now().UTC().Truncate(time.Second), Commit: bench.Commit(), Machine: machine(),
-		Runs: o.Runs, Policy: o.Policy, Nodes: o.Nodes, Clients: o.Clients,
-	}
-	for _, s := range o.Systems {
-		r.Systems = append(r.Systems, s.Name)
+		Systems: names(o.Systems), Runs: o.Runs, Policy: o.Policy, Nodes: o.Nodes, Clients: o.Clients,
 	}
 	m := &runner{o: o, dir: dir}
 	for _, part := range Parts {
@@ -168,6 +171,8 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 			r.Breadth, err = m.groups(ctx, r.Breadth)
 		case "edits":
 			r.Edits, err = m.edits(ctx)
+		case "redis":
+			r.Redis, err = m.againstRedis(ctx)
 		}
 	}
 	return r, err

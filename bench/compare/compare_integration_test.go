@@ -5,6 +5,7 @@ package compare
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,13 +14,13 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// Every part works for every system.
+// Every part except "redis", which chooses its systems, works for every system.
 func TestRun(t *testing.T) {
 	t.Parallel()
 	all := systems(t)
 	var progress bytes.Buffer
 	r, err := Run(t.Context(), Options{
-		Systems: all, Parts: Parts, Dir: t.TempDir(), Runs: 2, Jobs: 500, Clients: 4, Stored: 1000, Steps: []int{1000, 3000},
+		Systems: all, Parts: Parts[:slices.Index(Parts, "redis")], Dir: t.TempDir(), Runs: 2, Jobs: 500, Clients: 4, Stored: 1000, Steps: []int{1000, 3000},
 		Wide: 50, Waiting: 5, Rate: 2000, Seconds: 1, Progress: &progress,
 	})
 	require.NoError(t, err)
@@ -94,6 +95,24 @@ func TestOtherClusters(t *testing.T) {
 	for _, row := range r.Throughput {
 		require.Positive(t, row.Cells[1].Ratio.Min)
 	}
+}
+
+// The part "redis" chooses its own setups, and adds Redis to each.
+func TestAgainstRedis(t *testing.T) {
+	t.Parallel()
+	servertest.Need(t, "redis-server")
+	all, err := ParseSystems("disqo=" + servertest.Binary(t) + ",list")
+	require.NoError(t, err)
+	o := Options{Systems: all, Parts: []string{"redis"}, Dir: t.TempDir(), Runs: 1, Jobs: 100, Clients: 3}
+	_, err = Run(t.Context(), o)
+	require.ErrorContains(t, err, "leave out list")
+	o.Systems = all[:1]
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Len(t, r.Redis, 3)
+	require.Equal(t, []string{"disqo", "redis", "redis-wait"}, r.Redis[0].Systems)
+	require.Positive(t, r.Redis[0].Throughput[0].Cells[2].Ratio.Min)
+	require.Contains(t, r.String(), "LPUSH and BRPOP")
 }
 
 // Lists are measured at the leader and through another node.

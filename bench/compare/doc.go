@@ -16,4 +16,6 @@
 //	recovery    time to load a log after a kill
 //	growth      costs of a job when many jobs are stored
 //	breadth     speed with many queues, connections or groups
+//	scale       the cost of each command of Disqo at ten times the size
+//	redis       throughput of versions of Disqo and of Redis, in fixed setups
 package compare

@@ -22,6 +22,7 @@ type kind struct {
 	cluster  *cluster // nil if it has none
 	scraped  bool     // its metrics are requested each second
 	policy   string   // the only policy that it has; "" if it has all
+	copies   int      // nodes that a producer waits for; 0: the default of the system
 	at       target
 	args     func(port int, dir, policy string) []string
 }
@@ -42,6 +43,7 @@ var kinds = map[string]kind{
 		return append(ample(port, dir, policy), "--http-port", "0")
 	}},
 	"list":       {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
+	"list-wait":  {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, copies: 2, args: redis},
 	"pops":       {protocol: "pops", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
 	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
 	"forwarded":  {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: aFollower, args: ample},
@@ -98,6 +100,13 @@ type System struct {
 	kind kind
 	path string   // path of the binary
 	addr []string // addresses of nodes that already run; "" to start new ones
+}
+
+func names(systems []System) (all []string) {
+	for _, s := range systems {
+		all = append(all, s.Name)
+	}
+	return all
 }
 
 // ParseSystems reads a list of systems, separated by commas. Each is [name:]kind[=path or @host:port], for example

@@ -6,26 +6,18 @@ import (
 	"os"
 	"strconv"
 	"time"
-)
 
-// ticks is the unit in which Linux reports processor time: 100 per second on all current architectures.
-const ticks = 100
+	"golang.org/x/sys/unix"
+)
 
 // processCPU returns the processor time of a process, or 0 if it has ended.
 func processCPU(pid int) time.Duration {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	clock := int32(^pid<<3 | 2) // what clock_getcpuclockid returns. /proc counts only in steps of 10 ms
+	var t unix.Timespec
+	if unix.ClockGettime(clock, &t) != nil {
 		return 0
 	}
-	// The name stands in brackets and can contain any character. After it, utime and stime are the 12th and 13th
-	// fields.
-	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
-	sum := 0
-	for _, f := range fields[11:13] {
-		n, _ := strconv.Atoi(string(f))
-		sum += n
-	}
-	return time.Duration(sum) * time.Second / ticks
+	return time.Duration(t.Nano())
 }
 
 // processMemory returns the resident memory of a process in bytes, or 0 if it has ended.

@@ -10,7 +10,11 @@ func (r *Report) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, commit %s, %s\n%d runs, %d nodes each, log: %s; medians, in brackets the spread or the extremes\n",
 		r.Began.Format("2006-01-02 15:04"), r.Commit, r.Machine, r.Runs, r.Nodes, r.Policy)
-	r.throughput(&b)
+	r.throughput(&b, r.Systems, r.Throughput)
+	for _, s := range r.Redis {
+		fmt.Fprintf(&b, "\n%s\n", s.title())
+		r.throughput(&b, s.Systems, s.Throughput)
+	}
 	for i, m := range r.Memory {
 		if i == 0 {
 			fmt.Fprintf(&b, "\n%-12s %10s %30s\n", "memory", "jobs", "resident bytes a job")
@@ -50,9 +54,9 @@ func (r *Report) String() string {
 	return b.String()
 }
 
-func (r *Report) throughput(b *strings.Builder) {
+func (r *Report) throughput(b *strings.Builder, systems []string, rows []Throughput) {
 	last := ""
-	for _, row := range r.Throughput {
+	for _, row := range rows {
 		title := fmt.Sprintf("\n%d bytes, depth %d, %d producers and %d consumers; CPU in s a million jobs\n", row.Size, row.Depth, r.Clients, r.Clients)
 		if title != last {
 			fmt.Fprintf(b, "%s%-9s%-12s %20s %22s %14s %14s\n", title, "phase", "system", "jobs/s", "times that of it", "server CPU", "generator CPU")
@@ -65,7 +69,7 @@ func (r *Report) throughput(b *strings.Builder) {
 			} else {
 				times = c.Ratio.short()
 			}
-			fmt.Fprintf(b, "%-9s%-12s %20s %22s %14.1f %14.1f\n", phase, r.Systems[i],
+			fmt.Fprintf(b, "%-9s%-12s %20s %22s %14.1f %14.1f\n", phase, systems[i],
 				fmt.Sprintf("%.1f k (%.0f%%)", c.Rate.Median/1000, c.Rate.spread()), times, c.Server.Median, c.Own.Median)
 		}
 	}

@@ -100,7 +100,7 @@ func (m *runner) phases(ctx context.Context, size, depth int) ([]Throughput, err
 func (m *runner) options(b *broker, size, depth, jobs int) load.Options {
 	o := load.Options{
 		Addrs: b.loaded, Protocol: b.s.kind.protocol, Queue: queue, Producers: m.o.Clients, Consumers: m.o.Clients,
-		Size: size, Depth: depth, Jobs: jobs,
+		Size: size, Depth: depth, Jobs: jobs, Copies: b.s.kind.copies,
 	}
 	waitsForAll := func(s System) bool { return s.kind.program == "disque-server" } // so the others must, too
 	if len(b.addrs) > 1 && (o.Protocol == "nats" || o.Protocol == "disque" && (len(b.addrs) > 3 || slices.ContainsFunc(m.o.Systems, waitsForAll))) {

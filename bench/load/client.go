@@ -171,7 +171,11 @@ func (c *client) add(first, n int) {
 		c.out = c.proto.add(c.out, uint64(first+i))
 		c.batch = append(c.batch, job{number: uint64(first + i)})
 	}
-	c.replies = n
+	c.replies = 0
+	if p, ok := c.proto.(confirming); ok {
+		c.out, c.replies = p.confirm(c.out)
+	}
+	c.replies += n
 	c.begin(adding)
 }
 

@@ -24,7 +24,7 @@ type Options struct {
 	Depth     int           // number of adds in one write, and of jobs in one fetch and one acknowledgement, default 1; always 1 in "deliver"
 	Backlog   int           // in "both", producers pause while so many jobs are not acknowledged, default 10,000
 	Rate      int           // in "deliver", jobs per second, default 1,000
-	Copies    int           // REPLICATE of each job, default that of the broker; only for "disque" and "nats"
+	Copies    int           // nodes that must have each job, default that of the broker; only for "disque", "nats" and "list" (WAIT)
 	Queue     string        // name of the queue, default "bench"
 	Queues    int           // number of queues, default 1; more only for "disque" in "produce" and "consume"
 	Groups    int           // number of groups that the jobs are spread over, default none; only for "disque"
@@ -67,7 +67,7 @@ func (o *Options) fill(phase string) error {
 		return fmt.Errorf("load: there is no protocol %q; the protocols are %s", o.Protocol, strings.Join(Protocols, ", "))
 	case o.Queues > 1 && (o.Protocol != "disque" || phase != "produce" && phase != "consume"):
 		return errors.New(`load: more than one queue is for the phases produce and consume by "disque" only`)
-	case o.Copies > 0 && o.Protocol != "disque" && o.Protocol != "nats":
+	case o.Copies > 0 && !slices.Contains([]string{"disque", "nats", "list"}, o.Protocol):
 		return fmt.Errorf("load: %q has no copies", o.Protocol)
 	case o.Groups > 0 && o.Protocol != "disque":
 		return fmt.Errorf("load: %q has no groups", o.Protocol)

@@ -38,6 +38,12 @@ type talkative interface {
 	skipUnasked(b []byte) int
 }
 
+// confirming is a protocol that can wait for the copies of a batch of jobs with a separate request.
+type confirming interface {
+	// confirm appends that request, if copies are wanted. It returns the number of replies, which added parses.
+	confirm(out []byte) ([]byte, int)
+}
+
 // protocols has functions that return the protocol for connection i of a run.
 var protocols = map[string]func(o *Options, i int) protocol{
 	"disque": newDisque, "list": newList, "pops": newPops, "stream": newStream, "beanstalkd": newBeanstalk, "nats": newNATS,

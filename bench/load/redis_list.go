@@ -14,6 +14,7 @@ import (
 type list struct {
 	adding  template
 	fetches []byte
+	wait    []byte // WAIT for the replicas; nil if no copies are wanted
 	depth   int
 	work    string // name of the consumer's own list
 }
@@ -26,6 +27,9 @@ func newList(o *Options, i int) protocol {
 	for range o.Depth - 1 {
 		l.fetches = resp.AppendCommand(l.fetches, "LMOVE", o.Queue, l.work, "RIGHT", "LEFT")
 	}
+	if o.Copies > 1 { // without a timeout, WAIT replies only when enough replicas have the jobs
+		l.wait = resp.AppendCommand(nil, "WAIT", strconv.Itoa(o.Copies-1), "0")
+	}
 	return l
 }
 
@@ -34,9 +38,16 @@ func (l *list) greeted(b []byte) (int, error)          { return 0, unexpected(b)
 
 func (l *list) add(out []byte, number uint64) []byte { return l.adding.append(out, number, 0) }
 
+func (l *list) confirm(out []byte) ([]byte, int) {
+	if l.wait == nil {
+		return out, 0
+	}
+	return append(out, l.wait...), 1
+}
+
 func (l *list) added(b []byte) (int, error) {
 	r := parser{b: b}
-	r.head(':') // length of the list
+	r.head(':') // length of the list, or number of replicas
 	return r.used()
 }
 

@@ -70,7 +70,7 @@ func TestOptions(t *testing.T) {
 	at := []string{"x"}
 	for want, o := range map[string]load.Options{
 		"Addrs is required": {}, "Jobs is -1": {Addrs: at, Jobs: -1}, "Size is 7": {Addrs: at, Size: 7}, "Depth is 1000000": {Addrs: at, Depth: 1e6},
-		"no protocol": {Addrs: at, Protocol: "smtp"}, "has no copies": {Addrs: at, Protocol: "list", Copies: 2}, "more than one queue": {Addrs: at, Queues: 2},
+		"no protocol": {Addrs: at, Protocol: "smtp"}, "has no copies": {Addrs: at, Protocol: "stream", Copies: 2}, "more than one queue": {Addrs: at, Queues: 2},
 	} {
 		_, err := load.Run(context.Background(), o, "both")
 		require.ErrorContains(t, err, want)

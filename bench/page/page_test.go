@@ -53,13 +53,17 @@ func read(t *testing.T, path ...string) string {
 
 func TestManualShowsTheDataFile(t *testing.T) {
 	t.Parallel()
-	results, err := Read("../results.tsv")
+	files, err := filepath.Glob("../results*.tsv")
 	require.NoError(t, err)
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "performance.md"), []byte(read(t, "../../docs/performance.md")), 0o644))
-	require.NoError(t, Update(filepath.Join(dir, "performance.md"), results))
+	for _, file := range files {
+		results, err := Read(file)
+		require.NoError(t, err)
+		require.NoError(t, Update(filepath.Join(dir, "performance.md"), results))
+	}
 	for _, file := range []string{"performance.md", "performance/" + chartFile} {
-		require.Equal(t, read(t, dir, file), read(t, "../../docs", file), "run: go run ./cmd/disqo-bench page -results bench/results.tsv")
+		require.Equal(t, read(t, dir, file), read(t, "../../docs", file), "run: go run ./cmd/disqo-bench page -results FILE, for each bench/results*.tsv")
 	}
 }
 
@@ -124,6 +128,30 @@ Measured on 2026-11-20 at commit abc: a machine.
 	}
 	require.NoError(t, xml.Unmarshal([]byte(read(t, dir, "speed", chartFile)), &chart))
 	require.Equal(t, []string{chartTitle, "Disqo", "a&b", "memory, batch 1", "120.0", "120.0", "memory, batch 16", "120.0", "120.0"}, chart.Texts)
+}
+
+// The part "redis" has its own table, and leaves the other one as it is.
+func TestUpdateRatios(t *testing.T) {
+	t.Parallel()
+	path, other := filepath.Join(t.TempDir(), "speed.md"), begin+"\nkept\n"+end+"\n"
+	require.NoError(t, os.WriteFile(path, []byte(other+beginRatios+"\nold\n"+endRatios), 0o644))
+	report := fullReport()
+	report.Redis = []compare.Setup{
+		{Nodes: 3, Policy: "everysec", Systems: []string{"disqo", "old"}, Throughput: report.Throughput[3:6]},
+		{Nodes: 1, Policy: "memory", Pops: true, Systems: []string{"disqo", "redis"}, Throughput: report.Throughput[:3]},
+	}
+	report.Throughput = nil
+	require.NoError(t, Update(path, Results(&report)))
+	require.Equal(t, other+beginRatios+`
+
+| setup | bytes | batch | old | Redis |
+|---|--:|--:|--:|--:|
+| everysec, 3 nodes | 128 | 16 | 1.50 / 1.50 / 1.50 | – |
+| memory, LPUSH and BRPOP | 128 | 1 | – | 1.50 / 1.50 / 1.50 |
+
+Measured on 2026-11-20 at commit abc: a machine.
+
+`+endRatios, read(t, path))
 }
 
 func TestUpdateNeedsAPlace(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 type Result struct {
 	Began, Commit, Machine, Runs, Clients string // see compare.Report
 	Log, Nodes                            string // the policy of the log, and the size of the cluster
-	Part                                  string // one of compare.Parts
+	Part                                  string // one of compare.Parts, or redisPopsPart
 	Bytes, Depth                          string // size of a body, and jobs per request; only for throughput
 	Case                                  string // the phase of throughput, or the load of another part
 	System                                string
@@ -91,16 +91,26 @@ func Results(report *compare.Report) (results []Result) {
 		r.Metric, r.Median = metric, decimal(value)
 		results = append(results, r)
 	}
-	for _, t := range report.Throughput {
-		for i, c := range t.Cells {
-			r := about("throughput", report.Systems[i], t.Phase)
-			r.Bytes, r.Depth = strconv.Itoa(t.Size), strconv.Itoa(t.Depth)
-			add(r, rateMetric, c.Rate)
-			if i > 0 {
-				add(r, "ratio", c.Ratio)
+	addThroughput := func(r Result, systems []string, rows []compare.Throughput) {
+		for _, t := range rows {
+			for i, c := range t.Cells {
+				r.System, r.Case, r.Bytes, r.Depth = systems[i], t.Phase, strconv.Itoa(t.Size), strconv.Itoa(t.Depth)
+				add(r, rateMetric, c.Rate)
+				if i > 0 {
+					add(r, "ratio", c.Ratio)
+				}
+				add(r, "server_cpu_s_per_million", c.Server)
 			}
-			add(r, "server_cpu_s_per_million", c.Server)
 		}
+	}
+	addThroughput(about("throughput", "", ""), report.Systems, report.Throughput)
+	for _, s := range report.Redis {
+		r := common
+		r.Part, r.Log, r.Nodes = redisPart, s.Policy, strconv.Itoa(s.Nodes)
+		if s.Pops {
+			r.Part = redisPopsPart
+		}
+		addThroughput(r, s.Systems, s.Throughput)
 	}
 	for _, m := range report.Memory {
 		add(about("memory", m.System, fmt.Sprint(m.Jobs, " jobs")), "resident_bytes_per_job", m.Bytes)

@@ -24,13 +24,26 @@ type summary struct {
 // row is a row of the table, and a group of bars in the chart.
 type row struct{ setup, bytes, depth string }
 
+func rowOf(r Result) row {
+	at := row{r.Log, r.Bytes, r.Depth}
+	if r.Nodes != "1" {
+		at.setup += ", " + r.Nodes + " nodes"
+	}
+	if r.Part == redisPopsPart {
+		at.setup += ", LPUSH and BRPOP"
+	}
+	return at
+}
+
 type cell struct {
 	row
 	system, phase string
 }
 
 // titles are the names of systems on the page, where they differ from those of package compare.
-var titles = map[string]string{"disqo": "Disqo", "disque": "Disque", "list": "Redis list", "stream": "Redis stream"}
+var titles = map[string]string{
+	"disqo": "Disqo", "disque": "Disque", "list": "Redis list", "stream": "Redis stream", "redis": "Redis", "redis-wait": "Redis, `WAIT 1`",
+}
 
 func title(system string) string { return cmp.Or(titles[system], system) }
 
@@ -47,10 +60,7 @@ func summarize(results []Result) (*summary, error) {
 		if len(s.systems) < systemsMax && !slices.Contains(s.systems, r.System) {
 			s.systems = append(s.systems, r.System)
 		}
-		at := row{r.Log, r.Bytes, r.Depth}
-		if r.Nodes != "1" {
-			at.setup += ", " + r.Nodes + " nodes"
-		}
+		at := rowOf(r)
 		sizes[at.setup] = cmp.Or(sizes[at.setup], r.Bytes)
 		if r.Bytes != sizes[at.setup] || !slices.Contains(s.systems, r.System) {
 			continue
@@ -69,24 +79,35 @@ func summarize(results []Result) (*summary, error) {
 
 // table returns the rates of the phases "produce" and "consume" in Markdown, and where they were measured.
 func (s *summary) table() string {
+	return "Thousands of jobs per second, produced / consumed:\n\n" + markdown(s.systems, s.rows, s.rates, "%.1f", "produce", "consume") + origin(s.first)
+}
+
+// markdown returns a table with a column for each system. A cell has the value of each phase, in the given format.
+func markdown(systems []string, rows []row, values map[cell]float64, format string, phases ...string) string {
 	var b strings.Builder
-	b.WriteString("Thousands of jobs per second, produced / consumed:\n\n| setup | bytes | batch |")
-	for _, system := range s.systems {
+	b.WriteString("| setup | bytes | batch |")
+	for _, system := range systems {
 		fmt.Fprintf(&b, " %s |", title(system))
 	}
-	b.WriteString("\n|---|" + strings.Repeat("--:|", 2+len(s.systems)) + "\n")
-	for _, r := range s.rows {
+	b.WriteString("\n|---|" + strings.Repeat("--:|", 2+len(systems)) + "\n")
+	for _, r := range rows {
 		fmt.Fprintf(&b, "| %s | %s | %s |", r.setup, r.bytes, r.depth)
-		for _, system := range s.systems {
-			if produced, measured := s.rates[cell{r, system, "produce"}]; measured {
-				fmt.Fprintf(&b, " %.1f / %.1f |", produced, s.rates[cell{r, system, "consume"}])
-			} else {
-				b.WriteString(" – |")
+		for _, system := range systems {
+			var texts []string
+			for _, phase := range phases {
+				if value, measured := values[cell{r, system, phase}]; measured {
+					texts = append(texts, fmt.Sprintf(format, value))
+				}
 			}
+			fmt.Fprintf(&b, " %s |", cmp.Or(strings.Join(texts, " / "), "–"))
 		}
 		b.WriteString("\n")
 	}
-	day, _, _ := strings.Cut(s.first.Began, "T")
-	fmt.Fprintf(&b, "\nMeasured on %s at commit %s: %s.\n", day, s.first.Commit, s.first.Machine)
 	return b.String()
+}
+
+// origin returns a paragraph that says when and where a result was measured.
+func origin(r Result) string {
+	day, _, _ := strings.Cut(r.Began, "T")
+	return fmt.Sprintf("\nMeasured on %s at commit %s: %s.\n", day, r.Commit, r.Machine)
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/clock"
 )
 
 // Broker is a broker in this process. It has no password, and keeps its jobs in memory only.
@@ -30,7 +30,7 @@ type Broker struct {
 	Addr string // host:port
 
 	server *server.Server
-	clock  clock
+	clock  movableClock
 	dir    string
 	stop   context.CancelFunc
 	done   chan error
@@ -57,7 +57,7 @@ func New() (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Broker{clock: clock{start: time.Now()}, dir: dir, done: make(chan error, 1)}
+	b := &Broker{clock: movableClock{start: time.Now()}, dir: dir, done: make(chan error, 1)}
 	if err := b.start(); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -71,7 +71,7 @@ func (b *Broker) start() error {
 	}
 	ready := make(chan struct{})
 	b.server, err = server.New(server.Options{
-		Config: set, Log: slog.New(slog.DiscardHandler), Build: server.Build{Version: "0.0.0"}, Clock: node.Clock{Now: b.clock.now},
+		Config: set, Log: slog.New(slog.DiscardHandler), Build: server.Build{Version: "0.0.0"}, Clock: clock.Clock{Now: b.clock.now},
 		Embedded: true, Ready: func() { close(ready) },
 	})
 	if err != nil {
@@ -113,13 +113,13 @@ func (b *Broker) Advance(d time.Duration) {
 func (b *Broker) Now() time.Time { return time.UnixMilli(b.clock.now()) }
 
 // clock runs at the pace of the system's clock, but can be ahead.
-type clock struct {
+type movableClock struct {
 	start time.Time
 	ahead atomic.Int64 // milliseconds
 }
 
-func (c *clock) now() int64 {
+func (c *movableClock) now() int64 {
 	return c.start.UnixMilli() + time.Since(c.start).Milliseconds() + c.ahead.Load()
 }
 
-func (c *clock) set(now int64) { c.ahead.Add(max(0, now-c.now())) }
+func (c *movableClock) set(now int64) { c.ahead.Add(max(0, now-c.now())) }

@@ -1,5 +1,3 @@
-// Package socket reads and writes sockets with less work than package net. Client connections and the links between
-// nodes use it.
 package socket
 
 import (

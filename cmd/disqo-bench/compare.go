@@ -17,11 +17,16 @@ func compareSystems(ctx context.Context, args []string, stdout, stderr io.Writer
 prints what each reached and how many times that disqo reached.
 
 A system is [name:]kind[=path or @host:port]; the kinds are disqo, disque,
-list, pops and stream (of Redis), beanstalkd, nats, disqo-pops, forwarded, and
+list, list-wait, pops and stream (of Redis), beanstalkd, nats, disqo-pops, forwarded, and
 scraped: disqo whose metrics are taken each second. pops are LPUSH and BRPOP,
 and list is a list with acknowledgements (LMOVE). In a cluster, disqo-pops uses
 the leader, and forwarded another node. Redis has a primary with replicas, and
-JetStream a stream with a replica on each node. What is not given a path is looked for in PATH.`, stderr)
+JetStream a stream with a replica on each node. What is not given a path is looked for in PATH.
+list-wait is list with WAIT 1 after each batch of jobs.
+
+The part redis compares with Redis in five fixed setups, so -as, -policy, -nodes,
+-sizes and -depths do not apply to it. With three nodes, it uses a third of -jobs.
+-against can add other versions of disqo: -parts redis -against old:disqo=path`, stderr)
 	server := f.String("server", "./disqo", "disqo's binary")
 	kind := f.String("as", "disqo", "how disqo is used: disqo, disqo-pops")
 	against := f.String("against", "", "systems to compare with, separated by commas: disque=/usr/bin/disque-server,list")

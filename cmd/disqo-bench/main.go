@@ -17,6 +17,7 @@ import (
 
 const usage = `Usage: disqo-bench [load] [flags]          load a broker that runs, and print jobs a second
        disqo-bench compare [flags]         start brokers, and measure them side by side
+       disqo-bench scale [flags]           name the commands that get slower at ten times the size
        disqo-bench page [flags]            make a page of what compare measured
        disqo-bench torture kill [flags]    kill a broker again and again, and look for lost jobs
        disqo-bench torture cluster [flags] part, kill and freeze nodes of a cluster, and look for lost jobs
@@ -55,6 +56,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return makeLoad(ctx, args, stdout, stderr)
 	case name == "compare":
 		return compareSystems(ctx, args, stdout, stderr)
+	case name == "scale":
+		return measureScaling(ctx, args, stdout, stderr)
 	case name == "page":
 		return makePage(args, stderr)
 	case name == "torture" && len(args) > 0 && args[0] == "kill":

@@ -8,9 +8,11 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/record"
 )
 
-// The states of a log, as they are printed.
+// The states of an AOF, as they are printed.
 const (
 	stateClean     = "clean"
 	stateNotClosed = "not closed"
@@ -21,7 +23,7 @@ const (
 	stateNewer     = "newer version"
 )
 
-// result is what check found in a log.
+// result is what check found in an AOF.
 type result struct {
 	dir        string
 	report     *aof.Report
@@ -30,7 +32,7 @@ type result struct {
 	unreadable int                  // number of records that cannot be read
 	firstError error                // the error of the first of them
 	jobs       jobs
-	partial    bool // the log after the damage was not read
+	partial    bool // the AOF after the damage was not read
 	state      string
 	why        string // what is wrong
 	code       int
@@ -38,11 +40,11 @@ type result struct {
 	note       string       // why salvage is unknown
 }
 
-// check reads a log. With --dump and --json it also prints the records.
+// check reads an AOF. With --dump and --json it also prints the records.
 func check(o *options, out *bufio.Writer) (*result, error) {
 	c := &result{
 		dir: o.dir, flags: map[uint32]aof.Flags{}, kinds: map[string]int{},
-		jobs: jobs{known: map[store.ID]job{}, paused: map[string]store.Pause{}},
+		jobs: jobs{known: map[jobid.ID]job{}, paused: map[string]store.Pause{}},
 	}
 	p := newPrinter(o, out)
 	report, err := aof.Scan(aof.OS(), o.dir, func(b *aof.Batch) error { return c.batch(b, p) })
@@ -60,7 +62,7 @@ func check(o *options, out *bufio.Writer) (*result, error) {
 func (c *result) batch(b *aof.Batch, p printer) (err error) {
 	c.flags[b.Segment] |= b.Flags
 	for rec := range b.Records {
-		r, wrong := store.ParseRecord(rec)
+		r, wrong := record.Parse(rec)
 		if wrong != nil {
 			if c.unreadable++; c.firstError == nil {
 				c.firstError = fmt.Errorf("a record of the batch at %d:%d: %w", b.Segment, b.Offset, wrong)
@@ -78,8 +80,8 @@ func (c *result) batch(b *aof.Batch, p printer) (err error) {
 	return nil
 }
 
-// setState sets the state of the log. err is the error from reading it. setState returns err if it says nothing about
-// the log, for example if the directory cannot be read.
+// setState sets the state of the AOF. err is the error from reading it. setState returns err if it says nothing about
+// the AOF, for example if the directory cannot be read.
 func (c *result) setState(err error) error {
 	var corrupt *aof.CorruptError
 	var newer *aof.VersionError
@@ -129,31 +131,31 @@ type job struct {
 	state   store.State
 }
 
-// jobs has the jobs and paused queues that exist at the end of the log.
+// jobs has the jobs and paused queues that exist at the end of the AOF.
 type jobs struct {
-	known  map[store.ID]job
+	known  map[jobid.ID]job
 	paused map[string]store.Pause
-	ahead  int64 // milliseconds by which the system's clock is ahead of the times in the log
+	ahead  int64 // milliseconds by which the system's clock is ahead of the times in the AOF
 }
 
-// apply applies a record, as a broker does when it loads the log.
-func (j *jobs) apply(r *store.Record) {
+// apply applies a record, as a broker does when it loads the AOF.
+func (j *jobs) apply(r *record.Record) {
 	switch r.Kind {
-	case store.KindPut:
-		j.known[r.ID] = job{r.Job.Expires, r.Job.State}
-	case store.KindState:
+	case record.KindPut:
+		j.known[r.ID] = job{r.Job.Expires, store.State(r.Job.State)}
+	case record.KindState:
 		if known, ok := j.known[r.ID]; ok {
-			j.known[r.ID] = job{known.expires, r.Job.State}
+			j.known[r.ID] = job{known.expires, store.State(r.Job.State)}
 		}
-	case store.KindDel:
+	case record.KindDel:
 		delete(j.known, r.ID)
-	case store.KindQueue:
-		if j.paused[r.Queue] = r.Pause; r.Pause == 0 {
-			delete(j.paused, r.Queue)
+	case record.KindQueue:
+		if j.paused[string(r.Queue)] = store.Pause(r.Pause); r.Pause == 0 {
+			delete(j.paused, string(r.Queue))
 		}
-	case store.KindFlush:
+	case record.KindFlush:
 		j.flush(r.Low, r.High)
-	case store.KindClock:
+	case record.KindClock:
 		j.ahead = r.Clock.Ahead
 	}
 }
@@ -165,7 +167,7 @@ func (j *jobs) flush(low, high uint16) {
 		}
 	}
 	for name := range j.paused {
-		if h := store.Hash16([]byte(name)); low <= h && h <= high {
+		if h := jobid.Hash16([]byte(name)); low <= h && h <= high {
 			delete(j.paused, name)
 		}
 	}

@@ -8,25 +8,27 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // bodyShown is how many bytes of a body are printed without --bodies.
 const bodyShown = 64
 
 // printer prints a record of a batch. If the record cannot be read, wrong is the error.
-type printer func(b *aof.Batch, r *store.Record, rec []byte, wrong error) error
+type printer func(b *aof.Batch, r *record.Record, rec []byte, wrong error) error
 
 // newPrinter returns a printer, or nil if no records must be printed.
 func newPrinter(o *options, out *bufio.Writer) printer {
 	switch {
 	case o.dump:
-		return func(b *aof.Batch, r *store.Record, rec []byte, wrong error) error {
+		return func(b *aof.Batch, r *record.Record, rec []byte, wrong error) error {
 			return dump(out, o.bodies, b, r, rec, wrong)
 		}
 	case o.json && !o.verifyOnly:
 		enc := json.NewEncoder(out)
 		enc.SetEscapeHTML(false)
-		return func(b *aof.Batch, r *store.Record, rec []byte, wrong error) error {
+		return func(b *aof.Batch, r *record.Record, rec []byte, wrong error) error {
 			return enc.Encode(newLine(b, r, rec, wrong))
 		}
 	}
@@ -34,7 +36,7 @@ func newPrinter(o *options, out *bufio.Writer) printer {
 }
 
 // dump prints a record on one line. out keeps the first error and returns it from every later write.
-func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *store.Record, rec []byte, wrong error) error {
+func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []byte, wrong error) error {
 	fmt.Fprintf(out, "%d:%d #%d %s ", b.Segment, b.Offset, b.Seq, formatTime(b.Time))
 	if wrong != nil {
 		_, err := fmt.Fprintf(out, "unreadable %v: %s\n", wrong, quoteBody(rec, whole))
@@ -42,54 +44,65 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *store.Record, rec []by
 	}
 	fmt.Fprint(out, r.Kind)
 	switch r.Kind {
-	case store.KindPut:
-		j := r.Job
-		fmt.Fprintf(out, " %s queue=%q state=%s ttl=%d retry=%d delay=%d created=%s expires=%s", r.ID, r.Queue, j.State,
+	case record.KindPut:
+		j := &r.Job
+		fmt.Fprintf(out, " %s queue=%q state=%s ttl=%d retry=%d delay=%d created=%s expires=%s", r.ID, r.Queue, store.State(j.State),
 			ttl(j), j.Retry, j.Delay, formatTime(j.Created/1e6), formatTime(j.Expires))
 		progress(out, r)
 		fmt.Fprintf(out, " repl=%d body=%d %s", j.Repl, len(j.Body), quoteBody(j.Body, whole))
-	case store.KindState:
-		fmt.Fprintf(out, " %s state=%s", r.ID, r.Job.State)
+	case record.KindState:
+		fmt.Fprintf(out, " %s state=%s", r.ID, store.State(r.Job.State))
 		progress(out, r)
-	case store.KindDel:
+	case record.KindDel:
 		fmt.Fprintf(out, " %s", r.ID)
-	case store.KindQueue:
-		fmt.Fprintf(out, " queue=%q pause=%s", r.Queue, r.Pause)
-	case store.KindFlush:
+	case record.KindQueue:
+		fmt.Fprintf(out, " queue=%q pause=%s", r.Queue, store.Pause(r.Pause))
+	case record.KindFlush:
 		fmt.Fprintf(out, " hashes=%d-%d", r.Low, r.High)
-	case store.KindClock:
+	case record.KindClock:
 		fmt.Fprintf(out, " system=%s boot=%x", formatTime(b.Time+r.Clock.Ahead), r.Clock.Boot)
-	case store.KindSetting:
-		fmt.Fprintf(out, " queue=%q pause=%s paused=%s purged=%s", r.Queue, r.Pause, formatTime(r.PausedAt), formatTime(r.Purged))
-	case store.KindList:
-		fmt.Fprintf(out, " queue=%q tail=%s", r.Queue, r.Tail)
-	case store.KindToken:
+	case record.KindSetting:
+		q := r.Entry.(*settings.Queue)
+		fmt.Fprintf(out, " queue=%q pause=%s paused=%s purged=%s", q.Name, store.Pause(q.Pause), formatTime(q.PausedAt), formatTime(q.LatestPurge()))
+	case record.KindList:
+		fmt.Fprintf(out, " queue=%q tail=%s", r.Queue, store.Side(r.Tail))
+	case record.KindToken:
 		fmt.Fprintf(out, " %s token=%d", r.ID, r.Token)
-	case store.KindKey:
+	case record.KindRevision:
+		fmt.Fprintf(out, " %s revision=%d", r.ID, r.Revision)
+	case record.KindYield:
+		fmt.Fprintf(out, " %s yield=%dns", r.ID, r.Yield.Distance())
+	case record.KindKey:
 		fmt.Fprintf(out, " %s queue=%q key=%q until=%s", r.ID, r.Queue, r.Key, formatTime(r.Until))
-	case store.KindFinished:
-		if fmt.Fprintf(out, " %s", r.ID); r.End != nil {
-			fmt.Fprintf(out, " queue=%q outcome=%s ended=%s until=%s", r.Queue, r.End.Fate, formatTime(r.End.At), formatTime(r.Until))
-			fmt.Fprintf(out, " result=%d %s", len(r.End.Result), quoteBody(r.End.Result, whole))
+	case record.KindFinished:
+		if fmt.Fprintf(out, " %s", r.ID); r.Finished != nil {
+			end := &r.Finished.End
+			fmt.Fprintf(out, " queue=%q outcome=%s ended=%s until=%s", r.Queue, end.Fate, formatTime(end.At), formatTime(r.Until))
+			fmt.Fprintf(out, " result=%d %s", len(end.Result), quoteBody(end.Result, whole))
 		}
-	case store.KindSchedule:
-		fmt.Fprintf(out, " name=%q ran=%s runs=%d does=%s", r.Schedule.Name, formatTime(r.Schedule.Ran), r.Schedule.Runs, r.Schedule.Text)
-	case store.KindRules:
-		fmt.Fprintf(out, " name=%q set=%s says=%q", r.Rules.Name, formatTime(r.Rules.At), r.Rules.Text)
+	case record.KindSchedule:
+		sc := r.Entry.(*settings.Schedule)
+		fmt.Fprintf(out, " name=%q ran=%s runs=%d does=%s", sc.Name, formatTime(sc.Ran), sc.Runs, sc.Text)
+	case record.KindRateUse:
+		use := r.Entry.(*settings.RateUse)
+		fmt.Fprintf(out, " name=%q set=%s until=%s", use.Queue, formatTime(use.At), formatTime(use.Until))
+	case record.KindRules:
+		rules := r.Entry.(*settings.Rules)
+		fmt.Fprintf(out, " name=%q set=%s says=%q", rules.Name, formatTime(rules.At), rules.Text)
 	}
 	return out.WriteByte('\n')
 }
 
 // progress prints the fields that put and state records have in common.
-func progress(out *bufio.Writer, r *store.Record) {
+func progress(out *bufio.Writer, r *record.Record) {
 	fmt.Fprintf(out, " next=%s nacks=%d extra=%d", formatTime(r.Job.NextQueue), r.Job.Nacks, r.Job.Redeliveries)
-	if r.Delivered {
+	if r.Flags&record.Delivered != 0 {
 		fmt.Fprint(out, " delivered")
 	}
-	if r.QueuedOnce {
+	if r.Flags&record.QueuedOnce != 0 {
 		fmt.Fprint(out, " queued-once")
 	}
-	if t := r.Job.Attributes; t != nil {
+	if t := r.Attributes; t != nil {
 		fmt.Fprintf(out, " priority=%d maxtries=%d tries=%d backoff=%d-%d generation=%d", t.Priority, t.MaxTries, t.Tries, t.BackoffFirst, t.BackoffMax, t.Generation)
 		if t.BackingOff {
 			fmt.Fprint(out, " backing-off")
@@ -101,7 +114,7 @@ func progress(out *bufio.Writer, r *store.Record) {
 }
 
 // ttl returns the TTL of a job in seconds.
-func ttl(j *store.Job) int64 { return (j.Expires - j.Created/1e6 + 500) / 1000 }
+func ttl(j *record.Job) int64 { return (j.Expires - j.Created/1e6 + 500) / 1000 }
 
 // formatTime formats a time in milliseconds. 0 means never.
 func formatTime(ms int64) string {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // line is a record as JSON. Times are in milliseconds since 1970, except created, which is in nanoseconds. Fields that
@@ -26,23 +29,25 @@ type line struct {
 	Low   *uint16 `json:"low,omitempty"`
 	High  *uint16 `json:"high,omitempty"`
 	// System is the time of the system's clock at that moment.
-	System  *int64    `json:"system,omitempty"`
-	Paused  *int64    `json:"paused,omitempty"` // when Pause was set
-	Purged  *int64    `json:"purged,omitempty"` // until when jobs were purged
-	Tail    string    `json:"tail,omitempty"`
-	Token   int64     `json:"token,omitempty"`
-	Key     string    `json:"key,omitempty"`
-	Until   int64     `json:"until,omitempty"` // when the key is free, or the finished job is dropped
-	Outcome string    `json:"outcome,omitempty"`
-	Ended   int64     `json:"ended,omitempty"`
-	Result  *bodyLine `json:"result,omitempty"`
-	Name    string    `json:"name,omitempty"` // of a schedule, or of rules
-	Set     int64     `json:"set,omitempty"`
-	Says    string    `json:"says,omitempty"`
-	Ran     int64     `json:"ran,omitempty"`
-	Runs    uint32    `json:"runs,omitempty"`
-	Does    string    `json:"does,omitempty"`
-	Error   string    `json:"error,omitempty"`
+	System   *int64    `json:"system,omitempty"`
+	Paused   *int64    `json:"paused,omitempty"` // when Pause was set
+	Purged   *int64    `json:"purged,omitempty"` // until when jobs were purged
+	Tail     string    `json:"tail,omitempty"`
+	Token    int64     `json:"token,omitempty"`
+	Revision uint64    `json:"revision,omitempty,string"`
+	Yield    int64     `json:"yield,omitempty"` // nanoseconds from the creation of a job to its place
+	Key      string    `json:"key,omitempty"`
+	Until    int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
+	Outcome  string    `json:"outcome,omitempty"`
+	Ended    int64     `json:"ended,omitempty"`
+	Result   *bodyLine `json:"result,omitempty"`
+	Name     string    `json:"name,omitempty"` // of a schedule, or of rules
+	Set      int64     `json:"set,omitempty"`
+	Says     string    `json:"says,omitempty"`
+	Ran      int64     `json:"ran,omitempty"`
+	Runs     uint32    `json:"runs,omitempty"`
+	Does     string    `json:"does,omitempty"`
+	Error    string    `json:"error,omitempty"`
 	*bodyLine
 }
 
@@ -100,66 +105,75 @@ func textOf(b []byte) (text string, encoded bool) {
 	return base64.StdEncoding.EncodeToString(b), true
 }
 
-func (l *line) queue(name string) {
-	text, encoded := textOf([]byte(name))
+func (l *line) queue(name []byte) {
+	text, encoded := textOf(name)
 	l.Queue, l.QueueBase64 = &text, encoded
 }
 
-func newLine(b *aof.Batch, r *store.Record, rec []byte, wrong error) *line {
+func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 	l := &line{Segment: b.Segment, Offset: b.Offset, Batch: b.Seq, Time: b.Time, Kind: r.Kind}
 	if wrong != nil {
 		l.Kind, l.Error, l.bodyLine = "unreadable", wrong.Error(), newBody(rec)
 		return l
 	}
-	if r.ID != (store.ID{}) {
+	if r.ID != (jobid.ID{}) {
 		l.ID = r.ID.String()
 	}
-	if j := r.Job; j != nil {
-		l.progressLine = &progressLine{j.State.String(), j.NextQueue, j.Nacks, j.Redeliveries, r.Delivered, r.QueuedOnce, nil}
-		if t := j.Attributes; t != nil {
+	if j := &r.Job; r.Kind == record.KindPut || r.Kind == record.KindState {
+		l.progressLine = &progressLine{store.State(j.State).String(), j.NextQueue, j.Nacks, j.Redeliveries, r.Flags&record.Delivered != 0, r.Flags&record.QueuedOnce != 0, nil}
+		if t := r.Attributes; t != nil {
 			reason, _ := textOf(t.Reason)
 			l.attributesLine = &attributesLine{t.Priority, t.MaxTries, t.Tries, t.BackoffFirst, t.BackoffMax, t.BackingOff, t.Generation, reason}
 		}
 	}
 	switch r.Kind {
-	case store.KindPut:
-		j := r.Job
+	case record.KindPut:
+		j := &r.Job
 		l.queue(r.Queue)
 		l.putLine = &putLine{ttl(j), j.Retry, j.Delay, j.Created, j.Expires, j.Repl}
 		l.bodyLine = newBody(j.Body)
-	case store.KindQueue:
-		pause := r.Pause.String()
+	case record.KindQueue:
+		pause := store.Pause(r.Pause).String()
 		l.queue(r.Queue)
 		l.Pause = &pause
-	case store.KindFlush:
+	case record.KindFlush:
 		l.Low, l.High = &r.Low, &r.High
-	case store.KindClock:
+	case record.KindClock:
 		l.System = new(b.Time + r.Clock.Ahead)
-	case store.KindSetting:
-		pause := r.Pause.String()
+	case record.KindSetting:
+		q := r.Entry.(*settings.Queue)
+		l.queue([]byte(q.Name))
+		l.Pause, l.Paused, l.Purged = new(store.Pause(q.Pause).String()), &q.PausedAt, new(q.LatestPurge())
+	case record.KindList:
 		l.queue(r.Queue)
-		l.Pause, l.Paused, l.Purged = &pause, &r.PausedAt, &r.Purged
-	case store.KindList:
-		l.queue(r.Queue)
-		l.Tail = r.Tail.String()
-	case store.KindToken:
+		l.Tail = store.Side(r.Tail).String()
+	case record.KindToken:
 		l.Token = r.Token
-	case store.KindKey:
+	case record.KindRevision:
+		l.Revision = r.Revision
+	case record.KindYield:
+		l.Yield = r.Yield.Distance()
+	case record.KindKey:
 		l.queue(r.Queue)
 		l.Key, l.Until = r.Key, r.Until
-	case store.KindFinished:
-		if e := r.End; e != nil {
+	case record.KindFinished:
+		if r.Finished != nil {
+			e := &r.Finished.End
 			l.queue(r.Queue)
 			l.Outcome, l.Ended, l.Until = e.Fate.String(), e.At, r.Until
 			if e.Result != nil {
 				l.Result = newBody(e.Result)
 			}
 		}
-	case store.KindSchedule:
-		sc := &r.Schedule
+	case record.KindSchedule:
+		sc := r.Entry.(*settings.Schedule)
 		l.Name, l.Ran, l.Runs, l.Does = sc.Name, sc.Ran, sc.Runs, sc.Text
-	case store.KindRules:
-		l.Name, l.Set, l.Says = r.Rules.Name, r.Rules.At, r.Rules.Text
+	case record.KindRateUse:
+		use := r.Entry.(*settings.RateUse)
+		l.Name, l.Set, l.Until = use.Queue, use.At, use.Until
+	case record.KindRules:
+		rules := r.Entry.(*settings.Rules)
+		l.Name, l.Set, l.Says = rules.Name, rules.At, rules.Text
 	}
 	return l
 }

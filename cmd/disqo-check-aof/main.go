@@ -1,6 +1,6 @@
 // Command disqo-check-aof verifies, shows and repairs the append-only file of a broker that does not run.
 //
-// Start with execute in main.go. check.go reads a log, repair.go repairs it, and the other files print.
+// Start with execute in main.go. check.go reads an AOF, repair.go repairs it, and the other files print.
 package main
 
 import (
@@ -23,15 +23,15 @@ const usage = `Usage: disqo-check-aof DIR                  verify: segments, rec
        disqo-check-aof --repair DIR         say what a repair would lose
        disqo-check-aof --repair --yes DIR   repair
 
-DIR is the log's directory: appendonlydir in the broker's dir. Stop the broker
+DIR is the AOF's directory: appendonlydir in the broker's dir. Stop the broker
 first. Only --repair --yes changes anything.
 
   --bodies        with --dump: whole bodies, not only their first 64 bytes
   --verify-only   with --json: only the report
   --yes           with --repair: do it
 
-Exit codes: 0 the log is whole: stopped cleanly or killed, switched off, empty
-            1 wrong usage, or an error that says nothing of the log
+Exit codes: 0 the AOF is whole: stopped cleanly or killed, switched off, empty
+            1 wrong usage, or an error that says nothing of the AOF
             2 the end is torn: the broker cuts it when it starts
             3 corrupt: the broker does not start; see --repair
             4 written by a newer version: use that one
@@ -171,7 +171,7 @@ func addAdvice(o *options, err error) error {
 	case errors.Is(err, aof.ErrLocked):
 		return fmt.Errorf("%w\nStop the broker that uses %s, then try again", err, o.dir)
 	case errors.As(err, &full):
-		return fmt.Errorf("%w\nThe old log is untouched. A repair needs space for a second log: make some, then try again", err)
+		return fmt.Errorf("%w\nThe old AOF is untouched. A repair needs space for a second AOF: make some, then try again", err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w\nName the appendonlydir in the broker's dir, as a user who may read it", err)
 	}

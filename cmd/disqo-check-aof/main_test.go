@@ -18,6 +18,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/record"
 )
 
 // testLog is a log and the shard that writes to it.
@@ -51,10 +52,10 @@ func (r *testLog) commit() {
 }
 
 // add adds a job in its own batch.
-func (r *testLog) add(queue, body string) store.ID {
+func (r *testLog) add(queue, body string) jobid.ID {
 	r.t.Helper()
 	r.ids++
-	id := jobid.New(store.Hash16([]byte(queue)), [2]uint64{r.ids, r.ids}, [4]byte{1}, 3600, false)
+	id := jobid.New(jobid.Hash16([]byte(queue)), [2]uint64{r.ids, r.ids}, [4]byte{1}, 3600, false)
 	spec := &store.Spec{ID: id, Queue: []byte(queue), Body: []byte(body), Retry: 60, TTL: 3600, Repl: 1}
 	_, err := r.s.Add(r.now, spec, &r.fx)
 	require.NoError(r.t, err)
@@ -75,7 +76,7 @@ func sampleLog(t *testing.T) *testLog {
 	r.commit()
 	require.NoError(t, r.s.SetPause(r.now, []byte("news"), store.PauseIn, false, &r.fx))
 	r.commit()
-	h := store.Hash16([]byte("gone"))
+	h := jobid.Hash16([]byte("gone"))
 	r.s.Flush(r.now, h, h, &r.fx)
 	r.commit()
 	return r
@@ -120,9 +121,9 @@ func loaded(t *testing.T, dir string) (bodies []string) {
 	t.Helper()
 	_, err := aof.Scan(aof.OS(), dir, func(b *aof.Batch) error {
 		for rec := range b.Records {
-			r, err := store.ParseRecord(rec)
+			r, err := record.Parse(rec)
 			require.NoError(t, err)
-			if r.Kind == store.KindPut {
+			if r.Kind == record.KindPut {
 				bodies = append(bodies, string(r.Job.Body))
 			}
 		}
@@ -184,7 +185,7 @@ func TestNotes(t *testing.T) {
 	require.NoError(t, r.s.SetPause(r.now, []byte("news"), store.PauseIn, true, &r.fx))
 	r.commit()
 	for i := range 2 {
-		spec := &store.Spec{ID: jobid.New(store.Hash16([]byte("list")), [2]uint64{9, uint64(i)}, [4]byte{1}, 3600, false), Queue: []byte("list"), Retry: 60, TTL: 3600, Repl: 1, Side: store.Left}
+		spec := &store.Spec{ID: jobid.New(jobid.Hash16([]byte("list")), [2]uint64{9, uint64(i)}, [4]byte{1}, 3600, false), Queue: []byte("list"), Retry: 60, TTL: 3600, Repl: 1, Side: store.Left}
 		_, err := r.s.Add(r.now, spec, &r.fx)
 		require.NoError(t, err)
 		r.commit()
@@ -337,7 +338,7 @@ func TestOtherLogs(t *testing.T) {
 
 	code, out, _ = call(r.dir)
 	require.Equal(t, exitWhole, code)
-	require.Equal(t, "empty: there is no log, or none that was completed\n", out)
+	require.Equal(t, "empty: there is no AOF, or none that was completed\n", out)
 	newer := []byte("DISQOAOF\x09\x00\x00\x00\x00\x00\x00\x00" + strings.Repeat("\x00", 48))
 	binary.LittleEndian.PutUint32(newer[12:], crc32.Checksum(newer, crc32.MakeTable(crc32.Castagnoli)))
 	require.NoError(t, os.WriteFile(filepath.Join(r.dir, "0000000001.aof"), newer, 0o600))
@@ -384,7 +385,7 @@ func TestClockThatWasSet(t *testing.T) {
 	t.Parallel()
 	r := newTestLog(t, aof.Always)
 	r.add("q", "x")
-	r.s.SetClock(store.Clock{Ahead: 3 * 86400_000}, &r.fx)
+	r.s.SetClock(record.Clock{Ahead: 3 * 86400_000}, &r.fx)
 	r.commit()
 	r.now -= 3 * 86400_000
 	r.add("q", "three days behind")

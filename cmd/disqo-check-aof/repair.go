@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/aof"
 )
 
-// repair prints what a repair loses. It repairs the log only if the user said --yes.
+// repair prints what a repair loses. It repairs the AOF only if the user said --yes.
 func repair(o *options, out *bufio.Writer) (code int, err error) {
 	do := aof.Assess
 	if o.yes {
@@ -24,7 +24,7 @@ func repair(o *options, out *bufio.Writer) (code int, err error) {
 		return exitError, err
 	}
 	if s.Why == "" {
-		fmt.Fprintf(out, "The log is whole: there is nothing to repair, and nothing was changed.\n")
+		fmt.Fprintf(out, "The AOF is whole: there is nothing to repair, and nothing was changed.\n")
 		return exitWhole, nil
 	}
 	fmt.Fprintln(out, s.Why)
@@ -41,7 +41,7 @@ func repair(o *options, out *bufio.Writer) (code int, err error) {
 	return exitCorrupt, nil
 }
 
-// asNewer returns the error if it says that a newer version wrote the log. Otherwise it returns nil.
+// asNewer returns the error if it says that a newer version wrote the AOF. Otherwise it returns nil.
 func asNewer(err error) *aof.VersionError {
 	var newer *aof.VersionError
 	_ = errors.As(err, &newer)

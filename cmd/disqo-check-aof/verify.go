@@ -9,11 +9,11 @@ import (
 	"text/tabwriter"
 
 	"github.com/disqo/disqo/aof"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/record"
 )
 
 // kinds are the kinds of records in the order of the report.
-var kinds = []string{store.KindPut, store.KindState, store.KindDel, store.KindQueue, store.KindFlush}
+var kinds = []string{record.KindPut, record.KindState, record.KindDel, record.KindQueue, record.KindFlush}
 
 // print writes the report as text.
 func (c *result) print(out *bufio.Writer) {
@@ -29,7 +29,7 @@ func (c *result) print(out *bufio.Writer) {
 			fmt.Fprintf(out, "%s%d %s", sep, c.kinds[kind], kind)
 			sep = ", "
 		}
-		if n := c.kinds[store.KindClock]; n > 0 {
+		if n := c.kinds[record.KindClock]; n > 0 {
 			fmt.Fprintf(out, ", %d clock", n)
 		}
 		if c.unreadable > 0 {
@@ -42,7 +42,7 @@ func (c *result) print(out *bufio.Writer) {
 		if c.state == stateCorrupt {
 			break // the broker does not start, so it removes nothing
 		}
-		fmt.Fprintf(out, "%s is no part of the log: the broker removes it when it starts\n", name)
+		fmt.Fprintf(out, "%s is no part of the AOF: the broker removes it when it starts\n", name)
 	}
 	fmt.Fprintf(out, "%s: %s\n", c.state, c.explanation())
 	if c.note != "" {
@@ -81,9 +81,9 @@ func (c *result) explanation() string {
 		}
 		return "the broker was killed or still runs; at-most-once jobs count as delivered when it starts"
 	case stateOff:
-		return "the log was switched off and holds nothing"
+		return "the AOF was switched off and holds nothing"
 	case stateEmpty:
-		return "there is no log, or none that was completed"
+		return "there is no AOF, or none that was completed"
 	}
 	return c.why
 }
@@ -92,7 +92,7 @@ func (c *result) explanation() string {
 func printDamage(out io.Writer, s *aof.Salvage) {
 	switch {
 	case s.Off:
-		fmt.Fprintln(out, "the log was switched off: a repair makes an empty one")
+		fmt.Fprintln(out, "the AOF was switched off: a repair makes an empty one")
 	case s.Partial:
 		fmt.Fprintln(out, "no complete image is left: a repair keeps a part of one")
 	}
@@ -108,7 +108,7 @@ func printDamage(out io.Writer, s *aof.Salvage) {
 	}
 }
 
-// repairAdvice says how to repair the log.
+// repairAdvice says how to repair the AOF.
 func repairAdvice(s *aof.Salvage, dir string) string {
 	text := fmt.Sprintf("To repair: disqo-check-aof --repair --yes %s\nThe old segments are kept in %s.", dir, filepath.Join(dir, s.Aside))
 	if s.Torn {

@@ -41,7 +41,7 @@ func optionCommands() []command {
 		{name: "version", short: "-v", help: "print the version", run: printVersion},
 		{name: "healthcheck", help: "ask whether the broker that was started with the same arguments lives", run: healthcheck},
 		{name: "readycheck", help: "ask whether clients should be sent to it", run: readycheck},
-		{name: "configcheck", help: "check the configuration as the broker does when it reads it again", run: configcheck},
+		{name: "configcheck", help: "check whether this user can start a broker on this machine with the configuration, and print its warnings", run: configcheck},
 	}
 }
 
@@ -93,12 +93,16 @@ func printVersion(_ []string, stdout, _ io.Writer) int {
 // configuration. Otherwise it prints the error and returns 1.
 func configcheck(args []string, _, stderr io.Writer) int {
 	set, err := config.Load(args)
-	if err == nil {
-		err = server.Check(set.Get())
-	}
 	if err != nil {
 		fmt.Fprintf(stderr, "disqo: %s\n", explainLoad(args, err))
 		return 1
+	}
+	if err := server.CheckStart(set.Get()); err != nil {
+		fmt.Fprintf(stderr, "disqo: %s\n", explainStart(set.Get().Dir, err))
+		return 1
+	}
+	for _, warning := range server.Warnings(set) {
+		fmt.Fprintf(stderr, "disqo: warning: %s\n", warning)
 	}
 	return 0
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/cluster/bind"
 	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/resp"
@@ -130,9 +131,13 @@ func ownAddress(cfg *config.Config, port int, name string) (string, error) {
 	if port == 0 || port == config.AnyPort {
 		return "", fmt.Errorf("%s is any free one: say which with --%s", name, name)
 	}
+	hosts, err := bind.Hosts(cfg.Bind)
+	if err != nil {
+		return "", err
+	}
 	host := "127.0.0.1"
-	if len(cfg.Bind) > 0 {
-		host = cfg.Bind[0]
+	if len(hosts) > 0 {
+		host = hosts[0]
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
 		host = "127.0.0.1"

@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +22,9 @@ type rule struct {
 	tests  []string // packages and modules that only the tests may import
 	never  []string // packages of the standard library that are forbidden
 }
+
+// storeTypes have the types and limits that the interface of store uses. A package that may import store may import them too.
+var storeTypes = []string{"store/jobid", "store/nodeset", "store/wire", "store/record", "store/replacement", "store/settings", "store/unique"}
 
 // ioPackages do I/O, read a clock, use threads or return random numbers. The store must give the same result on every
 // run, so it must not import them.
@@ -39,47 +45,90 @@ const (
 
 // rules has a rule for each package of this module. If you add a package, add its rule here.
 var rules = map[string]rule{
-	"cmd/disqo":           {ours: []string{"cmd/disqo/client", "cmd/disqo/top", "server", "server/config", "server/disqueaof", "server/resp"}, others: []string{"github.com/coreos/go-systemd", sys}, tests: []string{testServer}},
+	"cmd/disqo":           {ours: []string{"cluster/bind", "aof/goruntime", "cmd/disqo/client", "cmd/disqo/top", "server", "server/config", "server/disqueaof", "server/resp"}, others: []string{"github.com/coreos/go-systemd", sys}, tests: []string{testServer}},
 	"cmd/disqo/client":    {ours: []string{"server/resp"}, tests: []string{testServer}},
 	"cmd/disqo/top":       {ours: []string{"cmd/disqo/client", "server/resp"}, others: []string{sys, "golang.org/x/term", "golang.org/x/text/width"}, tests: []string{testServer, "bench"}},
 	"cmd/disqo-bench":     {ours: []string{"bench", "bench/load", "bench/compare", "bench/page"}},
-	"cmd/disqo-check-aof": {ours: []string{"aof", "store"}, tests: []string{"store/jobid"}},
+	"cmd/disqo-check-aof": {ours: []string{"aof", "store", "store/record", "store/settings"}, tests: []string{"store/jobid"}},
 
 	// Programs of users import these two.
 	"client":                {others: []string{goRedis}, tests: []string{"client/disqotest", testServer, "bench"}},
-	"client/disqotest":      {ours: []string{"client", "server", "server/config", "server/node"}, others: []string{goRedis}},
+	"client/disqotest":      {ours: []string{"client", "server", "server/config", "server/node/clock"}, others: []string{goRedis}},
 	"client/internal/fleet": {tests: []string{"bench", "client", testServer, goRedis}},
 
+	// The groups of commands, and what they share. Groups do not import each other, except for connection.
+	"server/command/admin":      {ours: []string{"aof", "cluster", "server/acl", "server/arg", "server/broker", "server/catalog", "server/command/connection", "server/command/reply", "server/config", "server/fault", "server/pubsub", "server/resp", "server/session", "server/node/persistence"}},
+	"server/command/channels":   {ours: []string{"server/arg", "server/broker", "server/command/reply", "server/fault", "server/pubsub", "server/resp", "server/session", "server/node/publish"}},
+	"server/command/connection": {ours: []string{"server/acl", "server/arg", "server/broker", "server/fault", "server/resp", "server/session"}},
+	"server/command/info":       {ours: []string{"cluster", "server/arg", "server/broker", "server/command/connection", "server/command/reply", "server/fault", "server/session", "store", "server/node/peers", "server/node/persistence"}, others: []string{sys}},
+	"server/command/inquiry":    {ours: []string{"server/fault", "server/resp", "server/session", "store"}},
+	"server/command/jobs":       {ours: []string{"server/arg", "server/broker", "server/catalog", "server/command/inquiry", "server/command/newjob", "server/command/reply", "server/command/scan", "server/config", "server/fault", "server/glob", "server/resp", "server/session", "store", "store/jobid", "store/wire", "server/node/search"}},
+	"server/command/lists":      {ours: []string{"server/arg", "server/command/newjob", "server/command/reply", "server/command/scan", "server/config", "server/fault", "server/glob", "server/node", "server/resp", "server/session", "store", "server/node/queueing", "server/node/survey"}},
+	"server/command/newjob":     {ours: []string{"server/arg", "server/config", "server/fault", "server/node", "store", "store/unique"}},
+	"server/command/queues":     {ours: []string{"server/arg", "server/command/inquiry", "server/command/reply", "server/command/scan", "server/config", "server/fault", "server/route", "server/rules", "server/session", "store", "server/node/ask", "server/node/search", "server/node/survey"}},
+	"server/command/reply":      {ours: []string{"server/arg", "server/catalog", "server/config", "server/fault", "server/resp", "server/session", "store"}},
+	"server/command/scan":       {ours: []string{"server/arg", "server/command/inquiry", "server/command/reply", "server/fault", "server/resp", "server/session", "server/node/clock", "server/node/search"}},
+	"server/command/schedules":  {ours: []string{"server/acl", "server/arg", "server/broker", "server/catalog", "server/command/newjob", "server/command/reply", "server/config", "server/fault", "store/keyspace", "server/node", "server/resp", "server/schedule", "server/session", "store"}},
+	"server/command/sentinel":   {ours: []string{"server/arg", "server/broker", "server/command/reply", "server/fault", "server/resp", "server/session"}},
+
 	// Each of these may import those below it, so that a command can be read without its connection.
-	"server":               {ours: []string{"server/forward", "server/stats", "server/conn", "server/command", "server/session", "server/broker", "server/httpapi", "server/acl", "server/certs", "server/config", "server/node", "server/resp"}, others: []string{sys}, tests: []string{testServer, "aof", "aof/memfs", "bench"}},
-	"server/conn":          {ours: []string{"server/session", "server/broker", "server/forward", "server/node", "server/resp", "cluster/socket"}, others: []string{sys}, tests: []string{"server", "server/command", "server/config"}},
-	"server/command":       {ours: []string{"store/wire", "server/rules", "server/schedule", "server/session", "server/broker", "server/catalog", "server/acl", "server/config", "server/glob", "server/node", "server/pubsub", "server/resp", "cluster"}, others: []string{redcon, sys}},
-	"server/session":       {ours: []string{"server/broker", "server/catalog", "server/acl", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "store/planted", "store/wire"}, others: []string{redcon}, tests: []string{"server", "server/command"}},
-	"server/broker":        {ours: []string{"server/acl", "server/certs", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "cluster"}},
-	"server/catalog":       {},
-	"server/tests/browser": {tests: []string{testServer, "github.com/chromedp", goRedis}},
-	"server/httpapi":       {ours: []string{"server/stats", "server/node", "server/cron"}, others: []string{"github.com/coder/websocket", "github.com/prometheus/client_golang", "golang.org/x/text/encoding"}, tests: []string{testServer}},
-	"server/certs":         {tests: []string{testServer}},
-	"server/acl":           {ours: []string{"server/catalog", "server/glob"}, others: []string{match}},
-	"server/config":        {ours: []string{"server/acl", "server/rules", "server/size"}, others: []string{match}},
-	"server/rules":         {ours: []string{"server/size", "store"}, others: []string{match}},
-	"server/size":          {},
-	"server/disqueaof":     {},
-	"server/cron":          {others: []string{goCron}},
-	"server/glob":          {},
-	"server/forward":       {},
-	"server/election":      {ours: []string{"store/nodeset", "store/planted", "store/wire"}, never: ioPackages},
-	"server/pubsub":        {ours: []string{"server/glob", "server/resp"}},
-	"server/resp":          {others: []string{redcon}},
-	"server/rendezvous":    {},
+	"server":                 {ours: []string{"cluster/bind", "server/cron", "server/fault", "server/command/schedules", "server/forward", "server/stats", "server/conn", "server/command", "server/session", "server/broker", "server/httpapi", "server/acl", "server/certs", "server/config", "server/node", "server/resp", "aof", "store", "server/node/ask", "server/node/clock", "server/node/peers", "server/node/shards"}, others: []string{sys}, tests: []string{"server/command/info", testServer, "aof", "aof/memfs", "bench"}},
+	"server/conn":            {ours: []string{"server/session", "server/broker", "server/forward", "server/resp", "cluster/socket", "store", "server/node/ask"}, others: []string{sys}, tests: []string{"server", "server/command", "server/config"}},
+	"server/command":         {ours: []string{"server/arg", "server/catalog", "server/command/admin", "server/command/channels", "server/command/connection", "server/command/info", "server/command/inquiry", "server/command/jobs", "server/command/lists", "server/command/queues", "server/command/schedules", "server/command/sentinel", "server/config", "server/fault", "server/pubsub", "server/resp", "server/route", "server/session", "store", "store/wire"}, tests: []string{"server/command/newjob", "server/command/scan", "store/jobid", redcon}},
+	"server/session":         {ours: []string{"server/acl", "server/arg", "server/broker", "server/catalog", "server/config", "server/fault", "server/forward", "server/forward/message", "store/keyspace", "server/node", "server/pubsub", "server/resp", "server/route", "store", "store/jobid", "store/planted", "store/wire", "server/node/errand", "server/node/leader", "server/node/lookup", "server/node/peers", "server/node/publish", "server/node/queueing", "server/node/shards", "server/node/survey"}, others: []string{redcon}, tests: []string{"server", "server/command", "server/node/nodetest"}},
+	"server/arg":             {ours: []string{"server/catalog", "server/config", "server/fault", "store", "store/jobid"}},
+	"server/fault":           {ours: []string{"aof", "replication", "server/catalog", "server/resp", "store", "store/jobid", "server/node/errand", "server/node/queueing", "server/node/rulebook", "server/node/shards"}},
+	"server/forward/message": {},
+	"server/route":           {ours: []string{"server/arg", "server/catalog", "server/config", "server/rules", "store", "server/node/survey"}, never: ioPackages},
+	"server/broker":          {ours: []string{"cluster/bind", "server/verdict", "server/acl", "server/certs", "server/config", "server/forward", "server/node", "server/pubsub", "server/resp", "server/rules", "cluster", "aof", "replication", "store", "store/jobid", "server/node/ask", "server/node/clock", "server/node/peers", "server/node/persistence", "server/node/publish", "server/node/shards"}},
+	"server/catalog":         {},
+	"server/tests/browser":   {tests: []string{testServer, "github.com/chromedp", goRedis}},
+	"server/httpapi":         {ours: []string{"server/fault", "server/stats", "server/cron", "store", "server/node/peers", "server/node/persistence"}, others: []string{"github.com/coder/websocket", "github.com/prometheus/client_golang", "golang.org/x/text/encoding"}, tests: []string{testServer}},
+	"server/certs":           {tests: []string{testServer}},
+	"server/acl":             {ours: []string{"server/catalog", "server/glob"}, others: []string{match}},
+	"server/config":          {ours: []string{"aof/disk", "server/acl", "server/rules", "server/size"}, others: []string{match}},
+	"server/rules":           {ours: []string{"server/glob", "server/size", "store"}, others: []string{match}},
+	"server/size":            {},
+	"server/disqueaof":       {},
+	"server/cron":            {others: []string{goCron}},
+	"server/glob":            {},
+	"server/forward":         {},
+	"server/verdict":         {ours: []string{"store/nodeset", "store/planted", "store/wire"}, never: ioPackages},
+	"server/quorum":          {ours: []string{"store/nodeset"}, never: ioPackages},
+	"server/election":        {ours: []string{"store/nodeset", "store/planted", "store/wire"}, never: ioPackages},
+	"server/pubsub":          {ours: []string{"server/glob", "server/resp"}},
+	"server/resp":            {others: []string{redcon}},
+	"server/rendezvous":      {},
+	"server/skew":            {ours: []string{"store/wire"}},
 	// Only node changes jobs. stats and schedule import store for its types, and never get a *store.Shard.
-	"server/stats":           {ours: []string{"server/rendezvous", "replication", "store"}},
-	"server/schedule":        {ours: []string{"server/cron", "store", "store/planted", "cluster/admission"}, others: []string{btree}, tests: []string{"store/jobid"}},
-	"server/node":            {ours: []string{"server/election", "server/forward", "server/glob", "server/rules", "server/stats", "server/schedule", "server/rendezvous", "store/wire", "store/jobid", "store/replacement", "replication", "aof", "store", "store/planted", "cluster/admission"}, others: []string{sys}, tests: []string{"aof/memfs", sys}},
+	"server/stats":    {ours: []string{"server/rendezvous", "replication", "store"}},
+	"server/schedule": {ours: []string{"server/cron", "store", "store/planted", "cluster/admission", "store/unique"}, others: []string{btree}, tests: []string{"store/jobid"}},
+
+	// The parts of a node. Each may import only parts that come before it here.
+	"server/node/clock":       {others: []string{sys}, tests: []string{"server/node", "server/node/nodetest"}},
+	"server/node/peers":       {ours: []string{"cluster/admission", "replication", "server/node/clock", "server/quorum", "server/verdict", "store", "store/jobid", "store/planted", "store/wire"}, tests: []string{"server/node", "server/node/nodetest", "server/node/shards"}},
+	"server/node/shards":      {ours: []string{"aof", "replication", "server/node/clock", "server/node/peers", "store", "store/planted", "store/record", "store/replacement", "store/wire"}, tests: []string{"aof/memfs", "server/node", "server/node/nodetest", "server/node/persistence"}},
+	"server/node/persistence": {ours: []string{"aof", "server/node/clock", "server/node/peers", "server/node/shards", "store", "store/record"}, tests: []string{sys, "aof/memfs", "server/node", "server/node/nodetest", "store/wire"}},
+	"server/node/rulebook":    {ours: []string{"aof", "server/node/peers", "server/node/shards", "server/rules", "store"}},
+	"server/node/queueing":    {ours: []string{"aof", "replication", "server/node/clock", "server/node/peers", "server/node/rulebook", "server/node/shards", "server/stats", "store", "store/jobid", "store/planted", "store/wire"}, tests: []string{"server/node", "server/node/nodetest"}},
+	"server/node/errand":      {ours: []string{"server/node/clock", "server/node/peers", "server/node/shards", "store", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/intake":      {ours: []string{"aof", "server/node/peers", "server/node/rulebook", "server/node/shards", "store", "store/wire"}, tests: []string{"aof/memfs", "server/node/nodetest", "server/node/persistence"}},
+	"server/node/recovery":    {ours: []string{"aof", "cluster/admission", "server/node/clock", "server/node/peers", "server/node/shards", "server/stats", "store", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/departure":   {ours: []string{"server/node/clock", "server/node/peers", "server/node/recovery", "server/node/shards", "store", "store/wire"}, tests: []string{"aof", "aof/memfs", "server/node/nodetest", "server/node/persistence"}},
+	"server/node/leader":      {ours: []string{"replication", "server/election", "server/forward", "server/node/clock", "server/node/peers", "server/node/rulebook", "server/node/shards", "server/verdict", "store", "store/planted", "store/wire"}, tests: []string{"server/node/nodetest", "server/node/queueing"}},
+	"server/node/survey":      {ours: []string{"server/node/clock", "server/node/peers", "server/node/rulebook", "server/node/shards", "store", "store/wire"}, tests: []string{"server/node/nodetest", "server/node/queueing"}},
+	"server/node/search":      {ours: []string{"server/glob", "server/node/clock", "server/node/shards", "store"}, tests: []string{"server/node", "server/node/nodetest"}},
+	"server/node/lookup":      {ours: []string{"server/node/clock", "server/node/peers", "server/node/shards", "store", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/ask":         {ours: []string{"replication", "server/node/clock", "server/node/peers", "server/node/shards", "store", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/publish":     {ours: []string{"cluster/admission", "replication", "server/glob", "server/node/clock", "server/node/peers", "store", "store/planted", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/clustertime": {ours: []string{"cluster/admission", "replication", "server/node/clock", "server/node/peers", "server/node/shards", "server/skew", "store", "store/planted", "store/wire"}, tests: []string{"server/node/nodetest", "server/schedule"}},
+	"server/node":             {ours: []string{"aof", "cluster/admission", "replication", "server/forward", "server/node/ask", "server/node/clock", "server/node/clustertime", "server/node/departure", "server/node/errand", "server/node/intake", "server/node/leader", "server/node/lookup", "server/node/peers", "server/node/persistence", "server/node/publish", "server/node/queueing", "server/node/recovery", "server/node/rulebook", "server/node/search", "server/node/shards", "server/node/survey", "server/rendezvous", "server/schedule", "server/stats", "store", "store/wire"}, tests: []string{"server/node/nodetest"}},
+	"server/node/nodetest":    {ours: []string{"aof", "replication", "server/node", "server/node/clock", "server/node/peers", "server/node/persistence", "server/node/queueing", "server/node/shards", "store", "store/wire"}, others: []string{testify}},
+
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "github.com/gomodule/redigo"}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},
-	"server/tests/sim":       {ours: []string{"server/acl", "server/broker", "server/catalog", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store"}, never: []string{"net", "os/exec"}},
+	"server/tests/sim":       {ours: []string{"server/fault", "server/command/schedules", "server/acl", "server/broker", "server/catalog", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/verdict", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store", "store/jobid", "server/node/ask", "server/node/clock", "server/node/peers", "server/node/persistence", "server/node/queueing", "server/node/shards"}, never: []string{"net", "os/exec"}},
 	testServer:               {ours: []string{"server", "server/config", "server/resp", testThreads}, others: []string{testify}},
 	testThreads:              {},
 	"server/tests/durable":   {tests: []string{"aof", testServer, "server", "bench/load", sys}},
@@ -91,30 +140,38 @@ var rules = map[string]rule{
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
-	"store":             {ours: []string{"store/planted", "store/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/arena", "store/index", "store/line", "store/named", "store/replacement"}, others: []string{btree}, never: ioPackages},
-	"store/jobid":       {never: ioPackages},
-	"store/nodeset":     {never: ioPackages},
-	"store/wire":        {ours: []string{"store/jobid", "store/nodeset"}, never: ioPackages},
-	"store/settings":    {ours: []string{"store/wire", "store/named", "store/memory"}, never: ioPackages},
-	"store/arena":       {ours: []string{"store/memory"}, never: ioPackages},
-	"store/index":       {ours: []string{"store/jobid", "store/memory"}, never: ioPackages},
-	"store/line":        {never: ioPackages},
-	"store/named":       {others: []string{btree}, never: ioPackages},
-	"store/memory":      {others: []string{sys}},
-	"store/replacement": {ours: []string{"store/jobid"}},
-	"store/planted":     {},
-	"replication":       {ours: []string{"store", "store/wire", "cluster/admission"}},
-	"aof":               {ours: []string{"store/planted", "aof/filelock"}, others: []string{sys}, tests: []string{"aof/memfs"}},
-	"aof/memfs":         {ours: []string{"aof"}},
-	"aof/filelock":      {others: []string{sys}},
-	"cluster":           {ours: []string{"cluster/admission", "cluster/socket", "aof/filelock"}, others: []string{memberlist}},
-	"cluster/admission": {},
-	"cluster/socket":    {},
-	"bench":             {ours: []string{"server/tests/sim", "server/resp", "bench/bounds"}, others: []string{sys}, tests: []string{testServer}},
-	"bench/compare":     {ours: []string{"bench", "bench/load", "bench/bounds"}, tests: []string{testServer}},
-	"bench/load":        {ours: []string{"bench/bounds", "server/resp"}, others: []string{redcon, sys, "github.com/HdrHistogram/hdrhistogram-go"}, tests: []string{testServer}},
-	"bench/page":        {ours: []string{"bench/compare", "bench/load"}},
-	"bench/bounds":      {},
+	"store":                 {ours: []string{"store/finished", "store/keyspace", "store/internal/alarm", "store/planted", "store/internal/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/internal/arena", "store/internal/index", "store/internal/line", "store/internal/named", "store/replacement", "store/record", "store/unique"}, others: []string{btree}, never: ioPackages},
+	"store/record":          {ours: []string{"store/jobid", "store/nodeset", "store/wire", "store/settings"}, never: ioPackages},
+	"store/keyspace":        {never: ioPackages},
+	"store/unique":          {ours: []string{"store/jobid", "store/internal/memory"}, others: []string{btree}, never: ioPackages},
+	"store/finished":        {ours: []string{"store/jobid", "store/wire", "store/internal/index", "store/internal/memory"}, others: []string{btree}, never: ioPackages},
+	"store/internal/alarm":  {ours: []string{"store/wire"}, never: ioPackages},
+	"store/jobid":           {never: ioPackages},
+	"store/nodeset":         {never: ioPackages},
+	"store/wire":            {ours: []string{"store/jobid", "store/nodeset"}, never: ioPackages},
+	"store/settings":        {ours: []string{"store/wire", "store/internal/named", "store/internal/memory"}, never: ioPackages},
+	"store/internal/arena":  {ours: []string{"store/internal/memory"}, never: ioPackages},
+	"store/internal/index":  {ours: []string{"store/jobid", "store/internal/memory"}, never: ioPackages},
+	"store/internal/line":   {never: ioPackages},
+	"store/internal/named":  {others: []string{btree}, never: ioPackages},
+	"store/internal/memory": {others: []string{sys}},
+	"store/replacement":     {ours: []string{"store/jobid"}},
+	"store/planted":         {},
+	"replication":           {ours: []string{"store", "store/wire", "cluster/admission"}},
+	"aof":                   {ours: []string{"aof/disk", "aof/goruntime", "store/planted", "aof/filelock"}, others: []string{sys}, tests: []string{"aof/memfs"}},
+	"aof/memfs":             {ours: []string{"aof"}},
+	"aof/disk":              {others: []string{sys}},
+	"aof/filelock":          {others: []string{sys}},
+	"cluster":               {ours: []string{"cluster/bind", "aof/disk", "cluster/admission", "cluster/socket", "aof/filelock"}, others: []string{memberlist}},
+	"cluster/admission":     {},
+	"aof/goruntime":         {others: []string{sys}},
+	"cluster/bind":          {},
+	"cluster/socket":        {},
+	"bench":                 {ours: []string{"server/tests/sim", "server/resp", "bench/bounds"}, others: []string{sys}, tests: []string{testServer}},
+	"bench/compare":         {ours: []string{"bench", "bench/load", "bench/bounds", "server/resp"}, others: []string{sys}, tests: []string{"server/catalog", testServer}},
+	"bench/load":            {ours: []string{"bench/bounds", "server/resp"}, others: []string{redcon, sys, "github.com/HdrHistogram/hdrhistogram-go"}, tests: []string{testServer}},
+	"bench/page":            {ours: []string{"bench/compare", "bench/load"}},
+	"bench/bounds":          {},
 
 	"docs": {tests: []string{"server/config", "server/tests/servertest", "go.yaml.in/yaml/v3"}},
 }
@@ -133,12 +190,18 @@ func forbidden(p pkg) (list []string) {
 		return []string{p.ImportPath + " is not in the table of rules"}
 	}
 	may := slices.Concat(r.ours, r.others)
+	if path == "store" || slices.Contains(r.ours, "store") {
+		may = append(may, storeTypes...)
+	}
 	for _, i := range p.Imports {
 		if !r.allows(i, may) {
 			list = append(list, fmt.Sprintf("%s must not import %s", path, i))
 		}
 	}
 	may = slices.Concat(may, r.tests, []string{path, testify, testThreads})
+	if slices.Contains(r.tests, "store") {
+		may = append(may, storeTypes...)
+	}
 	for _, i := range slices.Concat(p.TestImports, p.XTestImports) {
 		if !(rule{}).allows(i, may) {
 			list = append(list, fmt.Sprintf("tests of %s must not import %s", path, i))
@@ -176,6 +239,20 @@ func TestImports(t *testing.T) {
 	}
 }
 
+// Handlers may read the shards through their session's node. Only the parts of the node change them.
+func TestHandlersChangeNoShard(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("../../server/command/*/*.go")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	changes := regexp.MustCompile(`Shards\.(Apply|OnEach|Walk)\w*\(`)
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Empty(t, string(changes.Find(source)), file)
+	}
+}
+
 // Tests that start a broker without servertest, which imports package threads, must import that themselves.
 func TestBrokersInTestsHaveFourThreads(t *testing.T) {
 	t.Parallel()
@@ -192,7 +269,7 @@ func TestBrokersInTestsHaveFourThreads(t *testing.T) {
 func TestRulesHaveNoCycle(t *testing.T) {
 	t.Parallel()
 	for path := range rules {
-		require.NoError(t, findCycle(path, nil))
+		require.NoError(t, findCycle(path, nil, map[string]bool{}))
 	}
 	for path, r := range rules {
 		if !strings.HasPrefix(path, "cmd/") && path != testServer && path != "client/disqotest" {
@@ -205,17 +282,21 @@ func TestRulesHaveNoCycle(t *testing.T) {
 }
 
 // findCycle returns an error if path can import itself by way of other packages. above are the packages that lead to
-// path.
-func findCycle(path string, above []string) error {
+// path. seen has those that were visited, because the number of ways to a package grows exponentially.
+func findCycle(path string, above []string, seen map[string]bool) error {
 	if slices.Contains(above, path) {
 		return fmt.Errorf("an import cycle: %s -> %s", strings.Join(above, " -> "), path)
 	}
+	if seen[path] {
+		return nil
+	}
+	seen[path] = true
 	r, ok := rules[path]
 	if !ok {
 		return fmt.Errorf("%s is not in the table", path)
 	}
 	for _, next := range r.ours {
-		if err := findCycle(next, append(slices.Clone(above), path)); err != nil {
+		if err := findCycle(next, append(slices.Clone(above), path), seen); err != nil {
 			return err
 		}
 	}

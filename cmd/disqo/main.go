@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
 	"runtime/debug"
 	"strconv"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/disqo/disqo/aof/goruntime"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
 )
@@ -28,7 +28,7 @@ var version = "0.4.0"
 
 func main() {
 	if c, _ := findCommand(os.Args[1:]); c == nil {
-		calmMonitor()
+		goruntime.CalmMonitor()
 	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
@@ -64,20 +64,6 @@ func runBroker(args []string, stderr io.Writer) int {
 	return 0
 }
 
-// setProcs sets how many threads run Go code at the same time (GOMAXPROCS). If n is 0, the environment variable
-// GOMAXPROCS decides. If that is not set either, setProcs leaves one processor to the clients, the network and the
-// disk. This is faster: if no processor is free for a thread, waking it costs more than it gains (docs/performance.md
-// has the measurements).
-func setProcs(n int) {
-	if n == 0 {
-		if os.Getenv("GOMAXPROCS") != "" {
-			return
-		}
-		n = max(1, runtime.GOMAXPROCS(0)-1)
-	}
-	runtime.GOMAXPROCS(n)
-}
-
 // serve runs the broker until SIGTERM, SIGINT or SHUTDOWN. A second signal kills the process. After SIGHUP, the broker
 // reopens the log file and reads the configuration again. The log goes to out if the configuration names no file.
 func serve(set *config.Set, build server.Build, out *output) error {
@@ -94,6 +80,7 @@ func serve(set *config.Set, build server.Build, out *output) error {
 		out = file
 	}
 	log, level := newLogger(cfg, out)
+	reportCgo(log)
 	signaled, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())

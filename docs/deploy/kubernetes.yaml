@@ -62,7 +62,7 @@ spec:
     - {name: http, port: 8711, targetPort: http}
     - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
-# One at a time: a job is answered when two nodes have it.
+# Evictions, as by kubectl drain, take one pod at a time. Rolling updates ignore this budget.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -81,10 +81,9 @@ metadata:
 spec:
   serviceName: disqo-nodes
   replicas: 3
-  # All start at once; an update goes on when one is ready and had time for the
-  # copies that it missed.
+  # All pods start at once. An update replaces one pod and waits until it is ready, which
+  # it is when it has the copies that it missed.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
   selector:
     matchLabels: {app: disqo}
   template:
@@ -133,8 +132,8 @@ spec:
             - {name: sentinel, containerPort: 26379}
             - {name: bus, containerPort: 17711}
             - {name: gossip, containerPort: 17711, protocol: UDP}
-          # Alive also while it loads its log, ready when consumers are served. That is so
-          # with a full disk or memory, too, as consumers free them. Neither probe needs the
+          # A node is alive while it loads its jobs, and ready when it has caught up. It stays
+          # ready with a full disk or memory, as consumers free them. Neither probe needs the
           # password, and both are answered however many clients there are.
           livenessProbe:
             httpGet: {path: /healthz, port: http}

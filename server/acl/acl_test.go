@@ -27,6 +27,7 @@ func TestRules(t *testing.T) {
 		{"", "off -@all"},
 		{"on", "on -@all"},
 		{"on off", "off -@all"},
+		{"on sanitize-payload skip-sanitize-payload", "on -@all"},
 		{"ON NOPASS", "on nopass -@all"},
 		{"on >alice", "on #" + sum + " -@all"},
 		{"on nopass >alice", "on #" + sum + " -@all"},

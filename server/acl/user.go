@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/match"
+
+	"github.com/disqo/disqo/server/glob"
 )
 
 // Limits for one user.
@@ -127,6 +129,7 @@ func (u *User) apply(rule string) error {
 		u.rights = Rights{}
 	case "reset":
 		*u = User{Name: u.Name}
+	case "sanitize-payload", "skip-sanitize-payload": // Redis writes one into its user lines; they concern only RESTORE
 	case "":
 		return errors.New("a rule cannot be empty")
 	default:
@@ -241,12 +244,28 @@ func (u *User) Unlimited() bool { return u.rights == allRights && u.allQueues &&
 // May reports whether the user has all of these rights.
 func (u *User) May(r Rights) bool { return u.rights.has(r) || r == rightQGet && u.rights.includeQGet() }
 
+// MayConsume reports whether the user may get jobs, and so can have work to continue with ADDJOB FOLLOWUP.
+func (u *User) MayConsume() bool { return u.rights.has(rightGetJob) }
+
 // Every reports whether the user may use every queue.
 func (u *User) Every() bool { return u.allQueues }
 
 // Tenant reports whether the user has some queues, but not all. It sees the node as if there were no others. A user without
 // any queue is no tenant: it exists to monitor or operate the node, so it gets the totals, though no job.
 func (u *User) Tenant() bool { return len(u.patterns) > 0 }
+
+// Prefixes returns sorted prefixes, such that each queue of the user that begins with within has exactly one of them.
+func (u *User) Prefixes(within string) (prefixes []string) {
+	if u.allQueues {
+		return []string{within}
+	}
+	for _, p := range glob.Prefixes(u.patterns...) {
+		if strings.HasPrefix(p, within) || strings.HasPrefix(within, p) {
+			prefixes = append(prefixes, max(p, within)) // the longer one
+		}
+	}
+	return prefixes
+}
 
 // Counts reports whether the numbers that the user gets include a queue.
 func (u *User) Counts(queue string) bool { return !u.Tenant() || u.Queue(queue) }
@@ -269,7 +288,8 @@ func (u *User) Queue(name string) bool {
 func (u *User) Glob(glob string) bool {
 	return u.allQueues || slices.ContainsFunc(u.patterns, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
-		return p == glob || open && !strings.ContainsAny(prefix, `*?\`) && strings.HasPrefix(glob, prefix)
+		coversPrefix := open && !strings.ContainsAny(prefix, `*?\`) && strings.HasPrefix(glob, prefix)
+		return p == glob || coversPrefix
 	})
 }
 
@@ -280,7 +300,8 @@ func (u *User) Queues(names []string) bool {
 
 // Covers reports whether the user may do everything that the other user may do.
 func (u *User) Covers(other *User) bool {
-	if !u.May(other.rights) || other.allQueues && !u.allQueues {
+	lacksQueues := other.allQueues && !u.allQueues
+	if !u.May(other.rights) || lacksQueues {
 		return false
 	}
 	for _, p := range other.patterns {
@@ -327,6 +348,14 @@ func (u *User) Patterns() string {
 		words[i] = "~" + p
 	}
 	return strings.Join(words, " ")
+}
+
+// ForwardedRules returns the rules that another node needs to run commands that this node has already permitted.
+func (u *User) ForwardedRules() string {
+	if u.MayConsume() {
+		return u.Patterns()
+	}
+	return u.Patterns() + " -getjob"
 }
 
 // Rules returns the rules that turn a new user into this one. No rule contains a blank.

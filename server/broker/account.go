@@ -41,7 +41,7 @@ type Account struct {
 	NoEvict atomic.Bool // CLIENT NO-EVICT
 
 	all        *ClientMemory
-	http       bool
+	sums       *[Parts]atomic.Int64 // of all accounts with its protocol
 	disconnect func()
 	evicted    atomic.Bool
 	onEvicted  chan struct{} // closed when evicted is set
@@ -56,7 +56,10 @@ type Account struct {
 // Open returns the account of a new connection. The caller must close it. disconnect ends the connection if it is evicted.
 // It is called at most once, from any goroutine and under any lock, so it must not block.
 func (m *ClientMemory) Open(http bool, disconnect func()) *Account {
-	a := &Account{all: m, http: http, disconnect: disconnect, onEvicted: make(chan struct{})}
+	a := &Account{all: m, sums: &m.respParts, disconnect: disconnect, onEvicted: make(chan struct{})}
+	if http {
+		a.sums = &m.httpParts
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.accounts[a] = struct{}{}
@@ -78,6 +81,9 @@ func (a *Account) Close(who func() []any) {
 	a.mu.Unlock()
 	held := a.Total()
 	m.total.Add(-held)
+	for p := range Parts {
+		a.sums[p].Add(-a.Part(p))
+	}
 	if a.Evicted() && m.leaving.Add(-held) == 0 && m.gone != nil {
 		close(m.gone)
 		m.gone = nil
@@ -137,6 +143,7 @@ func (a *Account) change(p Part, bytes int64) {
 	}
 	delta := bytes - a.parts[p].Swap(bytes)
 	a.total.Add(delta)
+	a.sums[p].Add(delta)
 	a.all.total.Add(delta)
 	a.mu.Unlock()
 	a.all.changed(a, delta)

@@ -7,8 +7,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/persistence"
 )
 
 // LogFailure is the error of a broker whose append-only file cannot be written or synced. Changes that were not
@@ -36,9 +37,9 @@ func (b *Broker) logFailed(err error) {
 }
 
 // logOptions returns the options of the append-only file.
-func (b *Broker) logOptions(cfg *config.Config) node.LogOptions {
-	policy, _ := node.ParsePolicy(cfg.AppendFsync)
-	return node.LogOptions{
+func (b *Broker) logOptions(cfg *config.Config) persistence.Options {
+	policy, _ := aof.ParsePolicy(cfg.AppendFsync)
+	return persistence.Options{
 		FS: b.logFS, Dir: cfg.AOFDir(), Policy: policy, SegmentSize: cfg.AOFSegmentSize,
 		RefuseTorn: !cfg.AOFLoadTruncated, QueueAll: cfg.AOFEnqueueJobsOnce, ReadOnce: !cfg.AppendOnly,
 		Peers:     len(b.Identity.Peers()) > 0 || len(cfg.Join) > 0,
@@ -67,12 +68,12 @@ func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
 	defer cancel()
 	b.Go(func() { b.reportLoading(ctx, cancel) })
 	start := time.Now()
-	loaded, err := b.Node.OpenLog(ctx, b.logOptions(cfg))
+	loaded, err := b.Node.AOF.Open(ctx, b.logOptions(cfg))
 	if errors.Is(err, context.Canceled) {
 		return ErrStopLoading
 	}
 	if err != nil {
-		return fmt.Errorf("loading the append-only file in %s: %w%s", cfg.AOFDir(), err, node.LogAdvice(err, cfg.AOFDir()))
+		return fmt.Errorf("loading the append-only file in %s: %w%s", cfg.AOFDir(), err, persistence.Advice(err, cfg.AOFDir()))
 	}
 	b.reportLoaded(loaded, cfg, time.Since(start))
 	if cfg.AppendOnly {
@@ -99,7 +100,7 @@ func (b *Broker) reportLoading(ctx context.Context, cancel func()) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			done, total := b.Node.LoadProgress()
+			done, total := b.Node.AOF.LoadProgress()
 			b.Log.Info("loading the append-only file", "bytes", done, "of", total, "percent", Percent(done, total))
 		}
 	}
@@ -113,7 +114,7 @@ func Percent(done, total int64) int64 {
 	return done * 100 / total
 }
 
-func (b *Broker) reportLoaded(l *node.Loaded, cfg *config.Config, took time.Duration) {
+func (b *Broker) reportLoaded(l *persistence.Loaded, cfg *config.Config, took time.Duration) {
 	b.Log.Info("the append-only file was loaded", "dir", cfg.AOFDir(), "jobs", l.Jobs, "queued", l.Queued,
 		"expired", l.Expired, "records", l.Report.Records, "bytes", l.Report.Bytes, "clean", l.Report.Clean, "took", took)
 	if l.Report.Empty && len(l.Report.Stale) > 0 {
@@ -134,8 +135,8 @@ func (b *Broker) reportLoaded(l *node.Loaded, cfg *config.Config, took time.Dura
 // switchLog turns the append-only file on or off (CONFIG SET appendonly).
 func (b *Broker) switchLog(cfg *config.Config) error {
 	if !cfg.AppendOnly {
-		err := b.Node.StopLog()
-		if err != nil && !errors.Is(err, node.ErrLogOff) {
+		err := b.Node.AOF.Stop()
+		if err != nil && !errors.Is(err, persistence.ErrOff) {
 			b.Log.Error("the append-only file is off, but may still be there: remove it", "dir", cfg.AOFDir(), "error", err)
 			return nil
 		}
@@ -146,12 +147,12 @@ func (b *Broker) switchLog(cfg *config.Config) error {
 		return errors.New("a BGREWRITEAOF is under way; try again when aof_rewrite_in_progress of INFO is 0")
 	}
 	b.Log.Info("the append-only file is being written; one that is there is replaced", "dir", cfg.AOFDir())
-	return b.Node.StartLog(b.logOptions(cfg), func(err error) {
+	return b.Node.AOF.Start(b.logOptions(cfg), func(err error) {
 		switch {
 		case err == nil:
 			b.expectLog(b.logOptions(cfg), true)
 			b.Log.Info("the append-only file is on: all jobs are on disk", "dir", cfg.AOFDir())
-		case errors.Is(err, node.ErrStopped):
+		case errors.Is(err, persistence.ErrStopped):
 			b.Log.Warn("the append-only file was not completed", "error", err)
 		default:
 			b.Log.Error("the append-only file could not be written, and is off", "dir", cfg.AOFDir(), "error", err)
@@ -173,7 +174,7 @@ func (b *Broker) DisableAppendOnly() {
 
 // logDiskState logs when the disk becomes full, and when it has space again.
 func (b *Broker) logDiskState() {
-	full := b.Node.LogInfo().Full
+	full := b.Node.AOF.Info().Full
 	if (full != nil) == b.diskFull {
 		return
 	}
@@ -188,8 +189,8 @@ func (b *Broker) logDiskState() {
 func (b *Broker) WritesSnapshot() bool { return b.snapshot.Load() }
 
 // LogInfo returns the state of the append-only file. The state is "off" while only a snapshot is written.
-func (b *Broker) LogInfo() node.LogInfo {
-	info := b.Node.LogInfo()
+func (b *Broker) LogInfo() persistence.Info {
+	info := b.Node.AOF.Info()
 	if b.WritesSnapshot() {
 		info.State = "off"
 	}
@@ -199,15 +200,15 @@ func (b *Broker) LogInfo() node.LogInfo {
 // Rewrite makes the append-only file as small as possible. If appendonly is no, it writes a snapshot of the current
 // jobs instead. Another goroutine calls done with the result.
 func (b *Broker) Rewrite(done func(error)) error {
-	err := b.Node.Rewrite(done)
-	if !errors.Is(err, node.ErrLogOff) {
+	err := b.Node.AOF.Rewrite(done)
+	if !errors.Is(err, persistence.ErrOff) {
 		return err
 	}
 	ended := make(chan error, 1)
 	o := b.logOptions(b.Config.Get())
 	o.Snapshot = true
-	o.Policy = node.NeverSync // later changes need not be in the snapshot
-	if err := b.Node.StartLog(o, func(err error) { ended <- err }); err != nil {
+	o.Policy = aof.No // later changes need not be in the snapshot
+	if err := b.Node.AOF.Start(o, func(err error) { ended <- err }); err != nil {
 		return err
 	}
 	b.snapshot.Store(true)
@@ -216,9 +217,9 @@ func (b *Broker) Rewrite(done func(error)) error {
 		select {
 		case err := <-ended:
 			if err == nil {
-				err = b.Node.LeaveLog()
+				err = b.Node.AOF.Leave()
 			} else {
-				err = errors.Join(err, b.Node.StopLog())
+				err = errors.Join(err, b.Node.AOF.Stop())
 			}
 			done(err)
 		case <-b.ending.Done(): // closing the node drops the snapshot
@@ -232,9 +233,9 @@ func (b *Broker) Rewrite(done func(error)) error {
 func (b *Broker) RewriteAndWait() error {
 	ended := make(chan error, 1)
 	done := func(err error) { ended <- err }
-	err := b.Node.Rewrite(done)
-	if errors.Is(err, node.ErrLogOff) {
-		err = b.Node.StartLog(b.logOptions(b.Config.Get()), done)
+	err := b.Node.AOF.Rewrite(done)
+	if errors.Is(err, persistence.ErrOff) {
+		err = b.Node.AOF.Start(b.logOptions(b.Config.Get()), done)
 	}
 	if err != nil {
 		return err
@@ -242,7 +243,7 @@ func (b *Broker) RewriteAndWait() error {
 	select {
 	case err := <-ended:
 		if err != nil && !b.Config.Get().AppendOnly {
-			err = errors.Join(err, b.Node.StopLog())
+			err = errors.Join(err, b.Node.AOF.Stop())
 		}
 		return err
 	case <-b.ending.Done():

@@ -9,7 +9,7 @@ import (
 )
 
 // enqueuedOnceFile is a file in the data directory. It exists if aof-enqueue-jobs-once was executed, but could not be
-// removed from the configuration file. It contains the name of the newest log file.
+// removed from the configuration file. It contains the name of the newest file of the AOF.
 const enqueuedOnceFile = "aof-enqueued-once"
 
 // finishEnqueueOnce removes aof-enqueue-jobs-once from the configuration and its file. If the file cannot be written,
@@ -33,7 +33,7 @@ func (b *Broker) finishEnqueueOnce() error {
 }
 
 // SkipRepeatedEnqueue removes aof-enqueue-jobs-once from the configuration if an earlier start has executed it. It
-// returns the new configuration. If appendonly is no and the log has a newer file, the directive is executed again.
+// returns the new configuration. If appendonly is no and the AOF has a newer file, the directive is executed again.
 // When the directive is no longer in the configuration, enqueuedOnceFile is removed.
 func (b *Broker) SkipRepeatedEnqueue(cfg *config.Config) (*config.Config, error) {
 	note := cfg.Path(enqueuedOnceFile)

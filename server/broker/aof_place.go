@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/persistence"
 )
 
 // checkLogPlace reports an append-only file that will not be loaded: it is gone, in the wrong place, or switched off. It
 // returns an error if the broker would begin a new one beside the files that it was meant to load.
 func (b *Broker) checkLogPlace(cfg *config.Config, loads bool) error {
 	o, dir := b.logOptions(cfg), cfg.AOFDir()
-	place, err := node.FindLog(o)
+	place, err := persistence.Find(o)
 	if err != nil {
 		return nil // loading reports it
 	}
@@ -36,15 +36,15 @@ func (b *Broker) checkLogPlace(cfg *config.Config, loads bool) error {
 }
 
 // expectLog records whether the next start should find an append-only file. The broker works without that record.
-func (b *Broker) expectLog(o node.LogOptions, expected bool) {
-	if err := node.ExpectLog(o, expected); err != nil {
+func (b *Broker) expectLog(o persistence.Options, expected bool) {
+	if err := persistence.Expect(o, expected); err != nil {
 		b.Log.Warn("the next start cannot tell whether the append-only file is missing", "error", err)
 	}
 }
 
 // HasLog reports whether the directory of a configuration has, or may have, an append-only file.
 func (b *Broker) HasLog(cfg *config.Config) bool {
-	present, err := node.LogPresent(b.logOptions(cfg))
+	present, err := persistence.Present(b.logOptions(cfg))
 	return present || err != nil
 }
 

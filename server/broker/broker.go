@@ -11,12 +11,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/ask"
+	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/store"
 )
 
 // Build identifies the program.
@@ -32,8 +36,8 @@ type Options struct {
 	Log    *slog.Logger
 	Level  *slog.LevelVar // follows loglevel; may be nil
 	Build  Build
-	LogFS  node.FS // the file system of the append-only file; nil: the system's
-	Clock  node.Clock
+	LogFS  aof.FS // the file system of the append-only file; nil: the system's
+	Clock  clock.Clock
 
 	// Embedded says that the broker runs in the process of another program, whose garbage collector it must not limit.
 	Embedded bool
@@ -41,11 +45,11 @@ type Options struct {
 	// OnGuest is that of node.Options.
 	OnGuest func(*forward.Stream) (wake func())
 	// OnQuestion and ErrorText are those of node.Options.
-	OnQuestion func(*node.Question) bool
+	OnQuestion func(*ask.Question) bool
 	ErrorText  func(error) string
 
 	// ScheduledJob returns the job that a schedule adds, from the arguments of its ADDJOB.
-	ScheduledJob func(b *Broker, add [][]byte) (*node.Spec, error)
+	ScheduledJob func(b *Broker, add [][]byte) (*store.Spec, error)
 }
 
 // Broker is a running broker without its sockets. All methods are safe for concurrent use.
@@ -57,7 +61,7 @@ type Broker struct {
 	Cluster  *cluster.Cluster // set by OpenBus
 
 	Clients  Clients
-	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the log
+	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the AOF
 	Guests   Waiting // clients of other nodes, whose commands this node runs as the leader
 	Workers  Workers
 	Stats    Stats
@@ -65,6 +69,9 @@ type Broker struct {
 	Latency  Latency
 	Monitors Monitors
 	PubSub   pubsub.Hub
+
+	WarnedOfRedirect atomic.Bool // CLIENT TRACKING has logged a REDIRECT that it cannot follow
+
 	ACLLog   acl.Log
 	Sentinel Sentinel
 
@@ -73,7 +80,7 @@ type Broker struct {
 	warned       warned
 	leader       leaderWatch
 	onGuest      func(*forward.Stream) func()
-	onQuestion   func(*node.Question) bool
+	onQuestion   func(*ask.Question) bool
 	errorText    func(error) string
 
 	Build    Build
@@ -83,13 +90,13 @@ type Broker struct {
 	TLSPort  int // for TLS clients; 0: none
 	HTTPPort int // 0: none
 
-	clock        node.Clock
+	clock        clock.Clock
 	embedded     bool
-	scheduledJob func(*Broker, [][]byte) (*node.Spec, error)
+	scheduledJob func(*Broker, [][]byte) (*store.Spec, error)
 	level        *slog.LevelVar
 	membersMu    sync.Mutex // held while the node is told about its peers
 
-	logFS          node.FS
+	logFS          aof.FS
 	loading        atomic.Bool   // the append-only file is being read
 	snapshot       atomic.Bool   // a snapshot is being written, though appendonly is no
 	failed         chan error    // the append-only file has failed
@@ -137,7 +144,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 		NoEviction: cfg.MaxMemoryPolicy == "noeviction", OnFail: b.logFailed, Bus: b.bus(cfg), Clock: b.clock,
 		OnEnd: b.JobEnded, Watched: b.JobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest, OnQuestion: b.onQuestion,
 		ErrorText:    b.errorText,
-		ScheduledJob: func(add [][]byte) (*node.Spec, error) { return b.scheduledJob(b, add) },
+		ScheduledJob: func(add [][]byte) (*store.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {
 			b.Log.Error("a schedule did not add its job", "schedule", name, "error", err)
 		},
@@ -151,15 +158,15 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	}
 	b.Workers.node = b.Node
 	b.PubSub.OnChange = b.subscribersChanged
-	b.Node.SetReclaim(cfg.AutoAOFRewritePercentage, cfg.AutoAOFRewriteMinSize)
+	b.Node.AOF.SetReclaim(cfg.AutoAOFRewritePercentage, cfg.AutoAOFRewriteMinSize)
 	b.loading.Store(cfg.AppendOnly || cfg.AOFEnqueueJobsOnce)
-	b.Node.SetRepair(time.Duration(cfg.ReplaceLostAfter)*time.Second, cfg.ReplaceRate)
-	b.Node.SetDefaults(cfg.DefaultReplicate, cfg.DefaultSync)
-	b.Node.SetLeaving(b.Identity.Leaving())
+	b.Node.Recovery.SetRepair(time.Duration(cfg.ReplaceLostAfter)*time.Second, cfg.ReplaceRate)
+	b.Node.Queues.SetDefaults(cfg.DefaultReplicate, cfg.DefaultSync)
+	b.Node.Departure.SetLeaving(b.Identity.Leaving())
 	return nil
 }
 
-func (b *Broker) logExpired(e node.Expired) {
+func (b *Broker) logExpired(e store.Expired) {
 	queue := cmp.Or(e.Queue, "(others)")
 	if e.Kept {
 		b.Log.Warn("jobs have expired unfinished, and are dead now; KICK puts them back", "queue", queue, "jobs", e.Jobs)
@@ -185,7 +192,7 @@ func (b *Broker) Loading() bool { return b.loading.Load() }
 func (b *Broker) Loaded() { b.loading.Store(false) }
 
 // PauseClients stops the execution of commands for some milliseconds (CLIENT PAUSE).
-func (b *Broker) PauseClients(ms int64) { b.pausedTo.Store(b.Node.Now() + ms) }
+func (b *Broker) PauseClients(ms int64) { b.pausedTo.Store(b.Node.Clock.Now() + ms) }
 
 // PausedTo returns when CLIENT PAUSE ends, in milliseconds of the node's clock; 0 if there was none.
 func (b *Broker) PausedTo() int64 { return b.pausedTo.Load() }
@@ -193,7 +200,7 @@ func (b *Broker) PausedTo() int64 { return b.pausedTo.Load() }
 // Paused reports whether clients are paused now.
 func (b *Broker) Paused() bool {
 	until := b.pausedTo.Load()
-	return until != 0 && b.Node.Now() < until
+	return until != 0 && b.Node.Clock.Now() < until
 }
 
 // Shutdown tells the broker to stop. It may be called more than once.
@@ -220,7 +227,7 @@ func (b *Broker) Sample(now time.Time, calls int64) {
 	b.pruneWaitedQueues(now)
 	b.Workers.sweep()
 	b.Stats.Rate.sample(now, [3]int64{calls, b.Stats.NetInput.Recent(), b.Stats.NetOutput.Recent()})
-	if used := b.Node.Used(); used > b.Stats.PeakMemory.Load() {
+	if used := b.Node.Shards.Used(); used > b.Stats.PeakMemory.Load() {
 		b.Stats.PeakMemory.Store(used)
 	}
 }

@@ -21,6 +21,8 @@ type ClientMemory struct {
 	total   atomic.Int64 // of all accounts
 	leaving atomic.Int64 // the part of total that evicted clients have not freed yet
 
+	respParts, httpParts [Parts]atomic.Int64 // the sums of the accounts, by their protocol
+
 	turn     chan struct{} // has an element while a client is the first in the line for large transfers
 	freed    chan struct{} // wakes that client
 	inLine   atomic.Int32  // clients in that line
@@ -135,7 +137,8 @@ func (m *ClientMemory) largest(grown *Account, more int64) (largest *Account) {
 			bytes = min(bytes, transferRank)
 		}
 		winsTie := a == grown && bytes == most && bytes > 0
-		if (bytes > most || winsTie) && !a.NoEvict.Load() && !a.Evicted() {
+		larger := bytes > most || winsTie
+		if larger && !a.NoEvict.Load() && !a.Evicted() {
 			largest, most = a, bytes
 		}
 	}
@@ -150,18 +153,9 @@ type ClientUsage struct {
 
 // Usage returns what clients hold now.
 func (m *ClientMemory) Usage() (u ClientUsage) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for a := range m.accounts {
-		sum := &u.RESP
-		if a.http {
-			sum = &u.HTTP
-		}
-		for p := range Parts {
-			bytes := a.Part(p)
-			u.Parts[p] += bytes
-			*sum += bytes
-		}
+	for p := range Parts {
+		resp, http := m.respParts[p].Load(), m.httpParts[p].Load()
+		u.Parts[p], u.RESP, u.HTTP = resp+http, u.RESP+resp, u.HTTP+http
 	}
 	return u
 }

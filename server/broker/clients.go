@@ -25,6 +25,9 @@ type Client struct {
 	Joined time.Time
 	Memory *Account // what its connection holds; nil if it has none
 
+	// Pusher gives the client a message that is no reply. It does not block, and is safe for concurrent use.
+	Pusher interface{ PushFrame(frame []byte) }
+
 	wake       func()
 	disconnect func()
 
@@ -157,6 +160,9 @@ type Clients struct {
 	mu   sync.Mutex
 	open map[int64]*Client
 	last int64 // the last id
+
+	largestIn, largestOut int64 // the results of LargestBuffers
+	largestAt             time.Time
 }
 
 // Add adds a client and gives it an id. It returns false if there are limit clients already.
@@ -191,15 +197,33 @@ func (c *Clients) Remove(cl *Client) {
 }
 
 // All returns the clients, oldest first.
-func (c *Clients) All() []*Client {
+func (c *Clients) All() []*Client { return c.Where(func(*Client) bool { return true }) }
+
+// Where returns the clients that match, oldest first. match runs under the lock of the set.
+func (c *Clients) Where(match func(*Client) bool) (list []*Client) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := make([]*Client, 0, len(c.open))
 	for _, cl := range c.open {
-		list = append(list, cl)
+		if match(cl) {
+			list = append(list, cl)
+		}
 	}
 	slices.SortFunc(list, func(a, b *Client) int { return int(a.ID - b.ID) })
 	return list
+}
+
+// LargestBuffers returns the largest InBuf and OutBuf. Keeping them up to date would slow down every command, so it looks at all
+// clients, and reuses the result for 10 ms per hundred of them. That bounds its share of the CPU time.
+func (c *Clients) LargestBuffers(now time.Time) (in, out int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.largestAt).Abs() >= time.Duration(len(c.open)/100)*10*time.Millisecond {
+		for _, cl := range c.open {
+			in, out = max(in, cl.InBuf.Load()), max(out, cl.OutBuf.Load())
+		}
+		c.largestIn, c.largestOut, c.largestAt = in, out, now
+	}
+	return c.largestIn, c.largestOut
 }
 
 // Get returns the client with an id, or nil.

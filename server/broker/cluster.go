@@ -12,14 +12,16 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster"
+	"github.com/disqo/disqo/cluster/bind"
+	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/peers"
 )
 
 // OpenBus opens the sockets for other nodes.
 func (b *Broker) OpenBus(cfg *config.Config) error {
-	port, err := b.busPort(cfg)
+	port, err := BusPort(cfg, b.Port, len(b.Identity.Peers()))
 	if err != nil {
 		return err
 	}
@@ -27,32 +29,36 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
+	hosts, err := bind.Hosts(cfg.Bind)
+	if err != nil {
+		return err
+	}
 	b.Cluster, err = cluster.New(cluster.Options{
-		Identity: b.Identity, Bind: cfg.Bind, ClientPort: b.Port, TLSPort: b.TLSPort, SentinelPort: b.Sentinel.Port, BusPort: port,
+		Identity: b.Identity, Bind: hosts, ClientPort: b.Port, TLSPort: b.TLSPort, SentinelPort: b.Sentinel.Port, BusPort: port,
 		Advertise: cfg.AdvertiseAddr, AdvertisePort: cfg.AdvertisePort, AdvertiseBusPort: cfg.AdvertiseBusPort,
 		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Zone: cfg.Zone, Join: cfg.Join,
 		LoopbackOnly: cfg.ClusterProtectedMode && cfg.ClusterSecret == "", NodeTimeout: b.nodeTimeout, Log: b.Log,
-		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.AcceptLink(nc) },
-		Renew: func(stale func(net.Conn) bool) { b.Node.RenewLinks(stale) },
+		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.Peers.AcceptLink(nc) },
+		Renew: func(stale func(net.Conn) bool) { b.Node.Peers.RenewLinks(stale) },
 	})
 	return err
 }
 
-// busPort returns the port of the cluster bus. This is cluster-port, or else the port for clients plus 10000. 0 means
+// BusPort returns the port of the cluster bus. This is cluster-port, or else the port for clients plus 10000. 0 means
 // any free port. A node without a TCP port for clients has no bus (cluster.NoBus), unless cluster-port is set.
-func (b *Broker) busPort(cfg *config.Config) (int, error) {
+func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 	clients := cfg.Port
 	if clients == 0 {
 		clients = cfg.TLSPort
 	}
-	switch port := b.Port + cluster.BusOffset; {
+	switch port := clientPort + cluster.BusOffset; {
 	case cfg.ClusterPort == config.AnyPort:
 		return 0, nil
 	case cfg.ClusterPort >= 0:
 		return cfg.ClusterPort, nil
-	case b.Port == 0 && len(cfg.Join)+len(b.Identity.Peers()) > 0:
+	case clientPort == 0 && len(cfg.Join)+knownPeers > 0:
 		return 0, errors.New("this node has no TCP port for clients, and so none for the other nodes that it knows or shall join: set cluster-port")
-	case b.Port == 0:
+	case clientPort == 0:
 		return cluster.NoBus, nil
 	case clients == 0, clients == config.AnyPort:
 		return 0, nil
@@ -91,12 +97,16 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 }
 
 // bus returns the functions that the node uses to reach other nodes. The node uses them only after OpenBus.
-func (b *Broker) bus(cfg *config.Config) *node.Bus {
-	return &node.Bus{
+func (b *Broker) bus(cfg *config.Config) *peers.Bus {
+	return &peers.Bus{
 		Name:             cfg.ClusterName,
 		Zone:             cfg.Zone,
 		Joins:            len(cfg.Join)+len(b.Identity.Peers()) > 0,
 		Dial:             b.dialPeer,
+		Probe:            func(id string, answered func()) { b.Cluster.Probe(id, answered) },
+		RequiresMajority: cfg.ClusterRequireMajority,
+		Voters:           b.Identity.Voters(),
+		SaveVoters:       func(voters string) { b.Cluster.SetVoters(voters) },
 		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
 		Published:        func(channel, message []byte) { b.PublishHere(channel, message) },
 		EachSubscription: b.eachSubscription,
@@ -117,16 +127,16 @@ func (b *Broker) UpdateMembers() {
 	b.membersMu.Lock()
 	defer b.membersMu.Unlock()
 	members := slices.DeleteFunc(b.Cluster.Members(), func(m cluster.Member) bool { return m.Self || m.Handshake })
-	peers := make([]node.Peer, len(members))
+	list := make([]peers.Peer, len(members))
 	for i, m := range members {
-		peers[i] = node.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving}
+		list[i] = peers.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving}
 	}
-	b.Node.SetPeers(peers)
+	b.Node.SetPeers(list)
 }
 
 // LeaderID returns the id of the leader, or "" while there is none.
 func (b *Broker) LeaderID() string {
-	if id, ok := b.Node.Leader(); ok {
+	if id, ok := b.Node.Leader.ID(); ok {
 		return id
 	}
 	return ""
@@ -138,7 +148,7 @@ func (b *Broker) SetLeaving(on bool) error {
 	if err := b.Cluster.SetLeaving(on); err != nil {
 		return err
 	}
-	b.Node.SetLeaving(on)
+	b.Node.Departure.SetLeaving(on)
 	b.Log.Info("leaving the cluster", "leaving", on)
 	b.Clients.WakeAll()
 	return nil
@@ -148,7 +158,7 @@ func (b *Broker) SetLeaving(on bool) error {
 func (b *Broker) dialPeer(ctx context.Context, id string) (net.Conn, error) {
 	nc, err := b.Cluster.Dial(ctx, id)
 	if errors.Is(err, cluster.ErrUnknown) {
-		err = node.ErrNoAddress
+		err = replication.ErrNoAddress
 	}
 	return nc, err
 }

@@ -3,8 +3,11 @@ package broker
 import (
 	"bytes"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/publish"
 	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // The broker publishes how jobs end, so that clients can subscribe to that:
@@ -17,33 +20,33 @@ import (
 // OwnsChannel reports whether only the broker may publish on a channel. Other names that begin with "disqo:" are free,
 // because an application may have that as its prefix.
 func OwnsChannel(channel []byte) bool {
-	return bytes.HasPrefix(channel, []byte(node.JobChannel)) || bytes.HasPrefix(channel, []byte(node.DeadChannel))
+	return bytes.HasPrefix(channel, []byte(publish.JobChannel)) || bytes.HasPrefix(channel, []byte(publish.DeadChannel))
 }
 
 // JobChannel returns the channel of a job.
-func JobChannel(id *node.ID) string { return node.JobChannel + id.String() }
+func JobChannel(id *jobid.ID) string { return publish.JobChannel + id.String() }
 
 // JobOfChannel returns the job whose channel that is.
-func JobOfChannel(channel []byte) (id node.ID, ok bool) {
-	text, ok := bytes.CutPrefix(channel, []byte(node.JobChannel))
+func JobOfChannel(channel []byte) (id jobid.ID, ok bool) {
+	text, ok := bytes.CutPrefix(channel, []byte(publish.JobChannel))
 	if !ok {
 		return id, false
 	}
-	id, ok, err := node.ParseID(text)
+	id, ok, err := jobid.Parse(text)
 	return id, ok && err == nil
 }
 
 // QueueOfChannel returns the queue whose dead jobs a channel reports.
 func QueueOfChannel(channel []byte) (queue []byte, ok bool) {
-	return bytes.CutPrefix(channel, []byte(node.DeadChannel))
+	return bytes.CutPrefix(channel, []byte(publish.DeadChannel))
 }
 
 // OutcomeText returns the message for the end of a job.
-func OutcomeText(o node.Outcome, reason string) string {
+func OutcomeText(o wire.Outcome, reason string) string {
 	switch o {
-	case node.Done:
+	case wire.Done:
 		return "done"
-	case node.Died:
+	case wire.Died:
 		if reason == "" {
 			return "dead"
 		}
@@ -53,12 +56,12 @@ func OutcomeText(o node.Outcome, reason string) string {
 }
 
 // JobEnded implements node.Options.OnEnd.
-func (b *Broker) JobEnded(e *node.Ended) {
+func (b *Broker) JobEnded(e *store.Ended) {
 	if e.Watched {
 		b.publishEnd(e)
 	}
 	if e.Here {
-		channel, message := []byte(node.DeadChannel+e.Queue), []byte(e.ID.String())
+		channel, message := []byte(publish.DeadChannel+e.Queue), []byte(e.ID.String())
 		if e.Reason != "" {
 			message = append(append(message, ' '), e.Reason...)
 		}
@@ -67,7 +70,7 @@ func (b *Broker) JobEnded(e *node.Ended) {
 }
 
 // publishEnd publishes on the channel of a job. Only WAITJOB gets the result.
-func (b *Broker) publishEnd(e *node.Ended) {
+func (b *Broker) publishEnd(e *store.Ended) {
 	channel, message, result := []byte(JobChannel(&e.ID)), []byte(OutcomeText(e.Outcome, e.Reason)), e.Result
 	if e.Queue != "" {
 		b.PubSub.PublishWith(channel, message, result, withQueue(e.Queue))
@@ -75,14 +78,14 @@ func (b *Broker) publishEnd(e *node.Ended) {
 	}
 	// Another node has reported the end, or no node knows the job. A client that has named the id may learn that it is gone:
 	// it would learn the same about an id that it has made up. For anything else, the queue must be known first.
-	gone := e.Outcome == node.Gone
+	gone := e.Outcome == wire.Gone
 	atOnce := func(kind pubsub.Kind, r pubsub.Rights) bool {
 		revealsNothing := gone && kind == pubsub.Channel
 		return revealsNothing || r.Every()
 	}
 	b.PubSub.PublishWith(channel, message, result, atOnce)
-	if b.Node.LooksUp(&e.ID) {
-		_ = b.Node.WhenFound(&e.ID, func(queues []string) error { // after an error, those clients wait until their timeout
+	if b.Node.Lookups.LooksUp(&e.ID) {
+		_ = b.Node.Lookups.WhenFound(&e.ID, func(queues []string) error { // after an error, those clients wait until their timeout
 			b.PubSub.PublishWith(channel, message, result, func(kind pubsub.Kind, r pubsub.Rights) bool { return !atOnce(kind, r) && r.Queues(queues) })
 			return nil
 		})
@@ -98,8 +101,8 @@ func withQueue(queue string) pubsub.Audience {
 // Publish sends a message to the subscribers of a channel at all nodes. It returns how many get it.
 func (b *Broker) Publish(channel, message []byte) (receivers int) {
 	receivers = b.PublishHere(channel, message)
-	b.Node.Publish(channel, message)
-	return receivers + b.Node.SubscribersElsewhere(channel)
+	b.Node.Publisher.Publish(channel, message)
+	return receivers + b.Node.Publisher.SubscribersElsewhere(channel)
 }
 
 // CountsElsewhere reports whether a PUBLISH at another node may count the subscribers of a name.
@@ -110,11 +113,11 @@ func CountsElsewhere(kind pubsub.Kind, name string) bool {
 // subscribersChanged implements pubsub.Hub.OnChange.
 func (b *Broker) subscribersChanged(kind pubsub.Kind, name string, clients int) {
 	if CountsElsewhere(kind, name) {
-		b.Node.TellSubscribers(kind == pubsub.Pattern, name, clients)
+		b.Node.Publisher.AnnounceSubscribers(kind == pubsub.Pattern, name, clients)
 	}
 }
 
-// eachSubscription implements node.Bus.EachSubscription.
+// eachSubscription implements peers.Bus.EachSubscription.
 func (b *Broker) eachSubscription(begin func(), yield func(pattern bool, name string, clients int) bool) {
 	b.PubSub.Each(begin, func(kind pubsub.Kind, name string, clients int) bool {
 		return !CountsElsewhere(kind, name) || yield(kind == pubsub.Pattern, name, clients)
@@ -130,4 +133,4 @@ func (b *Broker) PublishHere(channel, message []byte) (receivers int) {
 }
 
 // JobWatched implements node.Options.Watched.
-func (b *Broker) JobWatched(id *node.ID) bool { return b.PubSub.Subscribers(JobChannel(id)) > 0 }
+func (b *Broker) JobWatched(id *jobid.ID) bool { return b.PubSub.Subscribers(JobChannel(id)) > 0 }

@@ -3,7 +3,9 @@ package broker
 import (
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node/peers"
 )
 
 // A node that cannot do its work is sick. Its peers see it as silent, and take over its jobs and schedules. So it must
@@ -20,6 +22,9 @@ var (
 	inboundBlocked  = &Sickness{"inbound-blocked", "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
 	outboundBlocked = &Sickness{"outbound-blocked", "it cannot connect to the other nodes, although they connect to it"}
 	recovering      = &Sickness{"recovering", "it is learning what the other nodes have done meanwhile"}
+
+	removed = &Sickness{"removed", "the other nodes have removed it with CLUSTER FORGET, so its jobs are outdated; stop it, " +
+		"or add it as an empty node with CLUSTER RESET HARD and CLUSTER MEET"}
 )
 
 const (
@@ -37,16 +42,26 @@ const (
 	recoveryTime = 2 * time.Second
 )
 
+// NoMajority is the sickness of a node that the majority rule forbids to work.
+var NoMajority = &Sickness{"no-majority", peers.NoMajority}
+
 // Sickness returns why the node cannot work, or nil if it can.
-func (b *Broker) Sickness() *Sickness { return b.sickness.Load() }
+func (b *Broker) Sickness() *Sickness {
+	sick := b.sickness.Load()
+	if sick == nil && b.Node.Peers.LacksMajority() { // it cannot wait for the next check
+		return NoMajority
+	}
+	return sick
+}
 
 // doctor has the state of the health checks. Only one goroutine at a time uses it.
 type doctor struct {
 	b         *Broker
-	stalls    node.StallWatch
+	stalls    aof.StallWatch
 	faultFrom time.Time // when the first fault of this sickness began
 	faultSeen time.Time // at the last check that found a fault
 	suspended bool      // the links are
+	minority  bool      // at the last check
 }
 
 // WatchHealth checks whether the node can work, until the broker ends. The first check is done when it returns.
@@ -72,7 +87,7 @@ func (b *Broker) WatchHealth() {
 func (d *doctor) check() {
 	b, now := d.b, time.Now()
 	fault, lasted := d.findFault()
-	next, old := fault, b.Sickness()
+	next, old := fault, b.sickness.Load()
 	switch {
 	case fault != nil:
 		d.faultSeen = now
@@ -86,13 +101,27 @@ func (d *doctor) check() {
 	suspend := fault != nil && fault != inboundBlocked && fault != outboundBlocked
 	switch {
 	case suspend && !d.suspended:
-		b.Node.SuspendLinks(fault.Reason, lasted)
+		b.Node.Peers.SuspendLinks(fault.Reason, lasted)
 	case !suspend && d.suspended:
 		b.Node.ResumeLinks(now.Sub(d.faultFrom))
 	}
 	d.suspended = suspend
+	d.logMajority()
 	if fault == diskHangs {
 		b.eachClient(killIfAwaitsLog)
+	}
+}
+
+// logMajority logs when the node has lost its majority, or has one again.
+func (d *doctor) logMajority() {
+	was := d.minority
+	switch d.minority = d.b.Node.Peers.LacksMajority(); {
+	case d.minority == was:
+	case d.minority:
+		d.b.Log.Warn("this node waits for a majority", "voters", d.b.Node.Peers.Voters())
+		d.b.eachClient((*Client).Wake) // waiting commands end
+	default:
+		d.b.Log.Info("this node has a majority", "voters", d.b.Node.Peers.Voters())
 	}
 }
 
@@ -103,16 +132,22 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 		return &Sickness{cloneName, "it has the id of the running node at " + twin.String() +
 			"; stop it and empty its dir, or send it CLUSTER RESET HARD"}, 0
 	}
+	if b.Cluster.Removed() {
+		return removed, 0
+	}
 	timeout := b.nodeTimeout()
 	patience := max(timeout/3, minPatience)
-	blocking, background := b.Node.LogStall(&d.stalls, checkEvery)
+	blocking, background := b.Node.AOF.Stall(&d.stalls, checkEvery)
+	if blocking > 0 {
+		b.Node.Leader.NoteStall(checkEvery.Milliseconds())
+	}
 	if blocking >= patience || background >= max(timeout, patience) {
 		return diskHangs, max(blocking, background)
 	}
-	switch b.Node.BlockedLinks(patience) {
-	case node.Inbound:
+	switch b.Node.Peers.BlockedLinks(patience) {
+	case replication.Inbound:
 		return inboundBlocked, patience
-	case node.Outbound:
+	case replication.Outbound:
 		return outboundBlocked, patience
 	}
 	return nil, 0
@@ -122,7 +157,7 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 	b := d.b
 	old := b.sickness.Swap(next)
-	b.Node.SetSick(next != nil)
+	b.Node.Leader.SetSick(next != nil)
 	if old == nil {
 		d.faultFrom = now.Add(-lasted)
 		b.Node.SuspendSchedules()

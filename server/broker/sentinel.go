@@ -1,31 +1,18 @@
 package broker
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/disqo/disqo/cluster"
+	"github.com/disqo/disqo/server/verdict"
 )
 
 // Clients of Redis Sentinel ask sentinel-port for the master, and listen there for changes. The master is the leader.
 // Every node forwards list commands, so any other node that works is a correct answer too, only a slower one.
-
-const switchChannel = "+switch-master"
-
-// addressCheckEvery is how soon subscribers learn that the same leader has another address.
-const addressCheckEvery = 250 * time.Millisecond
-
-// go-redis closes its connections to a deputy when it hears of the leader, and repeats the commands that have no reply yet. So
-// a follower that has named a deputy announces the leader only when the commands that waited for the election have run.
-const (
-	deputyReplyTime = time.Second     // from when commands go on
-	longestDeputy   = 5 * time.Second // from when the leader is known, if they do not
-)
 
 // Sentinel has what sentinel-port tells its clients. Its methods are safe for concurrent use.
 type Sentinel struct {
@@ -60,11 +47,20 @@ func (s *Sentinel) Master(c *Client) Endpoint {
 	return e
 }
 
+// KnowsMaster reports whether Master would name a node that works.
+func (s *Sentinel) KnowsMaster() bool {
+	_, ok := s.leader()
+	if !ok {
+		_, ok = s.deputy()
+	}
+	return ok
+}
+
 // Others returns the sentinel ports of the other nodes.
 func (s *Sentinel) Others(c *Client) (list []Endpoint) {
 	for _, m := range s.b.Cluster.Members() {
 		if !m.Self && m.SentinelPort != 0 && canReach(c, m) {
-			list = append(list, Endpoint{m.ID, m.Host, m.SentinelPort, m.Failed})
+			list = append(list, s.sentinelEndpoint(m))
 		}
 	}
 	return list
@@ -89,23 +85,37 @@ func (s *Sentinel) deputy() (m cluster.Member, ok bool) {
 
 // serves reports whether a node answers clients, as far as this one knows.
 func (s *Sentinel) serves(m cluster.Member) bool {
-	if m.Self {
-		return !s.b.Loading() && !s.b.Stopping() && s.b.Sickness() == nil
+	switch {
+	case s.b.Loading(), s.b.Sickness() != nil: // this node does not follow the cluster
+		return false
+	case m.Self:
+		return !s.b.Stopping() && s.b.Node.Peers.Unready() == ""
 	}
-	link := s.b.Node.PeerState(m.ID)
-	return link.Linked && !link.Suspect
+	return s.b.Node.Peers.State(m.ID).Verdict == verdict.Alive && !s.b.Node.Peers.LacksMajority() // the nodes that it reaches lack one too
+}
+
+// hostOf returns the IP address or the name by which clients shall know a node.
+func (s *Sentinel) hostOf(m cluster.Member) string {
+	if m.Hostname != "" && s.b.Config.Get().SentinelAnnounceHostnames {
+		return m.Hostname
+	}
+	return m.Host
+}
+
+func (s *Sentinel) sentinelEndpoint(m cluster.Member) Endpoint {
+	return Endpoint{ID: m.ID, Host: s.hostOf(m), Port: m.SentinelPort, Failed: !s.serves(m)}
 }
 
 // dataEndpoint returns where a node serves a client. If the client cannot use that node, the result is this one.
 func (s *Sentinel) dataEndpoint(m cluster.Member, c *Client) Endpoint {
 	if port := dataPort(m, c.TLS); port != 0 && canReach(c, m) {
-		return Endpoint{ID: m.ID, Host: m.Host, Port: port}
+		return Endpoint{ID: m.ID, Host: s.hostOf(m), Port: port}
 	}
 	self := s.b.Cluster.Self()
 	if !canReach(c, self) {
 		self.Host = c.Local
 	}
-	return Endpoint{ID: self.ID, Host: self.Host, Port: dataPort(self, c.TLS)}
+	return Endpoint{ID: self.ID, Host: s.hostOf(self), Port: dataPort(self, c.TLS)}
 }
 
 // dataPort returns the port of a node for clients with or without TLS, or 0 if it has none.
@@ -127,55 +137,4 @@ func canReach(c *Client, m cluster.Member) bool {
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.IsLoopback()
-}
-
-// Watch tells the subscribers about each new leader, until the broker ends.
-func (s *Sentinel) Watch() {
-	tick := time.NewTicker(addressCheckEvery)
-	defer tick.Stop()
-	last := s.b.Cluster.Self()
-	var vacant, waited time.Time // when this node last knew no leader, and when commands last had to wait for one
-	for {
-		changed, ended := s.b.LeaderChanged(), s.b.ending.Err() != nil
-		leader, ok := s.leader()
-		if !ok {
-			vacant = time.Now()
-		}
-		if !ok || s.b.Node.LeaderlessSince() != 0 {
-			waited = time.Now()
-		}
-		deputyIsBusy := s.namedDeputy.Load() && !leader.Self && time.Since(waited) < deputyReplyTime && time.Since(vacant) < longestDeputy
-		if ok && (ended || !deputyIsBusy) {
-			s.announce(last, leader)
-			last = leader
-		}
-		if ended { // a leader resigns just before it ends
-			return
-		}
-		select {
-		case <-s.b.ending.Done():
-		case <-changed:
-		case <-tick.C:
-		}
-	}
-}
-
-// announce tells the subscribers for whom the address of the master has changed. If a deputy was named, it tells all:
-// Jedis asks only once, and would not leave a deputy that fails later.
-func (s *Sentinel) announce(last, leader cluster.Member) {
-	tellAll := s.namedDeputy.Swap(false)
-	if last == leader && !tellAll {
-		return
-	}
-	name := s.b.Config.Get().SentinelName
-	for _, c := range s.b.Clients.All() {
-		sub := c.Subscriber.Load()
-		if sub == nil || !c.Sentinel() {
-			continue
-		}
-		from, to := s.dataEndpoint(last, c), s.dataEndpoint(leader, c)
-		if tellAll || from.Host != to.Host || from.Port != to.Port {
-			s.b.PubSub.TellEvent(sub, switchChannel, fmt.Sprint(name, " ", from.Host, " ", from.Port, " ", to.Host, " ", to.Port))
-		}
-	}
 }

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/rules"
 )
 
 // Apply applies a new configuration to the running broker. It is called before the new configuration is used. If it
@@ -31,8 +33,8 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 			return err
 		}
 	}
-	if policy, ok := node.ParsePolicy(new.AppendFsync); ok && old.AppendFsync != new.AppendFsync {
-		if err := b.Node.SetPolicy(policy); err != nil {
+	if policy, ok := aof.ParsePolicy(new.AppendFsync); ok && old.AppendFsync != new.AppendFsync {
+		if err := b.Node.AOF.SetPolicy(policy); err != nil {
 			return err
 		}
 	}
@@ -47,15 +49,16 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 			return err
 		}
 	}
-	b.Node.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
-	b.Node.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
-	b.Node.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
-	b.Node.SetMaxQueues(int64(new.MaxQueues))
-	b.Node.SetDefaults(new.DefaultReplicate, new.DefaultSync)
+	b.Node.AOF.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
+	b.Node.Shards.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
+	b.Node.Recovery.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
+	b.Node.Peers.RequireMajority(new.ClusterRequireMajority)
+	b.Node.Shards.SetMaxQueues(int64(new.MaxQueues))
+	b.Node.Queues.SetDefaults(new.DefaultReplicate, new.DefaultSync)
 	if old.MaxMemory != new.MaxMemory || old.ClientMemory() != new.ClientMemory() {
-		b.Node.SetMaxMemory(new.MaxMemory)
+		b.Node.Shards.SetMaxMemory(new.MaxMemory)
 		b.ClientMemory.SetLimit(new.ClientMemory())
-		b.FitMemory(new, b.Node.Used())
+		b.FitMemory(new, b.Node.Shards.Used())
 	}
 	if b.level != nil {
 		b.level.Set(LogLevel(new.LogLevel))
@@ -74,10 +77,33 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 
 // declareQueues gives the cluster the settings of the directive queue.
 func (b *Broker) declareQueues(cfg *config.Config) error {
-	if err := b.Node.DeclareRules(cfg.Queue); err != nil {
+	if err := b.Node.Rules.Declare(cfg.Queue); err != nil {
 		return fmt.Errorf("the directive queue: %w", err)
 	}
+	patterns := make([]string, len(cfg.Queue))
+	for i := range patterns {
+		patterns[i] = cfg.Queue[i].Pattern
+	}
+	b.WarnOfPatterns(patterns...)
 	return nil
+}
+
+// hiddenLogged is how many patterns that hide settings the log names for one change. The dashboard shows all.
+const hiddenLogged = 20
+
+// WarnOfPatterns logs where the settings of some patterns may not apply as their author expects.
+func (b *Broker) WarnOfPatterns(patterns ...string) {
+	book := b.Node.Rules.Book()
+	for _, p := range patterns {
+		if rules.HasBrackets(p) && !book.MeansClasses(p) {
+			b.Log.Warn("the brackets of a pattern are literal, as in version 0.3", "pattern", p)
+		}
+	}
+	hidden := book.HiddenAround(patterns...)
+	for _, h := range hidden[:min(len(hidden), hiddenLogged)] {
+		b.Log.Warn("a pattern hides settings of a wider one; repeat those that its queues need",
+			"pattern", h.By, "wider", h.Of, "hidden", strings.Join(h.Words(), " "), "patterns", len(hidden))
+	}
 }
 
 // LogLevel returns the level for a value of loglevel.

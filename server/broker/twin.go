@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/replication"
 )
 
 // If two processes have the same id, the one that started later is the clone, and withdraws. It needs proof: the other
@@ -66,12 +66,12 @@ func (b *Broker) followTwinHints() {
 }
 
 // askForTwin asks the node at an address about the id of this node. Without an answer, it returns the zero value.
-func (b *Broker) askForTwin(ctx context.Context, at netip.AddrPort) (answer node.TwinAnswer) {
+func (b *Broker) askForTwin(ctx context.Context, at netip.AddrPort) (answer replication.TwinAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, twinProofTime)
 	defer cancel()
 	nc, err := b.Cluster.DialAddress(ctx, at)
 	if err == nil {
-		answer, err = b.Node.AskForTwin(ctx, nc)
+		answer, err = b.Node.Peers.AskForTwin(ctx, nc)
 	}
 	if err != nil {
 		b.Log.Debug("cluster: no answer about this node's id", "address", at, "error", err)

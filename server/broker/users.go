@@ -36,7 +36,10 @@ func (l *Login) Owner(cfg *config.Config) *acl.User {
 // sentinelOwner is Owner for sentinel-port. Its only user needs no limits, because the port has only harmless commands.
 func (l *Login) sentinelOwner(cfg *config.Config) *acl.User {
 	isDefault := l.Name == "" || l.Name == acl.DefaultName
-	if isDefault && (cfg.SentinelPass == "" || acl.Nobody.WithPassword(acl.HashOf([]byte(cfg.SentinelPass))).Has(l.Password)) {
+	hasPassword := func() bool {
+		return cfg.SentinelPass == "" || acl.Nobody.WithPassword(acl.HashOf([]byte(cfg.SentinelPass))).Has(l.Password)
+	}
+	if isDefault && hasPassword() {
 		return acl.Default
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 )
 
 // waitedQueues limits the queues that exist only because a consumer has asked for their jobs. They count for maxmemory and
@@ -22,7 +23,7 @@ type waitedQueues struct {
 }
 
 const (
-	waitedMemoryShare = 8  // they may take this fraction of maxmemory
+	waitedMemoryShare = 7  // they may take this fraction of maxmemory
 	waitedCountShare  = 2  // and this fraction of max-queues
 	fewQueues         = 16 // a command that creates no more queues is never refused, so ordinary consumers are safe from others
 	pruneEvery        = time.Second
@@ -36,7 +37,7 @@ func (b *Broker) AdmitQueues(n *node.Node, queues [][]byte) (admitted [][]byte, 
 	}
 	missing := map[string]bool{}
 	for _, name := range queues {
-		if !missing[string(name)] && !n.HasQueue(name) {
+		if !missing[string(name)] && !n.Shards.HasQueue(name) {
 			missing[string(name)] = true
 		}
 	}
@@ -55,13 +56,13 @@ func (w *waitedQueues) add(missing map[string]bool, cfg *config.Config) (limit s
 	count, bytes := 0, int64(0)
 	for name := range missing {
 		if _, known := w.names[name]; !known { // workers that start together name the same queues
-			count, bytes = count+1, bytes+node.QueueBytes(len(name))
+			count, bytes = count+1, bytes+store.QueueBytes(len(name))
 		}
 	}
 	switch maxBytes, maxCount := cfg.MaxMemoryOrStandard()/waitedMemoryShare, cfg.MaxQueues/waitedCountShare; {
 	case count <= fewQueues:
 	case w.bytes+bytes > maxBytes:
-		return fmt.Sprintf("%d bytes, an eighth of maxmemory", maxBytes)
+		return fmt.Sprintf("%d bytes, a seventh of maxmemory", maxBytes)
 	case len(w.names)+count > maxCount:
 		return fmt.Sprintf("%d places, half of max-queues", maxCount)
 	}
@@ -90,13 +91,13 @@ func (b *Broker) pruneWaitedQueues(now time.Time) {
 	}
 	w.mu.Unlock()
 	for _, name := range names {
-		stays := b.Node.DropIfOnlyWaitedFor([]byte(name))
+		stays := b.Node.Queues.DropIfOnlyWaitedFor([]byte(name))
 		w.mu.Lock()
 		if stays || !w.names[name] {
 			w.names[name] = true
 		} else {
 			delete(w.names, name)
-			w.bytes -= node.QueueBytes(len(name))
+			w.bytes -= store.QueueBytes(len(name))
 		}
 		w.mu.Unlock()
 	}

@@ -9,7 +9,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // WorkerID says which connection a worker is.
@@ -31,7 +32,7 @@ type Worker struct {
 	client *Client           // nil after Close, and between HTTP requests
 	name   string            // that of the client when it left
 	queues map[string]string // that it has asked for; each name is its own value
-	leases []node.Lease      // its recent deliveries, including some that are over
+	leases []shards.Lease    // its recent deliveries, including some that are over
 	since  []int64           // for each of them, in Unix milliseconds
 
 	// A delivery takes no lock: the owner fills the next place in leases and since, and then raises used.
@@ -92,7 +93,7 @@ func (w *Worker) addQueues(queues [][]byte) {
 }
 
 // Got notes that the worker has got a job at a time. seq is its DeliverySeq. The caller must hold no lock of the node.
-func (w *Worker) Got(id *node.ID, seq uint8, since int64) {
+func (w *Worker) Got(id *jobid.ID, seq uint8, since int64) {
 	n := w.used.Load()
 	if n == int64(len(w.leases)) {
 		w.makeRoom()
@@ -106,7 +107,7 @@ func (w *Worker) Got(id *node.ID, seq uint8, since int64) {
 }
 
 // Acked notes that the worker has acknowledged a job. That only saves a lookup, so it need not be called.
-func (w *Worker) Acked(id *node.ID) {
+func (w *Worker) Acked(id *jobid.ID) {
 	if int64(w.acked) < w.used.Load() && [8]byte(w.leases[w.acked].ID[8:]) == [8]byte(id[8:]) { // random bytes; all take longer
 		w.acked++
 	}
@@ -122,7 +123,7 @@ func (w *Worker) makeRoom() {
 	if more := min(max(leasesLeast, 2*len(w.leases)), leasesMost) - len(w.leases); len(w.leases) == 0 || 2*w.kept > len(w.leases) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.leases, w.since = append(w.leases, make([]node.Lease, more)...), append(w.since, make([]int64, more)...)
+		w.leases, w.since = append(w.leases, make([]shards.Lease, more)...), append(w.since, make([]int64, more)...)
 	}
 }
 
@@ -130,7 +131,7 @@ func (w *Worker) makeRoom() {
 func (w *Worker) prune() {
 	w.running = w.running[:0]
 	for _, part := range [...][2]int{{0, w.kept}, {w.acked, int(w.used.Load())}} {
-		w.all.node.EachRunning(w.leases[part[0]:part[1]], func(i int, _ string) { w.running = append(w.running, part[0]+i) })
+		w.all.node.Shards.EachRunning(w.leases[part[0]:part[1]], func(i int, _ string) { w.running = append(w.running, part[0]+i) })
 	}
 	w.compact(w.running)
 }
@@ -152,7 +153,7 @@ func (w *Worker) compact(keep []int) {
 
 // Memory returns how many bytes the worker holds.
 func (w *Worker) Memory() int {
-	return w.queueBytes + cap(w.leases)*int(unsafe.Sizeof(node.Lease{})) + 8*(cap(w.since)+cap(w.running))
+	return w.queueBytes + cap(w.leases)*int(unsafe.Sizeof(shards.Lease{})) + 8*(cap(w.since)+cap(w.running))
 }
 
 // Close is called when the connection has ended. The index keeps who had the jobs whose leases go on.
@@ -178,7 +179,7 @@ type WorkerState struct {
 
 // WorkerJob is a job that a worker has.
 type WorkerJob struct {
-	ID    node.ID
+	ID    jobid.ID
 	Queue string
 	Since int64 // Unix milliseconds
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Workers knows the connections that ask for jobs, and which of them has got which job.
@@ -21,7 +23,7 @@ type Workers struct {
 	mu        sync.Mutex
 	open      map[*Worker]struct{}
 	unindexed map[*Worker]struct{} // those with leases that the index lacks
-	leases    map[node.Lease]delivery
+	leases    map[shards.Lease]delivery
 }
 
 // delivery says who has got a job, and when in Unix milliseconds.
@@ -74,10 +76,12 @@ func (all *Workers) indexLocked(w *Worker) {
 	used := int(w.used.Load())
 	for i := w.indexed; i < used; i++ {
 		if all.leases == nil {
-			all.leases = map[node.Lease]delivery{}
+			all.leases = map[shards.Lease]delivery{}
 		}
 		earlier, repeats := all.leases[w.leases[i]] // after 16 deliveries of a job
-		if repeats && earlier.since <= w.since[i] || !repeats && len(all.leases) < indexMax {
+		newer := repeats && earlier.since <= w.since[i]
+		fits := !repeats && len(all.leases) < indexMax
+		if newer || fits {
 			all.leases[w.leases[i]] = delivery{w, w.since[i]}
 		}
 	}
@@ -94,7 +98,7 @@ func (all *Workers) catchUp() {
 
 // Who returns the name and address of the worker that has got a lease, and the time in Unix milliseconds. The worker may
 // have disconnected. The caller may hold a lock of the node.
-func (all *Workers) Who(lease node.Lease) (name, addr string, since int64, ok bool) {
+func (all *Workers) Who(lease shards.Lease) (name, addr string, since int64, ok bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.catchUp()
@@ -115,7 +119,7 @@ func (all *Workers) List() []WorkerState {
 	open := slices.Collect(maps.Keys(all.open))
 	all.mu.Unlock()
 	jobs := map[*Worker][]WorkerJob{}
-	all.check(indexMax, func(id node.ID, queue string, d delivery) {
+	all.check(indexMax, func(id jobid.ID, queue string, d delivery) {
 		jobs[d.to] = append(jobs[d.to], WorkerJob{id, queue, d.since})
 	})
 	states := make([]WorkerState, 0, len(open))
@@ -135,7 +139,7 @@ func (all *Workers) List() []WorkerState {
 // sweep removes leases that are over from the index. It goes on as long as most of those that it checks are over.
 func (all *Workers) sweep() {
 	for range indexMax / indexSweep {
-		if all.check(indexSweep, func(node.ID, string, delivery) {}) <= indexSweep/2 {
+		if all.check(indexSweep, func(jobid.ID, string, delivery) {}) <= indexSweep/2 {
 			return
 		}
 	}
@@ -143,10 +147,10 @@ func (all *Workers) sweep() {
 
 // check looks at up to limit random leases of the index. It calls running for those that run, removes the others, and
 // returns their number.
-func (all *Workers) check(limit int, running func(id node.ID, queue string, d delivery)) (over int) {
+func (all *Workers) check(limit int, running func(id jobid.ID, queue string, d delivery)) (over int) {
 	leases, deliveries := all.sample(limit)
 	queues, runs := make([]string, len(leases)), make([]bool, len(leases))
-	all.node.EachRunning(leases, func(i int, queue string) { queues[i], runs[i] = queue, true })
+	all.node.Shards.EachRunning(leases, func(i int, queue string) { queues[i], runs[i] = queue, true })
 	for i := range leases {
 		if runs[i] {
 			running(leases[i].ID, queues[i], deliveries[i])
@@ -158,11 +162,11 @@ func (all *Workers) check(limit int, running func(id node.ID, queue string, d de
 	return over
 }
 
-func (all *Workers) sample(limit int) (leases []node.Lease, deliveries []delivery) {
+func (all *Workers) sample(limit int) (leases []shards.Lease, deliveries []delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	limit = min(limit, len(all.leases))
-	leases, deliveries = make([]node.Lease, 0, limit), make([]delivery, 0, limit)
+	leases, deliveries = make([]shards.Lease, 0, limit), make([]delivery, 0, limit)
 	for lease, d := range all.leases {
 		if len(leases) == limit {
 			break
@@ -173,7 +177,7 @@ func (all *Workers) sample(limit int) (leases []node.Lease, deliveries []deliver
 }
 
 // forget removes a lease, unless a later delivery has replaced it.
-func (all *Workers) forget(lease node.Lease, d delivery) {
+func (all *Workers) forget(lease shards.Lease, d delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.leases[lease] == d {

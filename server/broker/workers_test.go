@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // The index has a limit, and gives its memory back when the leases are over.
@@ -18,10 +20,10 @@ func TestIndexOfLeasesIsBounded(t *testing.T) {
 	all := &Workers{node: n}
 	w := all.Add(WorkerID{ID: 1})
 	for i := range indexMax + leasesMost {
-		var id node.ID // the node knows none of these jobs
+		var id jobid.ID // the node knows none of these jobs
 		binary.LittleEndian.PutUint64(id[8:], uint64(i+1))
 		w.Got(&id, 1, 1)
-		_, _, _, known := all.Who(node.Lease{ID: id, Seq: 1})
+		_, _, _, known := all.Who(shards.Lease{ID: id, Seq: 1})
 		if known != (i < indexMax) {
 			require.Fail(t, "the index has the first leases", "lease %d", i)
 		}

@@ -50,6 +50,7 @@ var Commands = []Command{
 		"CLIENT UNBLOCK id [TIMEOUT|ERROR]",
 		"CLIENT REPLY ON|OFF|SKIP",
 		"CLIENT TRACKING ON|OFF [option ...]",
+		"CLIENT CACHING YES|NO",
 		"CLIENT NO-EVICT ON|OFF",
 		"CLIENT NO-TOUCH ON|OFF",
 	}},
@@ -76,7 +77,7 @@ var Commands = []Command{
 		"HELLO [2|3 [AUTH user password] [SETNAME name]]",
 	}},
 	{Name: "addjob", Arity: -4, Flags: Write | DenyOOM | Fast | Overtakes | NamesQueue, ACL: ACL{"produce", 1}, Usage: []string{
-		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [ASYNC]",
+		"ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n] [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [FOLLOWUP] [ASYNC]",
 	}},
 	{Name: "ackjob", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 3}},
 	{Name: "deljob", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"admin", 20}, Usage: []string{
@@ -97,7 +98,7 @@ var Commands = []Command{
 		"QSTAT queue [FULL|CLUSTER]",
 	}},
 	{Name: "qscan", Arity: -1, Flags: ReadOnly, ACL: ACL{"inspect", 15}, Usage: []string{
-		"QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [CLUSTER]",
+		"QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [URGENT] [CLUSTER]",
 	}},
 	{Name: "jscan", Arity: -1, Flags: ReadOnly, ACL: ACL{"inspect", 16}, Usage: []string{
 		"JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE QUEUED|ACTIVE|DELAYED|DEAD|FINISHED|ACKED|WAIT-REPL]... [MATCH pattern] [UNIQUE key] [REASON text] [REPLY ID|ALL|FULL|REASONS] [CLUSTER]",
@@ -106,7 +107,7 @@ var Commands = []Command{
 		"ENQUEUE id [id ...] [CLUSTER]",
 	}},
 	{Name: "nack", Arity: -1, Flags: Write | DenyOOM | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 5}, Usage: []string{
-		"NACK id [id ...] [DELAY s] [FREE] [GROUP] [REASON text]",
+		"NACK id [id ...] [DELAY s] [FREE] [YIELD] [GROUP] [REASON text] [TTL s] [BODY text]",
 	}},
 	{Name: "dequeue", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 9}},
 	{Name: "working", Arity: 2, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 6}},
@@ -114,7 +115,7 @@ var Commands = []Command{
 		"PAUSE queue NONE|IN|OUT|ALL|STATE [BCAST]",
 	}},
 	{Name: "getjob", Arity: -2, Flags: Write | Fast, ACL: ACL{"consume", 2}, Usage: []string{
-		"GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [HELD] FROM queue [queue ...]",
+		"GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [HELD] FROM queue [queue ...]",
 	}},
 	{Name: "fastack", Arity: -1, Flags: Write | Fast | Overtakes | NamesJobs, ACL: ACL{"consume", 4}},
 	{Name: "bury", Arity: -2, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 7}, Usage: []string{

@@ -26,7 +26,6 @@ type Store struct {
 	files Files
 	auth  tls.ClientAuthType
 	log   *slog.Logger
-	now   func() time.Time
 
 	mu        sync.Mutex // protects the fields below
 	checkedAt time.Time
@@ -42,11 +41,11 @@ type fileVersion struct {
 
 // Open reads the files. auth says whether clients must have a certificate; the CA verifies it.
 func Open(files Files, auth tls.ClientAuthType, log *slog.Logger) (*Store, error) {
-	s := &Store{files: files, auth: auth, log: log, now: time.Now}
+	s := &Store{files: files, auth: auth, log: log}
 	if auth != tls.NoClientCert && files.CA == "" {
 		return nil, errors.New("certificates of clients cannot be judged without a file of the CA")
 	}
-	s.checkedAt = s.now()
+	s.checkedAt = time.Now()
 	s.versions, _ = s.statFiles()
 	var err error
 	s.config, err = s.load()
@@ -67,7 +66,7 @@ func (s *Store) Server() *tls.Config {
 func (s *Store) Current() *tls.Config {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now := s.now(); now.Sub(s.checkedAt) >= checkInterval {
+	if now := time.Now(); now.Sub(s.checkedAt) >= checkInterval {
 		s.checkedAt = now
 		s.refresh()
 	}

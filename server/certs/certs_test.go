@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -25,15 +26,18 @@ func name(t *testing.T, c *tls.Config) string {
 
 func TestReload(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, reload)
+}
+
+func reload(t *testing.T) {
 	var log bytes.Buffer
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("one")
 	s, err := certs.Open(certs.Files{Cert: cert, Key: key}, tls.NoClientCert, slog.New(slog.NewTextHandler(&log, nil)))
 	require.NoError(t, err)
 	now := time.Now()
-	certs.SetClock(s, func() time.Time { return now })
 	step := func() string {
-		now = now.Add(2 * time.Second)
+		time.Sleep(2 * time.Second) // virtual time
 		return name(t, s.Current())
 	}
 	first := step()

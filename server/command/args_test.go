@@ -1,75 +1,30 @@
 package command
 
 import (
-	"math"
+	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/redcon"
 
+	"github.com/disqo/disqo/server/command/jobs"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/command/scan"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
-
-func words(line string) (args [][]byte) {
-	for _, w := range strings.Fields(line) {
-		if w == `""` {
-			w = ""
-		}
-		args = append(args, []byte(w))
-	}
-	return args
-}
-
-func TestParseAddJob(t *testing.T) {
-	t.Parallel()
-	cfg := config.Default()
-	for line, want := range map[string]addJobArgs{
-		"addjob q b 0":                              {spec: node.Spec{TTL: 86400, Retry: 300}},
-		"addjob q b 5 async":                        {spec: node.Spec{TTL: 86400, Retry: 300}, timeout: 5, async: true},
-		`addjob q b "" ttl 1`:                       {spec: node.Spec{TTL: 1, Retry: 1}},
-		"addjob q b 0 TTL 20 MAXLEN 7":              {spec: node.Spec{TTL: 20, Retry: 2, MaxLen: 7}},
-		"addjob q b 0 ttl 2999":                     {spec: node.Spec{TTL: 2999, Retry: 299}},
-		"addjob q b 0 ttl 1 ttl 4294967295 retry 0": {spec: node.Spec{TTL: math.MaxUint32}},
-		"addjob q b 0 Delay +5 replicate 3 retry 7": {spec: node.Spec{Repl: 3, TTL: 86400, Retry: 7, Delay: 5}},
-	} {
-		want.spec.Queue, want.spec.Body = []byte("q"), []byte("b")
-		var got addJobArgs
-		require.NoError(t, got.parse(words(line), new(node.Attributes), cfg, nil, 1), line)
-		require.Equal(t, want, got, line)
-	}
-}
-
-// Disque cuts these numbers to 32 bits. Disqo refuses them and names the option.
-func TestParseAddJobRefuses(t *testing.T) {
-	t.Parallel()
-	cfg := config.Default()
-	cfg.MaxQueueName, cfg.MaxJobSize = 4, 4
-	for line, text := range map[string]string{
-		"addjob q b 0 retry 4294967296":         "ERR RETRY must be at most 4294967295 seconds",
-		"addjob q b 0 ttl 4294967296":           "ERR TTL must be at most 4294967295 seconds",
-		"addjob q b 0 delay 4294967296":         "ERR DELAY must be at most 4294967295 seconds",
-		"addjob q b 0 ttl 99999999999999999999": "ERR TTL must be a number > 0",
-		"addjob q b 0 delay 5 ttl 5":            "ERR The specified DELAY is greater than TTL. Job refused since would never be delivered",
-		"addjob q b 0 retry 0 replicate 2":      "ERR With RETRY set to 0 please explicitly set  REPLICATE to 1 (at-most-once delivery)",
-		"addjob longer b 0":                     "ERR queue name of 6 bytes exceeds max-queue-name 4",
-		"addjob q bbbbb 0":                      "ERR job of 5 bytes exceeds max-job-size 4",
-	} {
-		err := new(addJobArgs).parse(words(line), new(node.Attributes), cfg, nil, 1)
-		require.EqualError(t, err, text, line)
-	}
-}
 
 // FuzzArgs parses arbitrary arguments. The result must be a valid request, or an error of one line.
 func FuzzArgs(f *testing.F) {
 	for _, line := range []string{
 		"addjob q b 0 REPLICATE 3 TTL 5 RETRY 1 DELAY 1 MAXLEN 1 ASYNC", "getjob NOHANG TIMEOUT 5 COUNT 2 WITHCOUNTERS FROM a b",
-		"ackjob D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1", "jscan 0 COUNT 5 BUSYLOOP", `addjob q b ""`,
+		"ackjob D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1", "jscan 0 COUNT 5 BUSYLOOP", "addjob q b ",
 	} {
 		var b []byte
-		w := words(line)
+		w := bytes.Split([]byte(line), []byte(" "))
 		b = redcon.AppendArray(b, len(w))
 		for _, a := range w {
 			b = redcon.AppendBulk(b, a)
@@ -84,30 +39,30 @@ func FuzzArgs(f *testing.F) {
 		cfg := config.Default()
 		oneLine := func(err error) {
 			if err != nil {
-				require.NotContains(t, session.ErrorText(err), "\n")
+				require.NotContains(t, fault.Text(err), "\n")
 			}
 		}
-		var add addJobArgs
-		err := add.parse(args, new(node.Attributes), cfg, nil, 1)
+		var add newjob.Request
+		err := add.Parse(args, new(wire.Attributes), cfg, nil, 1)
 		oneLine(err)
 		if err == nil {
-			require.Positive(t, add.spec.TTL)
-			require.Less(t, add.spec.Delay, add.spec.TTL)
-			require.LessOrEqual(t, add.spec.Sync, max(1, add.spec.Repl), "REPLICATE 0 means the default, which is 1 here")
-			require.True(t, add.timeout >= 0 && add.spec.MaxLen >= 0)
+			require.Positive(t, add.Spec.TTL)
+			require.Less(t, add.Spec.Delay, add.Spec.TTL)
+			require.LessOrEqual(t, add.Spec.Sync, max(1, add.Spec.Repl), "REPLICATE 0 means the default, which is 1 here")
+			require.True(t, add.Timeout >= 0 && add.Spec.MaxLen >= 0)
 		}
-		get, err := parseGetJob(args, cfg)
+		get, err := jobs.ParseGetJob(args, cfg)
 		oneLine(err)
 		if err == nil {
 			require.NotEmpty(t, get.Queues)
 			require.True(t, get.Count > 0 && get.Timeout >= 0)
 		}
 		for _, a := range args[1:] {
-			_, _, err = node.ParseID(a)
+			_, _, err = jobid.Parse(a)
 			oneLine(err)
 		}
-		var scan scanArgs
-		oneLine(scan.parse("QSCAN", args, func([]byte, [][]byte) (int, error) { return 0, nil }))
+		var options scan.Options
+		oneLine(options.Parse("QSCAN", args, func([]byte, [][]byte) (int, error) { return 0, nil }))
 	})
 }
 

@@ -1,130 +1,26 @@
-// Package command has the functions of all commands. Each function gets a [session.Session] and the arguments of the
-// command, and writes one reply. It does not depend on connections.
-//
-// To find a command, search for its name in the table below. The flags, rights and options of each command are in
-// package catalog.
 package command
 
 import (
+	"github.com/disqo/disqo/server/command/admin"
+	"github.com/disqo/disqo/server/command/channels"
+	"github.com/disqo/disqo/server/command/connection"
+	"github.com/disqo/disqo/server/command/info"
+	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/command/jobs"
+	"github.com/disqo/disqo/server/command/lists"
+	"github.com/disqo/disqo/server/command/queues"
+	"github.com/disqo/disqo/server/command/schedules"
+	"github.com/disqo/disqo/server/command/sentinel"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // New returns all commands, renamed as rename-command says.
 func New(renames []config.Rename) (*session.Commands, error) {
-	commands, err := session.NewCommands(map[string]session.Command{
-		"ackjob":       {Run: ackJob, AtOwner: true, Repeatable: true},
-		"acl":          {Run: aclCommand},
-		"addjob":       {Run: addJob},
-		"auth":         {Run: auth},
-		"backup":       {Run: backup},
-		"bgrewriteaof": {Run: bgRewriteAOF},
-		"bury":         {Run: bury, AtOwner: true, AsksNodes: true},
-		"client":       {Run: client},
-		"blmove":       {Run: blMove, Lists: session.MovesToList, Repeatable: true},
-		"blmpop":       {Run: blmPop, Queues: queuesOfBLMPop, Lists: session.UsesLists, Repeatable: true},
-		"blpop":        {Run: blockingPop(node.Left), Lists: session.UsesLists, Repeatable: true},
-		"brpop":        {Run: blockingPop(node.Right), Lists: session.UsesLists, Repeatable: true},
-		"brpoplpush":   {Run: brPopLPush, Lists: session.MovesToList, Repeatable: true},
-		"cluster":      {Run: clusterCommand},
-		"command":      {Run: command},
-		"config":       {Run: configCommand},
-		"debug":        {Run: debug},
-		"dbsize":       {Run: allLists(dbSize), Lists: session.ReadsAllLists},
-		"del":          {Run: del, Lists: session.UsesLists},
-		"deljob":       {Run: delJob, StaysHere: true},
-		"dequeue":      {Run: forJobs(wire.OpDequeue), AtOwner: true},
-		"discard":      {Run: session.Discard},
-		"echo":         {Run: echo},
-		"enqueue":      {Run: withCluster(wire.OpEnqueue, "enqueue"), AtOwner: true, AsksNodes: true},
-		"exec":         {Run: session.Exec},
-		"exists":       {Run: exists, Lists: session.UsesLists, Reads: session.Lengths},
-		"expire":       {Run: expire("expire", inSeconds), Lists: session.UsesLists},
-		"expireat":     {Run: expire("expireat", atSecond), Lists: session.UsesLists},
-		"expiretime":   {Run: ttl(atSecond), Lists: session.UsesLists, Reads: session.Lengths},
-		"fastack":      {Run: forJobs(wire.OpFastAck), AtOwner: true, Repeatable: true},
-		"flushall":     {Run: flush(true), Lists: session.DeletesAllLists},
-		"flushdb":      {Run: flush(false), Lists: session.DeletesAllLists},
-		"getjob":       {Run: getJob, Queues: queuesOfGetJob, Gets: parseGetJob, Repeatable: true},
-		"hello":        {Run: hello},
-		"info":         {Run: info},
-		"jscan":        {Run: jScan},
-		"keys":         {Run: allLists(keys), Lists: session.ReadsAllLists},
-		"kick":         {Run: kick, AsksNodes: true},
-		"kickjob":      {Run: withCluster(wire.OpKick, "kickjob"), AtOwner: true, AsksNodes: true},
-		"latency":      {Run: latency},
-		"lindex":       {Run: lIndex, Lists: session.UsesLists, Reads: readOfLIndex},
-		"linsert":      {Run: lInsert, Lists: session.EditsList},
-		"llen":         {Run: lLen, Lists: session.UsesLists, Reads: session.Lengths},
-		"lmove":        {Run: lMove, Lists: session.MovesToList, Repeatable: true},
-		"lmpop":        {Run: lmPop, Queues: queuesOfLMPop, Lists: session.UsesLists, Repeatable: true},
-		"loadjob":      {Run: loadJob},
-		"lpop":         {Run: pop(node.Left), Lists: session.UsesLists, Repeatable: true},
-		"lpos":         {Run: lPos, Lists: session.UsesLists, Reads: readOfLPos},
-		"lpush":        {Run: push(node.Left, false), Lists: session.PushesToList},
-		"lpushx":       {Run: push(node.Left, true), Lists: session.PushesToList},
-		"lrange":       {Run: lRange, Lists: session.UsesLists, Reads: readOfLRange},
-		"lrem":         {Run: lRem, Lists: session.UsesLists},
-		"lset":         {Run: lSet, Lists: session.EditsList},
-		"ltrim":        {Run: lTrim, Lists: session.UsesLists},
-		"monitor":      {Run: monitor},
-		"multi":        {Run: session.Multi},
-		"nack":         {Run: nack, AtOwner: true},
-		"pause":        {Run: pause, StaysHere: true},
-		"persist":      {Run: persist, Lists: session.UsesLists},
-		"pexpire":      {Run: expire("pexpire", inMilliseconds), Lists: session.UsesLists},
-		"pexpireat":    {Run: expire("pexpireat", atMillisecond), Lists: session.UsesLists},
-		"pexpiretime":  {Run: ttl(atMillisecond), Lists: session.UsesLists, Reads: session.Lengths},
-		"ping":         {Run: ping},
-		"promote":      {Run: promote, AtOwner: true, AsksNodes: true},
-		"psubscribe":   {Run: pSubscribe},
-		"pttl":         {Run: ttl(inMilliseconds), Lists: session.UsesLists, Reads: session.Lengths},
-		"publish":      {Run: publish},
-		"pubsub":       {Run: pubSub},
-		"punsubscribe": {Run: pUnsubscribe},
-		"qget":         {Run: qGet, Queues: queuesOfSettings},
-		"qgroups":      {Run: qGroups},
-		"qset":         {Run: qSet, Queues: queuesOfSettings},
-		"qunset":       {Run: qUnset, Queues: queuesOfSettings},
-		"qlen":         {Run: qLen, Reads: readOfQLen},
-		"qpeek":        {Run: qPeek, AsksNodes: true},
-		"qpurge":       {Run: qPurge},
-		"qscan":        {Run: qScan},
-		"qstat":        {Run: qStat},
-		"quit":         {Run: quit},
-		"readonly":     {Run: readOnly},
-		"rename":       {Run: rename(false), Lists: session.MovesToList},
-		"renamenx":     {Run: rename(true), Lists: session.MovesToList},
-		"reset":        {Run: reset},
-		"rpop":         {Run: pop(node.Right), Lists: session.UsesLists, Repeatable: true},
-		"rpoplpush":    {Run: rPopLPush, Lists: session.MovesToList, Repeatable: true},
-		"rpush":        {Run: push(node.Right, false), Lists: session.PushesToList},
-		"rpushx":       {Run: push(node.Right, true), Lists: session.PushesToList},
-		"scan":         {Run: allLists(scan), Lists: session.ScansLists},
-		"select":       {Run: selectDB},
-		"show":         {Run: show, AsksNodes: true},
-		"shutdown":     {Run: shutdown},
-		"slowlog":      {Run: slowlog},
-		"subscribe":    {Run: subscribe},
-		"time":         {Run: timeCommand},
-		"ttl":          {Run: ttl(inSeconds), Lists: session.UsesLists, Reads: session.Lengths},
-		"type":         {Run: typeOf, Lists: session.UsesLists, Reads: session.Lengths},
-		"unlink":       {Run: del, Lists: session.UsesLists},
-		"unsubscribe":  {Run: unsubscribe},
-		"unwatch":      {Run: session.Unwatch},
-		"watch":        {Run: session.Watch, Lists: session.UsesLists, Reads: session.Lengths},
-		"working":      {Run: forJobs(wire.OpWorking), AtOwner: true, Repeatable: true},
-		"waitjob":      {Run: waitJob, StaysHere: true},
-		"schedule":     {Run: setSchedule, Queues: queuesOfSchedule},
-		"unschedule":   {Run: unschedule},
-		"schedules":    {Run: schedules},
-		"runschedule":  {Run: runSchedule},
-		"workers":      {Run: workers},
-		"role":         {Run: role},
-		"sentinel":     {Run: notSentinel},
-	}, renames)
+	commands, err := session.NewCommands(table(), renames)
 	if err != nil {
 		return nil, err
 	}
@@ -132,22 +28,151 @@ func New(renames []config.Rename) (*session.Commands, error) {
 	return commands, nil
 }
 
+// table returns the function of each command, and what decides where it runs. A command without traits runs at the client's node,
+// unless it names one of the leader's queues or jobs.
+func table() map[string]*session.Command {
+	return map[string]*session.Command{
+		// Jobs
+		"ackjob":  {Run: jobs.AckJob, Repeatable: true, Traits: route.Traits{AtOwner: true, IsNew: jobs.AckIsNew}},
+		"addjob":  {Run: jobs.AddJob, Timeout: jobs.TimeoutOfAddJob},
+		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"deljob":  {Run: jobs.DelJob, Traits: route.Traits{StaysHere: true}},
+		"dequeue": {Run: jobs.ForJobs(wire.OpDequeue), Traits: route.Traits{AtOwner: true}},
+		"enqueue": {Run: jobs.WithCluster(wire.OpEnqueue, "enqueue"), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"fastack": {Run: jobs.ForJobs(wire.OpFastAck), Repeatable: true, Traits: route.Traits{AtOwner: true}},
+		"getjob":  {Run: jobs.GetJob, Gets: jobs.ParseGetJob, Timeout: jobs.TimeoutOfGetJob, Repeatable: true, Traits: route.Traits{Queues: jobs.QueuesOfGetJob}},
+		"jscan":   {Run: jobs.JScan},
+		"kick":    {Run: jobs.Kick, Traits: route.Traits{AsksNodes: true}},
+		"kickjob": {Run: jobs.WithCluster(wire.OpKick, "kickjob"), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"loadjob": {Run: jobs.LoadJob},
+		"nack":    {Run: jobs.Nack, Traits: route.Traits{AtOwner: true, IsNew: jobs.NackIsNew}},
+		"promote": {Run: jobs.Promote, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"show":    {Run: jobs.Show, Traits: route.Traits{AsksNodes: true}},
+		"waitjob": {Run: jobs.WaitJob, Traits: route.Traits{StaysHere: true}},
+		"workers": {Run: jobs.Workers},
+		"working": {Run: jobs.ForJobs(wire.OpWorking), Repeatable: true, Traits: route.Traits{AtOwner: true}},
+
+		// Queues
+		"pause":   {Run: queues.Pause, Traits: route.Traits{StaysHere: true}},
+		"qget":    {Run: queues.QGet, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
+		"qgroups": {Run: queues.QGroups},
+		"qlen":    {Run: queues.QLen, Traits: route.Traits{Reads: queues.ReadOfQLen}},
+		"qpeek":   {Run: queues.QPeek, Traits: route.Traits{AsksNodes: true}},
+		"qpurge":  {Run: queues.QPurge},
+		"qscan":   {Run: queues.QScan},
+		"qset":    {Run: queues.QSet, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
+		"qstat":   {Run: queues.QStat},
+		"qunset":  {Run: queues.QUnset, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
+
+		// Lists
+		"blmove":      {Run: lists.BLMove, Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.MovesToList}},
+		"blmpop":      {Run: lists.BLMPop, Timeout: lists.TimeoutOfBLMPop, Repeatable: true, Traits: route.Traits{Queues: lists.QueuesOfBLMPop, Lists: route.UsesLists}},
+		"blpop":       {Run: lists.BlockingPop(store.Left), Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"brpop":       {Run: lists.BlockingPop(store.Right), Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"brpoplpush":  {Run: lists.BRPopLPush, Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.MovesToList}},
+		"dbsize":      {Run: lists.AllLists(lists.DBSize), Selects: lists.SelectForDBSize, Traits: route.Traits{Lists: route.ReadsAllLists}},
+		"del":         {Run: lists.Del, Traits: route.Traits{Lists: route.UsesLists}},
+		"exists":      {Run: lists.Exists, Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"expire":      {Run: lists.Expire("expire", lists.InSeconds), Traits: route.Traits{Lists: route.UsesLists}},
+		"expireat":    {Run: lists.Expire("expireat", lists.AtSecond), Traits: route.Traits{Lists: route.UsesLists}},
+		"expiretime":  {Run: lists.TTL(lists.AtSecond), Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"flushall":    {Run: lists.Flush(true), Traits: route.Traits{Lists: route.DeletesAllLists}},
+		"flushdb":     {Run: lists.Flush(false), Traits: route.Traits{Lists: route.DeletesAllLists}},
+		"keys":        {Run: lists.AllLists(lists.Keys), Selects: lists.SelectForKeys, Traits: route.Traits{Lists: route.ReadsAllLists}},
+		"lindex":      {Run: lists.LIndex, Traits: route.Traits{Lists: route.UsesLists, Reads: lists.ReadOfLIndex}},
+		"linsert":     {Run: lists.LInsert, Traits: route.Traits{Lists: route.EditsList}},
+		"llen":        {Run: lists.LLen, Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"lmove":       {Run: lists.LMove, Repeatable: true, Traits: route.Traits{Lists: route.MovesToList}},
+		"lmpop":       {Run: lists.LMPop, Repeatable: true, Traits: route.Traits{Queues: lists.QueuesOfLMPop, Lists: route.UsesLists}},
+		"lpop":        {Run: lists.Pop(store.Left), Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"lpos":        {Run: lists.LPos, Traits: route.Traits{Lists: route.UsesLists, Reads: lists.ReadOfLPos}},
+		"lpush":       {Run: lists.Push(store.Left, false), Traits: route.Traits{Lists: route.PushesToList}},
+		"lpushx":      {Run: lists.Push(store.Left, true), Traits: route.Traits{Lists: route.PushesToList}},
+		"lrange":      {Run: lists.LRange, Traits: route.Traits{Lists: route.UsesLists, Reads: lists.ReadOfLRange}},
+		"lrem":        {Run: lists.LRem, Traits: route.Traits{Lists: route.UsesLists}},
+		"lset":        {Run: lists.LSet, Traits: route.Traits{Lists: route.EditsList}},
+		"ltrim":       {Run: lists.LTrim, Traits: route.Traits{Lists: route.UsesLists}},
+		"persist":     {Run: lists.Persist, Traits: route.Traits{Lists: route.UsesLists}},
+		"pexpire":     {Run: lists.Expire("pexpire", lists.InMilliseconds), Traits: route.Traits{Lists: route.UsesLists}},
+		"pexpireat":   {Run: lists.Expire("pexpireat", lists.AtMillisecond), Traits: route.Traits{Lists: route.UsesLists}},
+		"pexpiretime": {Run: lists.TTL(lists.AtMillisecond), Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"pttl":        {Run: lists.TTL(lists.InMilliseconds), Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"rename":      {Run: lists.Rename(false), Traits: route.Traits{Lists: route.MovesToList}},
+		"renamenx":    {Run: lists.Rename(true), Traits: route.Traits{Lists: route.MovesToList}},
+		"rpop":        {Run: lists.Pop(store.Right), Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"rpoplpush":   {Run: lists.RPopLPush, Repeatable: true, Traits: route.Traits{Lists: route.MovesToList}},
+		"rpush":       {Run: lists.Push(store.Right, false), Traits: route.Traits{Lists: route.PushesToList}},
+		"rpushx":      {Run: lists.Push(store.Right, true), Traits: route.Traits{Lists: route.PushesToList}},
+		"scan":        {Run: lists.AllLists(lists.Scan), Selects: lists.SelectForScan, Traits: route.Traits{Lists: route.ReadsAllLists}},
+		"ttl":         {Run: lists.TTL(lists.InSeconds), Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"type":        {Run: lists.Type, Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+		"unlink":      {Run: lists.Del, Traits: route.Traits{Lists: route.UsesLists}},
+
+		// Schedules
+		"runschedule": {Run: schedules.RunSchedule},
+		"schedule":    {Run: schedules.Schedule, Traits: route.Traits{Queues: schedules.QueuesOfSchedule}},
+		"schedules":   {Run: schedules.Schedules},
+		"unschedule":  {Run: schedules.Unschedule},
+
+		// Channels
+		"psubscribe":   {Run: channels.PSubscribe},
+		"publish":      {Run: channels.Publish},
+		"pubsub":       {Run: channels.PubSub},
+		"punsubscribe": {Run: channels.PUnsubscribe},
+		"subscribe":    {Run: channels.Subscribe},
+		"unsubscribe":  {Run: channels.Unsubscribe},
+
+		// Connection
+		"auth":     {Run: connection.Auth},
+		"discard":  {Run: session.Discard},
+		"echo":     {Run: connection.Echo},
+		"exec":     {Run: session.Exec},
+		"hello":    {Run: connection.Hello},
+		"multi":    {Run: session.Multi},
+		"ping":     {Run: connection.Ping},
+		"quit":     {Run: connection.Quit},
+		"readonly": {Run: connection.ReadOnly},
+		"reset":    {Run: connection.Reset},
+		"role":     {Run: sentinel.Role},
+		"select":   {Run: connection.Select},
+		"sentinel": {Run: sentinel.OnDataPort},
+		"time":     {Run: connection.Time},
+		"unwatch":  {Run: session.Unwatch},
+		"watch":    {Run: session.Watch, Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
+
+		// Administration
+		"acl":          {Run: admin.ACL},
+		"backup":       {Run: admin.Backup},
+		"bgrewriteaof": {Run: admin.BgRewriteAOF},
+		"client":       {Run: admin.Client},
+		"cluster":      {Run: admin.Cluster},
+		"command":      {Run: admin.Command},
+		"config":       {Run: admin.Config},
+		"debug":        {Run: admin.Debug},
+		"info":         {Run: info.Info},
+		"latency":      {Run: admin.Latency},
+		"monitor":      {Run: admin.Monitor},
+		"shutdown":     {Run: admin.Shutdown},
+		"slowlog":      {Run: admin.Slowlog},
+	}
+}
+
 // parts returns what a node does for the CLUSTER forms of commands; see session.Inquiry. The names, arguments and replies are part of
 // the protocol between nodes.
 func parts() map[string]session.Part {
 	return map[string]session.Part{
-		"workers":     {Run: workers, Arity: 1},
-		settledPart:   {Run: rulesSettled, Arity: 1},
-		"find-queues": {Run: findQueues, Arity: 2},
-		"find-jobs":   {Run: findJobs, Arity: 2},
-		"peek-jobs":   {Run: peekJobs, Arity: 3},
-		"dead-jobs":   {Run: deadJobs, Arity: 4},
-		"sight-jobs":  {Run: sightJobs, Arity: 2},
-		"show-jobs":   {Run: showJobs, Arity: 3},
-		discardPart:   {Run: discardJobs, Arity: 2},
-		"bury":        {Run: bury, Arity: 2},
-		"promote":     {Run: promote, Arity: 2},
-		"enqueue":     {Run: forJobs(wire.OpEnqueue), Arity: 2, NeedsMemory: true},
-		"kickjob":     {Run: forJobs(wire.OpKick), Arity: 2, NeedsMemory: true},
+		"workers":          {Run: jobs.Workers, Arity: 1},
+		queues.SettledPart: {Run: queues.RulesSettled, Arity: 1},
+		"find-queues":      {Run: queues.FindQueues, Arity: 2},
+		"find-jobs":        {Run: jobs.FindJobs, Arity: 2},
+		"peek-jobs":        {Run: queues.PeekJobs, Arity: 3},
+		"dead-jobs":        {Run: jobs.DeadJobs, Arity: 4},
+		"sight-jobs":       {Run: inquiry.SightJobs, Arity: 2},
+		"show-jobs":        {Run: jobs.ShowJobs, Arity: 3},
+		jobs.DiscardPart:   {Run: jobs.DiscardJobs, Arity: 2},
+		"bury":             {Run: jobs.Bury, Arity: 2},
+		"promote":          {Run: jobs.Promote, Arity: 2},
+		"enqueue":          {Run: jobs.ForJobs(wire.OpEnqueue), Arity: 2, NeedsMemory: true},
+		"kickjob":          {Run: jobs.ForJobs(wire.OpKick), Arity: 2, NeedsMemory: true},
 	}
 }

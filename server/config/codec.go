@@ -80,6 +80,9 @@ func readNumber(s string, low, high int) (int, error) {
 	if err != nil {
 		return 0, errNotNumber
 	}
+	if n > unboundedNumber && high == unboundedNumber {
+		return 0, fmt.Errorf("must be at most %d", high)
+	}
 	if n < int64(low) || n > int64(high) {
 		return 0, fmt.Errorf("must be %s", numberRange(low, high))
 	}
@@ -123,7 +126,8 @@ func size(field func(*Config) *int64, def, low, high int64) codec {
 	}
 	read := func(s string) (int64, error) {
 		n, err := sizes.Parse(s)
-		if err == nil && (n < low || n > high) {
+		outOfRange := n < low || n > high
+		if err == nil && outOfRange {
 			err = fmt.Errorf("must be %s", bounds)
 		}
 		return n, err

@@ -36,7 +36,7 @@ func joinTargets(field func(*Config) *[]string) codec {
 			list := slices.Clone(*field(c))
 			for _, target := range splitWords(args) {
 				if !isJoinTarget(target) {
-					return fmt.Errorf("'%s': %w", excerpt(target), errNotJoinTarget)
+					return fmt.Errorf("'%s': %w", withoutSecret(target), errNotJoinTarget)
 				}
 				list = append(list, target)
 			}
@@ -79,7 +79,10 @@ func isJoinTarget(s string) bool {
 	} else if strings.Contains(host, ":") {
 		return false
 	}
-	return isHost(host) && (!hasPort || isPort(port, clientPortMax)) && (!hasBus || hasPort && isPort(bus, portMax))
+	portOK := !hasPort || isPort(port, clientPortMax)
+	busFollowsPort := hasPort && isPort(bus, portMax)
+	busOK := !hasBus || busFollowsPort
+	return isHost(host) && portOK && busOK
 }
 
 // port is a port from low to high, or "any".
@@ -113,7 +116,7 @@ func isPort(s string, high int) bool {
 func host(field func(*Config) *string) codec {
 	return singleValue(field, "", "address or host name", func(s string) (string, error) {
 		if s != "" && !isHost(s) {
-			return "", fmt.Errorf("'%s' is neither an address nor a host name", excerpt(s))
+			return "", fmt.Errorf("'%s' is neither an address nor a host name", withoutSecret(s))
 		}
 		return s, nil
 	}, unchanged)

@@ -80,7 +80,7 @@ func outputLimits() codec {
 func readOutputLimit(c *Config, words []string) error {
 	i := slices.IndexFunc(outputClasses, func(class outputClass) bool { return strings.EqualFold(words[0], class.name) })
 	if i < 0 {
-		return errors.New("the client classes are 'normal' and 'pubsub'")
+		return errors.New("the client classes are 'normal' and 'pubsub'; Disqo has no replica clients")
 	}
 	hard, errHard := sizes.Parse(words[1])
 	soft, errSoft := sizes.Parse(words[2])
@@ -96,7 +96,8 @@ func renames(field func(*Config) *[]Rename) codec {
 		values: `<command> <new name>, "" disables it`,
 		reset:  func(c *Config) { *field(c) = nil },
 		parse: func(c *Config, args []string) error {
-			if len(args) != 2 || !isCommandName(args[0]) || args[1] != "" && !isCommandName(args[1]) {
+			badNewName := len(args) == 2 && args[1] != "" && !isCommandName(args[1])
+			if len(args) != 2 || !isCommandName(args[0]) || badNewName {
 				return fmt.Errorf("takes a command and its new name, each of at most %d printable characters", commandBytesMax)
 			}
 			list, err := withRename(*field(c), Rename{From: args[0], To: args[1]})
@@ -150,6 +151,7 @@ func users(field func(*Config) *acl.Users) codec {
 			u, err := acl.NewUser(args[0])
 			if err == nil {
 				u, err = u.With(args[1:]...)
+				err = withoutPassword(err, args[1:])
 			}
 			if err != nil {
 				return err

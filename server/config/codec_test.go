@@ -24,6 +24,7 @@ func TestValues(t *testing.T) {
 		"port +7": "7",
 		"bind 127.0.0.1 ::1 fe80::1%eth0 my-host.example": "127.0.0.1 ::1 fe80::1%eth0 my-host.example",
 		`bind "127.0.0.1 ::1"`:                            "127.0.0.1 ::1",
+		"bind * -::*":                                     "* -::*",
 		"bind *":                                          "",
 		"bind a b c d e f g h i j k l m n o p":            "a b c d e f g h i j k l m n o p",
 		"unixsocketperm 755":                              "755",
@@ -89,8 +90,8 @@ func TestInvalidValues(t *testing.T) {
 		`port ""`:                                "whole number",
 		"bind":                                   "1 to 16 addresses",
 		`bind ""`:                                "1 to 16 addresses",
-		"bind 1.2.3.4 *":                         "'*' is neither",
-		"bind -::1":                              "'-::1' is neither",
+		"bind 1.2.3.*":                           "'1.2.3.*' is neither",
+		"bind - ::1":                             "'-' is neither",
 		"bind a b c d e f g h i j k l m n o p q": "1 to 16 addresses",
 		"unixsocketperm 8":                       "octal, 0..777",
 		"unixsocketperm 1000":                    "octal, 0..777",
@@ -105,7 +106,7 @@ func TestInvalidValues(t *testing.T) {
 		"tcp-keepalive maybe":                    "whole number",
 		"hz -1":                                  "must be 0 or more",
 		"hz x":                                   "whole number",
-		"timeout 2147483648":                     "must be 0 or more",
+		"timeout 2147483648":                     "must be at most 2147483647",
 		"maxclients 0":                           "must be 1..1048576",
 		"cluster-node-timeout 0":                 "must be 1 or more",
 		"loglevel loud":                          "must be one of: debug, verbose, notice, warning",
@@ -178,7 +179,7 @@ func TestUsersOfTheFile(t *testing.T) {
 	t.Parallel()
 	_, err := loadText(t, "user alice on >s3cret maybe\n")
 	require.ErrorContains(t, err, "user <hidden>")
-	require.ErrorContains(t, err, "'maybe'")
+	require.ErrorContains(t, err, "rule 3: syntax error")
 	require.NotContains(t, err.Error(), "s3cret")
 
 	s := mustLoad(t, "user alice on >s3cret ~mail +@consume\nuser bob off\nuser alice on >other ~sms:* +@all\n", "--requirepass", "pw")

@@ -113,7 +113,8 @@ func keepalive(field func(*Config) *int) codec {
 	}, strconv.Itoa)
 }
 
-// addresses is a list of 1 to 16 addresses or host names. "*" means all addresses and is stored as an empty list.
+// addresses is a list of 1 to 16 addresses or host names. "*" alone means all addresses and is stored as an empty list.
+// Package bind explains the other words.
 func addresses(field func(*Config) *[]string) codec {
 	return codec{
 		values: "1..16 addresses, or * for all",
@@ -128,8 +129,8 @@ func addresses(field func(*Config) *[]string) codec {
 				return nil
 			}
 			for _, host := range list {
-				if !isHost(host) {
-					return fmt.Errorf("'%s' is neither an address nor a host name", excerpt(host))
+				if name := strings.TrimPrefix(host, "-"); !isHost(name) && name != "*" && name != "::*" {
+					return fmt.Errorf("'%s' is neither an address nor a host name", withoutSecret(host))
 				}
 			}
 			*field(c) = list
@@ -154,7 +155,8 @@ func isHost(s string) bool {
 		return true
 	}
 	for i := range len(s) {
-		if c := s[i]; !isAlnum(c) && (i == 0 || c != '-' && c != '.' && c != '_') {
+		separator := i > 0 && strings.IndexByte("-._", s[i]) >= 0
+		if !isAlnum(s[i]) && !separator {
 			return false
 		}
 	}

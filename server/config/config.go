@@ -15,7 +15,7 @@ type Config struct {
 	// Network.
 
 	Port           int      // TCP port for clients, 0..55535 or AnyPort; 0 = none
-	Bind           []string // addresses to listen on, at most 16; empty = all
+	Bind           []string // at most 16 words for package bind; empty = all
 	UnixSocket     string   // path of a unix socket for clients, see Path; "" = none
 	UnixSocketPerm uint32   // permission bits of the unix socket, 0..0777; 0 = decided by the umask
 	TCPBacklog     int      // no effect: Go uses the kernel's somaxconn
@@ -38,8 +38,11 @@ type Config struct {
 	SentinelPort   int       // TCP port for clients of Redis Sentinel, 0..65535 or AnyPort; 0 = none
 	SentinelName   string    // the name of the master there, 1 to 200 bytes
 	SentinelPass   string    // the password there, at most 512 bytes; "" = none
-	Dashboard      string    // "yes", "ro" (pages without buttons that change something) or "no"
-	RenameCommand  []Rename  // renamed and disabled commands, sorted by From; all apply at once
+
+	SentinelAnnounceHostnames bool // sentinel-port names a node by its AdvertiseAddr, if that is a host name
+
+	Dashboard     string   // "yes", "ro" (pages without buttons that change something) or "no"
+	RenameCommand []Rename // renamed and disabled commands, sorted by From; all apply at once
 
 	// Process.
 
@@ -49,7 +52,7 @@ type Config struct {
 	LogFormat       string // "text" or "json"
 	PidFile         string // see Path; "" = none is written
 	Daemonize       bool   // always false: "yes" is an error
-	Procs           int    // threads that run Go code, 0..4096; 0 = GOMAXPROCS of the environment, or one less than there are processors
+	Procs           int    // threads that run Go code, 0..4096; 0 = GOMAXPROCS of the environment, or all allowed processors but one of the host
 	ShutdownDelay   int    // seconds to keep serving clients after SIGTERM, 0..86400; 0 = stop at once
 	ShutdownTimeout int    // seconds that SHUTDOWN waits for work in progress, 0..86400; 0 = do not wait
 
@@ -86,6 +89,8 @@ type Config struct {
 	ReplaceRate        int64  // bytes per second of new copies
 	ClusterNodeTimeout int    // milliseconds of silence after which a node is suspected to be down, 1 or more
 
+	ClusterRequireMajority bool // a node works only while it reaches a majority
+
 	Join                 []string // where to find the cluster: host[:port[@busport]], port 7711 by default; at most 64, sorted
 	AdvertiseAddr        string   // IP address or host name at which other nodes reach this one; "" = detect it
 	AdvertisePort        int      // client port that this node announces to others, 0..65535; 0 = Port
@@ -108,15 +113,15 @@ type Config struct {
 	SlowlogMaxLen           int // entries kept, 0..1048576; 0 = none
 	LatencyMonitorThreshold int // milliseconds after which an event is recorded; 0 = off
 
-	// The append-only file.
+	// The append-only file (AOF).
 
 	AppendOnly               bool   // keep jobs on disk, see AOFDir
 	AppendFsync              string // "always", "everysec" or "no"
 	AutoAOFRewritePercentage int    // garbage that starts a rewrite, in per cent of the live data; 0 = never
 	AutoAOFRewriteMinSize    int64  // smaller logs are not rewritten
 	AOFSegmentSize           int64  // size of each file, 1mb..1gb
-	AOFLoadTruncated         bool   // start even if the end of the log is incomplete
-	AOFEnqueueJobsOnce       bool   // at the next start, load the log and queue at once the jobs that were queued
+	AOFLoadTruncated         bool   // start even if the end of the AOF is incomplete
+	AOFEnqueueJobsOnce       bool   // at the next start, load the AOF and queue at once the jobs that were queued
 
 	// Accepted for compatibility, no effect.
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// includeName is the only directive that is not a setting: the loader reads another file. So it is not in the tables.
+// includeName is a directive that is not a setting: the loader reads another file. So it is not in the tables.
 const includeName = "include"
 
 // flags say how users can see and change a directive.
@@ -34,7 +34,11 @@ func (d *directive) has(f flags) bool { return d.flags&f == f }
 // c is unchanged.
 func (d *directive) apply(c *Config, name string, args []string) error {
 	if err := d.parse(c, args); err != nil {
-		return &InvalidError{Name: name, Value: strings.Join(args, " "), Why: err.Error(), Err: err}
+		value := strings.Join(args, " ")
+		if d.has(secret) {
+			value = hidden
+		}
+		return &InvalidError{Name: name, Value: value, Why: err.Error(), Err: err}
 	}
 	return nil
 }
@@ -92,12 +96,13 @@ type Doc struct {
 
 // Directives describes all directives, sorted by name.
 func Directives() []Doc {
-	docs := []Doc{{Name: includeName, Values: "path", Help: "read another file here; relative to this file, else to the working directory"}}
+	docs := []Doc{{Name: includeName, Values: "path", Help: "read another file here, or all that match a glob. A relative path starts at this file, or else at the working directory"}}
 	defaults := Default()
 	defaults.Dir = "."
 	defaults.MaxMemory, defaults.ClientOutputBufferLimit.Hard = standardMaxMemory, standardOutputLimit // the docs must not depend on this machine's memory
 	for i := range table {
 		docs = append(docs, table[i].doc(defaults))
+		docs = append(docs, table[i].sourceDocs()...)
 	}
 	slices.SortFunc(docs, func(a, b Doc) int { return strings.Compare(a.Name, b.Name) })
 	return docs

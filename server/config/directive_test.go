@@ -106,7 +106,7 @@ func TestDirectives(t *testing.T) {
 		require.NotEmpty(t, d.Help, d.Name)
 		docs[d.Name], last = d, d.Name
 	}
-	require.Len(t, docs, len(table)+1)
+	require.Len(t, docs, len(table)+1+4*len(secretSources))
 	require.Equal(t, Doc{Name: "max-job-size", Default: "4mb", Values: "bytes, 1kb..512mb", Help: "largest body of a job", Settable: true}, docs["max-job-size"])
 	require.Equal(t, Doc{Name: "maxmemory", Default: "1gb", Values: "bytes, 0 or more", Help: docs["maxmemory"].Help, Settable: true}, docs["maxmemory"])
 	require.Equal(t, ".", docs["dir"].Default)

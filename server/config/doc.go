@@ -10,6 +10,8 @@
 //	codec.go              the types of values; codec_*.go has the less simple ones
 //	set.go                Set: the current Config, CONFIG GET and CONFIG SET
 //	load.go               the configuration file and the command line; line.go and unicode.go parse their text
+//	secret_sources.go     secrets from files and variables; redact.go keeps secrets out of errors
+//	warnings.go           what loads, but is probably a mistake
 //	reload.go             SIGHUP
 //	rewrite.go            CONFIG REWRITE; replace.go replaces the file safely
 //
@@ -33,5 +35,6 @@
 //	CONFIG REWRITE ──Rewrite──▶ the same file; it was checked that it loads to the same values
 //
 // The package opens no sockets, logs or jobs, never changes the working directory, and prints nothing. It uses the disk
-// only to read and rewrite configuration files, to check that "dir" exists, and to find out how much memory there is.
+// only to read and rewrite configuration files, to read secrets, to check that "dir" exists, and
+// to find out how much memory there is.
 package config

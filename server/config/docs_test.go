@@ -17,24 +17,15 @@ var update = flag.Bool("update", false, "TestDocs: write docs/configuration.md a
 
 const docsPage = "../../docs/configuration.md"
 
-// docsHead is the text above the tables. The page is generated, so it says how.
-const docsHead = `# Configuration
-
-<!-- Made by: go test ./server/config -run Docs -update -->
-
-Write a directive as a line of the configuration file, ` + "`" + `appendonly yes` + "`" + `, or as an option, ` + "`" + `--appendonly yes` + "`" + `. Options win over the file.
-` + "`" + `disqo --help` + "`" + ` lists the directives too. Those with "yes" under CONFIG SET can be changed while the broker runs, and ` + "`" + `CONFIG REWRITE` + "`" + `
-saves the changes in the file. The others are read only at the start. Sizes accept ` + "`" + `k` + "`" + `, ` + "`" + `kb` + "`" + `, ` + "`" + `m` + "`" + `, ` + "`" + `mb` + "`" + `, ` + "`" + `g` + "`" + ` and ` + "`" + `gb` + "`" + `.
-[operations.md](operations.md#limits) says what happens beyond a limit.
-
-Put values with spaces in quotes. In "..." you can write a byte as ` + "`" + `\xHH` + "`" + `. The file is UTF-8 or UTF-16 text with the line ends of any system.
-Invisible characters and typographic quotes are errors that name the line, because the broker cannot know what is meant.
-`
+// docsMarker ends the part of the page that is not generated.
+const docsMarker = "<!-- The rest is made by: go test ./server/config -run Docs -update -->\n"
 
 // docs/configuration.md describes all directives as they are in the code.
 func TestDocs(t *testing.T) {
 	t.Parallel()
-	want := docsHead + docsTables(t)
+	head, _, found := strings.Cut(readText(t, docsPage), docsMarker)
+	require.True(t, found)
+	want := head + docsMarker + docsTables(t)
 	if *update {
 		require.NoError(t, os.WriteFile(docsPage, []byte(want), 0o644))
 	}
@@ -50,6 +41,9 @@ func docsTables(t *testing.T) string {
 		rows[heading] = new(strings.Builder)
 	}
 	for _, d := range Directives() {
+		if _, source := lookupSource(d.Name); source != nil {
+			continue // the text above the tables describes them
+		}
 		heading := headingOf[strings.ReplaceAll(d.Name, "-", "")]
 		if d.Name == includeName {
 			heading = headingOf["dir"]

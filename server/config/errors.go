@@ -26,7 +26,7 @@ func (e *UnknownError) Error() string {
 // InvalidError says that the value of a directive is invalid.
 type InvalidError struct {
 	Name  string // as the user typed it
-	Value string // all values, separated by spaces; may be a password, so do not log it
+	Value string // all values, separated by spaces; a secret is left out
 	Why   string // what is wrong and what is allowed; for dir, the error of the system
 	Err   error  // the cause
 }
@@ -43,12 +43,16 @@ type SourceError struct {
 	Where string // "path:line" or "command line"
 	Text  string // the line or option; shortened, and without its value if that is a secret
 	Err   error
+	Hint  string // the likely mistake; "" = none
 }
 
 func (e *SourceError) Error() string {
 	why := e.Err.Error()
 	if invalid, ok := e.Err.(*InvalidError); ok {
 		why = invalid.Why // Text has the name and the value already
+	}
+	if e.Hint != "" {
+		why += "; " + e.Hint
 	}
 	// Errors of the system contain paths, which may have unprintable characters.
 	return fmt.Sprintf("%s: '%s': %s", e.Where, e.Text, replaceUnprintable(why))

@@ -49,11 +49,13 @@ func nextWord(line string) (word, rest string, err error) {
 		end = len(line)
 	}
 	word, rest = line[:end], line[end:]
-	if rest != "" && (rest[0] == '"' || rest[0] == '\'') {
+	if strings.HasPrefix(rest, `"`) || strings.HasPrefix(rest, "'") {
 		b := strings.Builder{}
 		b.WriteString(word)
 		n := unquote(&b, rest)
-		if after, _ := utf8.DecodeRuneInString(rest[n:]); n == 0 || len(rest) > n && !unicode.IsSpace(after) {
+		after, _ := utf8.DecodeRuneInString(rest[n:])
+		textFollows := len(rest) > n && !unicode.IsSpace(after)
+		if n == 0 || textFollows {
 			if strings.ContainsAny(rest, typographicQuotes) {
 				return "", "", errTypographic
 			}
@@ -75,7 +77,7 @@ func unquote(b *strings.Builder, s string) int {
 		switch {
 		case s[i] == quote:
 			return i + 1
-		case s[i] != '\\' || i+1 == len(s) || quote == '\'' && s[i+1] != '\'':
+		case s[i] != '\\', i+1 == len(s), quote == '\'' && s[i+1] != '\'':
 			b.WriteByte(s[i])
 		case quote == '"' && s[i+1] == 'x' && i+3 < len(s) && isHex(s[i+2]) && isHex(s[i+3]):
 			v, _ := strconv.ParseUint(s[i+2:i+4], 16, 8)

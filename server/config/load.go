@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode"
 )
 
 const (
@@ -19,13 +19,13 @@ const (
 
 // Load reads the configuration of a node. args is os.Args[1:] and has the form `[file | -] [--directive value ...]`.
 // "-" reads standard input. Options are applied after the file, so they win. The values of an option are all arguments
-// before the next one that starts with "--".
+// before the next one that starts with "--". "--directive=value" and "--directive value" in one argument work too.
 //
 // An error about a line or an option is a *SourceError, which has the position.
 func Load(args []string) (*Set, error) { return load(args, os.Stdin) }
 
 func load(args []string, stdin io.Reader) (*Set, error) {
-	l, all := loader{config: Default()}, args
+	l, all := newLoader(), args
 	file := ""
 	switch {
 	case len(args) == 0 || strings.HasPrefix(args[0], "--"):
@@ -49,7 +49,7 @@ func load(args []string, stdin io.Reader) (*Set, error) {
 		return nil, err
 	}
 	s := New(l.config)
-	s.file, s.args = file, all
+	s.file, s.args, s.warnings, s.external = file, all, l.warnings(), l.external
 	return s, nil
 }
 
@@ -57,6 +57,46 @@ func load(args []string, stdin io.Reader) (*Set, error) {
 type loader struct {
 	config   *Config
 	includes int // files included so far
+
+	applied  map[lineKey]appliedLine // the last line for each setting
+	lost     []string                // warnings about lines that later ones have replaced
+	external map[string]string       // by directive: the secrets that come from a file or a variable
+}
+
+func newLoader() *loader {
+	return &loader{config: Default(), applied: map[lineKey]appliedLine{}, external: map[string]string{}}
+}
+
+// position says where a directive is written. The zero value is the command line.
+type position struct {
+	file  string
+	line  int
+	depth int // 0 for the main file, and one more for each level of includes
+}
+
+func (p position) String() string {
+	if p.file == "" {
+		return "command line"
+	}
+	return fmt.Sprintf("%s:%d", p.file, p.line)
+}
+
+// resolve returns the path for a name that is written here. A relative one starts at the directory of the file. If nothing is
+// found there, it starts at the working directory, as in Disque.
+func (p position) resolve(name string) string {
+	if beside := filepath.Join(filepath.Dir(p.file), name); !filepath.IsAbs(name) && len(filesOf(beside)) > 0 {
+		return beside
+	}
+	return name
+}
+
+// filesOf returns the file with a path, or else the files that match it as a glob, sorted.
+func filesOf(path string) []string {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return []string{path}
+	}
+	files, _ := filepath.Glob(path) // a malformed glob matches nothing
+	return files
 }
 
 // mainFile loads the file named on the command line and returns its absolute path.
@@ -68,7 +108,9 @@ func (l *loader) mainFile(name string) (string, error) {
 	text, err := ReadFile(file)
 	if err != nil {
 		if option, ok := cutTypographicDash(name); ok {
-			err = fmt.Errorf(dashMessage, option)
+			err = fmt.Errorf(dashMessage, withoutSecret(option))
+		} else if embeddedSecret.MatchString(name) {
+			err = unexpectedArgument(name)
 		}
 		return "", fmt.Errorf("can't read the config file: %w", err)
 	}
@@ -83,20 +125,21 @@ func (l *loader) applyText(file, text string, depth int) error {
 		if isComment(line) {
 			continue
 		}
-		if err := l.applyLine(file, line, depth); err != nil {
-			return &SourceError{Where: fmt.Sprintf("%s:%d", file, n), Text: withoutSecret(line), Err: err}
+		at := position{file, n, depth}
+		if err := l.applyLine(line, at); err != nil {
+			return &SourceError{Where: at.String(), Text: shownLine(line), Err: err, Hint: hintFor(line)}
 		}
 	}
 	return nil
 }
 
 // applyLine applies a line that is not a comment.
-func (l *loader) applyLine(file, line string, depth int) error {
+func (l *loader) applyLine(line string, at position) error {
 	args, err := splitArgs(line)
 	if err != nil {
 		return err
 	}
-	return l.applyDirective(args[0], args[1:], filepath.Dir(file), depth)
+	return l.applyDirective(args[0], args[1:], at)
 }
 
 // applyOptions applies options of the form `--directive value ...`.
@@ -106,86 +149,114 @@ func (l *loader) applyOptions(args []string) error {
 		for n < len(args) && !strings.HasPrefix(args[n], "--") {
 			n++
 		}
-		option := args[:n]
-		name, ok := strings.CutPrefix(option[0], "--")
-		if !ok {
-			return fmt.Errorf("command line: unexpected argument '%s', an option starts with --", excerpt(option[0]))
+		if !strings.HasPrefix(args[0], "--") {
+			return fmt.Errorf("command line: %w", unexpectedArgument(args[0]))
 		}
-		err := checkOptions(option)
-		if err == nil {
-			err = l.applyDirective(name, option[1:], ".", 0)
+		words, err := splitOption(args[0][2:], args[1:n])
+		if err = cmp.Or(checkOptions(words), err); err == nil {
+			err = l.applyDirective(words[0], words[1:], position{})
 		}
 		if err != nil {
-			text := "--" + withoutSecret(joinArgs(append([]string{name}, option[1:]...)))
-			return &SourceError{Where: "command line", Text: text, Err: err}
+			line := joinArgs(words)
+			return &SourceError{Where: position{}.String(), Text: "--" + shownLine(line), Err: err, Hint: hintFor(line)}
 		}
 		args = args[n:]
 	}
 	return nil
 }
 
-// applyDirective applies a directive. Relative paths of include start at dir.
-func (l *loader) applyDirective(name string, args []string, dir string, depth int) error {
-	if strings.EqualFold(name, includeName) {
-		return l.include(args, dir, depth)
-	}
-	d := lookup(name)
-	if d == nil {
-		return &UnknownError{Name: name, Nearest: nearestDirective(name)}
-	}
-	return d.apply(l.config, name, args)
+func unexpectedArgument(arg string) error {
+	return fmt.Errorf("unexpected argument '%s', an option starts with --", withoutSecret(arg))
 }
 
-// include applies another file at the position of the include line. A relative path starts at the directory of the
-// including file. If there is no such file, it starts at the working directory, as in Disque.
-func (l *loader) include(args []string, dir string, depth int) error {
+// splitOption returns the name and the values of an option, even with an error. In first, the text after "name=" is one value, and
+// that after "name " is read like a line of a file, as in Redis.
+func splitOption(first string, rest []string) (words []string, err error) {
+	name, values := first, []string(nil)
+	switch i := strings.IndexAny(first, "= \t"); {
+	case i < 0:
+	case first[i] == '=':
+		name, values = first[:i], []string{first[i+1:]}
+	default:
+		name = first[:i]
+		values, err = splitArgs(first[i:])
+	}
+	values = append(values, rest...)
+	if d := lookup(name); err == nil && d != nil && d.key != nil && len(values) == 1 && strings.Contains(values[0], " ") {
+		values, err = splitArgs(values[0]) // repeatable directives take several words
+	}
+	return append([]string{name}, values...), err
+}
+
+// applyDirective applies a directive.
+func (l *loader) applyDirective(name string, args []string, at position) error {
+	if strings.EqualFold(name, includeName) {
+		return l.include(args, at)
+	}
+	d, source := lookupSource(name)
+	if d == nil {
+		return unknownDirective(name)
+	}
+	if source != nil {
+		value, err := source.secret(args, at)
+		if err != nil {
+			return err
+		}
+		args = []string{value}
+	}
+	if err := d.apply(l.config, name, args); err != nil {
+		return err
+	}
+	if delete(l.external, d.name); source != nil {
+		l.external[d.name] = args[0]
+	}
+	l.remember(d, appliedLine{at, args})
+	return nil
+}
+
+// include applies other files at the position of the include line. As in Redis, a glob may match no file.
+func (l *loader) include(args []string, at position) error {
 	if len(args) != 1 || args[0] == "" {
 		return errors.New("takes the path of one file")
 	}
 	if err := checkPath(args[0]); err != nil {
 		return err
 	}
-	if depth == includeDepthMax {
+	if at.depth == includeDepthMax {
 		return fmt.Errorf("files include each other more than %d deep", includeDepthMax)
 	}
-	if l.includes++; l.includes > includesMax {
-		return fmt.Errorf("more than %d files are included", includesMax)
+	files := []string{at.resolve(args[0])}
+	if strings.ContainsAny(args[0], "*?[") {
+		files = filesOf(files[0])
 	}
-	file := args[0]
-	if !filepath.IsAbs(file) {
-		file = filepath.Join(dir, args[0])
+	for _, file := range files {
+		if strings.HasPrefix(filepath.Base(file), ".") && !strings.HasPrefix(filepath.Base(args[0]), ".") {
+			continue // a glob leaves out hidden files, such as those of editors
+		}
+		if l.includes++; l.includes > includesMax {
+			return fmt.Errorf("more than %d files are included", includesMax)
+		}
+		text, err := readRegularFile(file)
+		if err == nil {
+			err = l.applyText(file, text, at.depth+1)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	info, err := os.Stat(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		file = args[0]
-		info, err = os.Stat(file)
-	}
-	if err != nil {
-		return err
-	}
-	if !info.Mode().IsRegular() { // reading a pipe or a device could block forever
-		return fmt.Errorf("%s is not a regular file", excerpt(file))
-	}
-	text, err := ReadFile(file)
-	if err != nil {
-		return err
-	}
-	return l.applyText(file, text, depth+1)
+	return nil
 }
 
-// withoutSecret returns a line for an error message. It leaves out the value if that is a secret.
-func withoutSecret(line string) string {
-	first := strings.FieldsFunc(line, func(r rune) bool { return r != '-' && (r > unicode.MaxASCII || !isAlnum(byte(r))) })
-	switch {
-	case strings.Contains(line, "\x00"): // probably UTF-16, where a secret would not be recognized
-		return "<no text>"
-	case len(first) == 0:
-		return excerpt(line)
+// readRegularFile is ReadFile, but refuses pipes and devices, which could block forever.
+func readRegularFile(file string) (string, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return "", err
 	}
-	if d := lookup(first[0]); d != nil && d.has(secret) {
-		return d.name + " <hidden>"
+	if !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", excerpt(file))
 	}
-	return excerpt(line)
+	return ReadFile(file)
 }
 
 // ReadFile reads a text file that ReplaceFile has written, or a user. It may have at most 1 MiB.

@@ -74,7 +74,7 @@ func TestLoadErrorsSayWhere(t *testing.T) {
 		"port 99999":            ":1: 'port 99999': must be 0..55535, or any",
 		"\n#\n  Port x \r\n":    ":3: 'Port x': must be a whole number, or any",
 		"maxmemmory 1gb":        ":1: 'maxmemmory 1gb': unknown directive 'maxmemmory', did you mean 'maxmemory'?",
-		"save 900 1":            ":1: 'save 900 1': unknown directive 'save'",
+		"save 900 1":            ":1: 'save <hidden>': unknown directive 'save'",
 		`dir "a`:                `:1: 'dir "a': unbalanced quotes, or no space after a closing quote`,
 		`"" x`:                  `:1: '"" x': unknown directive ''`,
 		"requirepass my secret": ":1: 'requirepass <hidden>': takes exactly one value",
@@ -96,7 +96,7 @@ func TestOptionErrors(t *testing.T) {
 		"--port":            "command line: '--port': takes exactly one value",
 		"--port --hz 1":     "command line: '--port': takes exactly one value",
 		"--port 99999":      "command line: '--port 99999': must be 0..55535, or any",
-		"--port=7711":       "command line: '--port=7711': unknown directive 'port=7711', did you mean 'port'?",
+		"--prot=7711":       "command line: '--prot 7711': unknown directive 'prot', did you mean 'port'?",
 		"--daemonize yes":   "command line: '--daemonize yes': " + whyNoDaemon,
 		"--requirepass a b": "command line: '--requirepass <hidden>': takes exactly one value",
 		"--":                `command line: '--""': unknown directive ''`,
@@ -135,7 +135,8 @@ func TestInclude(t *testing.T) {
 	main := writeFile(t, dir, "main.conf", "hz 10\ninclude sub/b.conf\nport 5\n")
 
 	_, err := Load([]string{main})
-	require.EqualError(t, err, fmt.Sprintf("%s:2: 'include sub/b.conf': %s:2: 'include c.conf # two words': takes the path of one file",
+	require.EqualError(t, err, fmt.Sprintf("%s:2: 'include sub/b.conf': %s:2: 'include c.conf # two words': takes the path of one file; "+
+		"a comment needs a line of its own that begins with #",
 		main, filepath.Join(sub, "b.conf")))
 
 	writeFile(t, sub, "b.conf", "hz 20\nINCLUDE c.conf")
@@ -175,4 +176,34 @@ func TestIncludeIsBounded(t *testing.T) {
 	writeFile(t, dir, fmt.Sprintf("%d.conf", includeDepthMax), "hz 12\n")
 	_, err = Load([]string{filepath.Join(dir, "0.conf")})
 	require.ErrorContains(t, err, "more than 256 files are included")
+}
+
+func TestIncludeWithAGlob(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, dir, "1.inc", "hz 20\nport 5")
+	writeFile(t, dir, "2.inc", "hz 30")
+	writeFile(t, dir, ".#2.inc", "nonsense")
+	s, err := Load([]string{writeFile(t, dir, "main.conf", "include *.inc\ninclude none/*.conf")})
+	require.NoError(t, err)
+	require.Equal(t, []int{30, 5}, []int{s.Get().HZ, s.Get().Port})
+}
+
+func TestOptionWithItsValueInOneArgument(t *testing.T) {
+	t.Parallel()
+	want := mustLoad(t, "requirepass '--a= b'\nbind * -::1\nuser ann on >pw").Get()
+	require.Equal(t, want, mustLoad(t, "", "--requirepass=--a= b", "--bind=* -::1", "--user=ann on >pw").Get())
+	require.Equal(t, want, mustLoad(t, "", `--requirepass "--a= b"`, "--bind *", "-::1", "--user ann on >pw").Get())
+}
+
+func TestErrorsNameTheMistake(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"port 7711 # it's the default": "a comment needs", "appendonly yes#safe": "a comment needs", "user ann on # admin": "a comment needs",
+		"port = 7711": "without = or :", "maxmemory 100 MB": "without a space", "max-job-size 4": "in bytes", "port ${PORT}": "variables",
+		"bind 127.0.0.1, ::1": "not commas", "join a:7711,b:7711": "not commas", "bind 127.0.0.1:7711": "address alone", "advertise-addr [::1]:7711": "address alone",
+	} {
+		_, err := loadText(t, line)
+		require.ErrorContains(t, err, want, line)
+	}
 }

@@ -78,7 +78,8 @@ func findMemory(root fs.FS) Memory {
 	var least Memory
 	consider := func(n int64, source string) {
 		// Control groups version 1 use a number near the maximum for "no limit".
-		if n > 0 && n < math.MaxInt64/2 && (least.Bytes == 0 || n < least.Bytes) {
+		lowest := least.Bytes == 0 || n < least.Bytes
+		if n > 0 && n < math.MaxInt64/2 && lowest {
 			least = Memory{n, source}
 		}
 	}

@@ -57,7 +57,8 @@ func (s *Set) Reload(check func(*Config) error, hasLog func(*Config) bool) (r Re
 	if err != nil {
 		return Reloaded{}, err
 	}
-	s.read = want
+	s.read, s.warnings = want, fresh.warnings
+	s.followSecrets(fresh)
 	return r, nil
 }
 

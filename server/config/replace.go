@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/disqo/disqo/aof/disk"
 )
 
 // newFileMode is for a file that was removed since the start. The file may contain a password, so only the owner may
@@ -29,7 +31,7 @@ func ReplaceFile(file string, data []byte) error {
 	if err == nil {
 		defer os.Remove(tmp) // fails if the file was renamed
 		if owned && os.Rename(tmp, file) == nil {
-			return syncDir(filepath.Dir(file))
+			return disk.SyncDir(filepath.Dir(file))
 		}
 	}
 	if info == nil {
@@ -37,7 +39,7 @@ func ReplaceFile(file string, data []byte) error {
 	}
 	inPlace := writeInPlace(file, data)
 	if inPlace != nil && err == nil && !owned && os.Rename(tmp, file) == nil {
-		return syncDir(filepath.Dir(file)) // the file belongs to another user, but the directory is writable
+		return disk.SyncDir(filepath.Dir(file)) // the file belongs to another user, but the directory is writable
 	}
 	return inPlace
 }
@@ -85,15 +87,6 @@ func writeBeside(file string, info fs.FileInfo, data []byte) (name string, owned
 		_ = os.Remove(tmp.Name())
 	}
 	return tmp.Name(), owned, err
-}
-
-// syncDir makes sure that a rename in dir survives a power failure.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // writeInPlace first appends the new contents to the old ones:

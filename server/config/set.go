@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,9 +35,12 @@ type Set struct {
 	file    string   // absolute path; "" = none. Never changes.
 	args    []string // the arguments of Load. Never changes.
 
-	mu    sync.Mutex // protects hooks, read, changes of current, and rewrites of the file
+	mu    sync.Mutex // protects the fields below, changes of current, and rewrites of the file
 	hooks []Hook
 	read  *Config // what the file and the options said when they were last read or rewritten
+
+	external map[string]string // by directive: the secret from a file or a variable that was last in use
+	warnings []string          // of the last Load or Reload
 }
 
 // New returns a Set that starts with a copy of c and has no file.
@@ -52,6 +56,13 @@ func (s *Set) Get() *Config { return s.current.Load() }
 
 // File returns the absolute path of the configuration file, or "" if there is none.
 func (s *Set) File() string { return s.file }
+
+// Warnings returns what the file and the options probably did not mean, when they were last read. They have no secrets.
+func (s *Set) Warnings() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.warnings)
+}
 
 // OnChange adds a hook. Hooks are called in the order in which they were added. If a hook refuses a change, earlier
 // hooks were already called for it. So add hooks that can refuse before hooks that act.

@@ -1,22 +1,3 @@
-// Package conn connects a socket with its session. It reads commands, lets the session execute them, and sends the
-// replies.
-//
-// Each connection has one goroutine. It executes everything that the client has sent as one batch, and sends the
-// replies in one write. If a reply has to wait, another goroutine completes it and wakes this one. Only the goroutine
-// of the connection sends replies, or one of its own if the client reads slowly. So a slow client does not delay
-// others.
-//
-// Read conn.go first. The other files are:
-//
-//	sleep.go      wait for input, or until another goroutine wakes the connection
-//	batching.go   let other connections execute their commands before replies are sent
-//	output.go     send replies to clients that read slowly
-//	pushes.go     close clients that read MONITOR or messages of channels too slowly
-//	memory.go     count what the client holds, and wait for memory
-//	receipt.go    find out which jobs have arrived at the client
-//	proxy.go      say why a connection with a PROXY header is closed
-//	guest.go      run the commands that another node forwards
-//	http.go       do the same for HTTP clients; http_memory.go counts what they hold
 package conn
 
 import (
@@ -88,7 +69,7 @@ func New(b *broker.Broker, commands *session.Commands, nc net.Conn) *Conn {
 	c.initClient()
 	c.openAccount()
 	c.s.Init(b, commands, &c.Client, c.Wake)
-	c.s.Upcoming = func(yield func([][]byte) bool) { session.EachCommand(c.dec.Unread(), yield) }
+	c.s.Upcoming = func(yield func([][]byte) bool) { resp.EachCommand(c.dec.Unread(), yield) }
 	return c
 }
 
@@ -129,7 +110,9 @@ func (c *Conn) Serve() {
 		if !c.flush() {
 			return
 		}
-		if (c.s.Closing || c.eof && !c.s.MustWait()) && !c.s.Owes() {
+		inputDone := c.eof && !c.s.MustWait()
+		ends := c.s.Closing || inputDone
+		if ends && !c.s.Owes() {
 			c.closeGracefully()
 			return
 		}
@@ -221,7 +204,7 @@ func (c *Conn) run(now time.Time) {
 	c.countMemory()
 }
 
-// flush sends the replies of the batch, when everything that they confirm is safe in the log. It waits if the client
+// flush sends the replies of the batch, when everything that they confirm is safe in the AOF. It waits if the client
 // has too many unread replies. It returns false if the connection must end.
 func (c *Conn) flush() bool {
 	if err := c.s.WaitLogged(); err != nil {

@@ -63,7 +63,9 @@ func (g *Guest) Serve(quit <-chan struct{}) {
 		if more {
 			continue
 		}
-		if at := g.s.Deadline(); !at.IsZero() && (at.Before(armed) || !time.Now().Before(armed)) {
+		at := g.s.Deadline()
+		needsAlarm := !at.IsZero() && (at.Before(armed) || !time.Now().Before(armed))
+		if needsAlarm {
 			alarm.Reset(time.Until(at) + time.Millisecond)
 			armed = at
 		}

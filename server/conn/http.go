@@ -10,15 +10,15 @@ import (
 
 	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
 )
 
 // HTTP is a connection of an HTTP client. It remembers the jobs in its responses until the client's kernel has
 // acknowledged them. Jobs that do not arrive return to their queues.
 type HTTP struct {
 	net.Conn
-	Deliveries node.Deliveries // the latest deliveries to the client; only the current request may use them
+	Deliveries store.Deliveries // the latest deliveries to the client; only the current request may use them
 
 	b       *broker.Broker
 	memory  *broker.Account

@@ -219,7 +219,8 @@ func (o *output) await(limit int) error {
 func (o *output) awaitFreed(limit int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for (o.pending > limit || o.held > limit+2*writeMax) && o.err == nil {
+	tooMuch := func() bool { return o.pending > limit || o.held > limit+2*writeMax }
+	for tooMuch() && o.err == nil {
 		o.changed.Wait()
 	}
 	return o.err

@@ -4,12 +4,12 @@ import (
 	"runtime/debug"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/session"
 )
 
 // Answer runs this node's part of a command that a client of another node has sent with the option CLUSTER.
-func Answer(b *broker.Broker, commands *session.Commands, q *node.Question) {
+func Answer(b *broker.Broker, commands *session.Commands, q *ask.Question) {
 	client := &broker.Client{Addr: "another node", FD: -1}
 	client.OnWake(func() {}, nil)
 	client.Memory = b.ClientMemory.Open(false, client.Kill)

@@ -60,13 +60,19 @@ func (c *Conn) await() error {
 			return err
 		}
 		if c.b.Stopping() {
-			if progress, err := c.settle(); progress || err != nil || !c.s.Closing && c.drainInput() {
+			if progress, err := c.settle(); progress || err != nil {
 				return err
+			}
+			if !c.s.Closing && c.drainInput() {
+				return nil
 			}
 			c.s.Stop()
 		}
-		if progress, err := c.settle(); progress || err != nil || c.s.HasPushes() || c.s.Closing && !c.s.Owes() {
+		if progress, err := c.settle(); progress || err != nil || c.s.HasPushes() {
 			return err
+		}
+		if c.s.Closing && !c.s.Owes() {
+			return nil
 		}
 		at, why := c.deadline()
 		if !at.IsZero() && !time.Now().Before(at) {
@@ -102,7 +108,10 @@ func (c *Conn) settle() (progress bool, err error) {
 		return false, errGone
 	}
 	progress = c.s.Settle()
-	if waits := c.s.Waits(); waited && !waits && hungUp(c.out.socket) || waits && c.eof && !progress {
+	waits := c.s.Waits()
+	leftBeforeReply := waited && !waits && hungUp(c.out.socket)
+	leftWhileWaiting := waits && c.eof && !progress
+	if leftBeforeReply || leftWhileWaiting {
 		return false, errGone
 	}
 	return progress, nil
@@ -163,7 +172,9 @@ func (c *Conn) deadline() (at time.Time, why error) {
 
 // large reports whether the connection uses more memory than a quiet one should.
 func (c *Conn) large() bool {
-	return !c.s.WaitsForCopies() && (cap(c.s.Reply.B) > quietBytes || c.dec.Buffered() == 0 && c.dec.Memory() > quietBytes)
+	largeInput := c.dec.Buffered() == 0 && c.dec.Memory() > quietBytes
+	holdsMemory := cap(c.s.Reply.B) > quietBytes || largeInput
+	return !c.s.WaitsForCopies() && holdsMemory
 }
 
 // sleep reads until input arrives, Wake is called, or the time at is reached. If the connection may not read now, it
@@ -186,7 +197,7 @@ func (c *Conn) sleep(at time.Time) (got bool, err error) {
 		c.woken.Store(false)
 		c.readDeadline = pastDeadline
 		return got, nil
-	case (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) && !c.s.Waits() && !c.Client.Killed.Load(): // io.ErrUnexpectedEOF: a TLS client closed without its last message
+	case isEOF(err) && !c.s.Waits() && !c.Client.Killed.Load():
 		c.eof = true
 		c.s.LimitCopiesWait(eofCopiesTimeout)
 		return true, nil
@@ -198,7 +209,8 @@ func (c *Conn) sleep(at time.Time) (got bool, err error) {
 
 // space returns the buffer for the next input. It is empty if the connection may not read now.
 func (c *Conn) space() []byte {
-	if c.eof || c.s.Closing || c.s.MustWait() && int64(c.dec.Buffered()) >= c.b.Config.Get().ClientInputBufferLimit {
+	inputFull := c.s.MustWait() && int64(c.dec.Buffered()) >= c.b.Config.Get().ClientInputBufferLimit
+	if c.eof || c.s.Closing || inputFull {
 		return nil
 	}
 	if c.reserveInput(); c.Client.Memory.Evicted() {
@@ -210,7 +222,11 @@ func (c *Conn) space() []byte {
 // setReadDeadline makes reads end at the given time, or earlier. The time changes with every batch. Setting the
 // deadline each time would cost more than waking up too early now and then.
 func (c *Conn) setReadDeadline(at time.Time) error {
-	if at.Equal(c.readDeadline) || c.readDeadline.After(pastDeadline) && (at.IsZero() || !c.readDeadline.After(at)) {
+	if at.Equal(c.readDeadline) {
+		return nil
+	}
+	soonEnough := at.IsZero() || !c.readDeadline.After(at)
+	if c.readDeadline.After(pastDeadline) && soonEnough {
 		return nil
 	}
 	c.readDeadline = at
@@ -364,3 +380,6 @@ func (c *Conn) Wake() {
 		}
 	}
 }
+
+// isEOF reports whether the client has closed its side. A TLS client may do that without its last message.
+func isEOF(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }

@@ -26,7 +26,7 @@ func runs(t *testing.T, w *Times, from string, n int) string {
 	var list []string
 	for range n {
 		if at = w.Next(at, at); w.calendar != nil {
-			at = at.In(w.calendar.Location)
+			at = at.In(w.location())
 		}
 		list = append(list, at.Format("Mon Jan 2 15:04"))
 	}
@@ -171,7 +171,7 @@ func TestZonesAreShared(t *testing.T) {
 	t.Parallel()
 	old, err := ParseLegacy("TZ=Asia//Tokyo @hourly")
 	require.NoError(t, err)
-	require.Same(t, old.calendar.Location, parse(t, "CRON_TZ=asia/tokyo @daily").calendar.Location)
+	require.Same(t, old.location(), parse(t, "CRON_TZ=asia/tokyo @daily").location())
 }
 
 // randomField returns a field as crontab(5) allows it, and its values.

@@ -9,6 +9,7 @@
 //	parse.go     from what people type to that meaning
 //	fields.go    the five or six fields of a line
 //	interval.go  the duration after @every
-//	zones.go     time zones
+//	zones.go     time zones by name
+//	local.go     the time zone of a node, in a form that other nodes can load
 //	legacy.go    how version 0.2 reads an expression, and how to write one for it
 package cron

@@ -139,7 +139,8 @@ func validItem(at int, item string) bool {
 	if item == "*" {
 		return true
 	}
-	if special := specialItem[at]; !plainItem.MatchString(item) && (special == nil || !special.MatchString(item)) {
+	isSpecial := specialItem[at] != nil && specialItem[at].MatchString(item)
+	if !plainItem.MatchString(item) && !isSpecial {
 		return false
 	}
 	_, err := lineParser.Parse(strings.Repeat("* ", at) + item + strings.Repeat(" *", weekday-at))
@@ -152,13 +153,14 @@ func (w *Times) setCalendar(c *gocron.SpecSchedule, zone *time.Location, either 
 	for at, set := range sets(c) {
 		*set &= fields[at].all() // without the library's mark for a *
 	}
-	if either && (c.Dom == fields[day].all() || c.Dow == fields[weekday].all()) {
+	oneHasAllDays := c.Dom == fields[day].all() || c.Dow == fields[weekday].all()
+	if either && oneHasAllDays {
 		c.Dom, c.Dow, either = fields[day].all(), fields[weekday].all(), false
 	}
 	c.DomConstraints = distinct(c.DomConstraints, func(d gocron.DomConstraint) int { return int(d.Type)<<8 + d.N })
 	c.DowConstraints = distinct(c.DowConstraints, func(d gocron.DowConstraint) int { return d.Weekday<<8 + d.N })
-	c.Location, c.DowOrDom, c.MaxSearchYears = zone, either, searchYears
-	w.calendar, w.periodic = c, strings.HasPrefix(minutes, "*") || c.Hour == fields[hour].all()
+	c.Location, c.DowOrDom, c.MaxSearchYears = time.UTC, either, searchYears
+	w.calendar, w.zone, w.periodic = c, zone, strings.HasPrefix(minutes, "*") || c.Hour == fields[hour].all()
 }
 
 // sets returns the values of each field, as bits.

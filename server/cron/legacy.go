@@ -101,13 +101,13 @@ func (w *Times) spell(anyDay bool) string {
 		items[weekday] = append(items[weekday], strings.Replace(fmt.Sprintf("%d#%d", d.Weekday, d.N), "-1", "L", 1))
 	}
 	var line []string
-	if c.Location != time.Local {
-		line = append(line, "CRON_TZ="+c.Location.String())
+	if !w.NeedsZone() {
+		line = append(line, "CRON_TZ="+w.zone.String())
 	}
 	for at, set := range sets(c) {
 		switch {
 		case at == second && *set == 1:
-		case *set == fields[at].all() || at == day && anyDay:
+		case *set == fields[at].all(), at == day && anyDay:
 			line = append(line, "*")
 		default:
 			line = append(line, strings.Join(append(ranges(*set), items[at]...), ","))

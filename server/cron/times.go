@@ -1,6 +1,8 @@
 package cron
 
 import (
+	"cmp"
+	"sort"
 	"time"
 
 	gocron "github.com/netresearch/go-cron"
@@ -8,7 +10,9 @@ import (
 
 // Times are the times at which a schedule runs. They never change, and are safe for concurrent use.
 type Times struct {
-	calendar *gocron.SpecSchedule // nil for an interval
+	calendar *gocron.SpecSchedule // nil for an interval. It counts in UTC, which stands for what the clocks of the zone show
+	zone     *time.Location       // that the expression names; time.Local if it names none
+	implied  *Zone                // for an expression that names none; nil: that of this node
 	every    time.Duration        // the interval
 	aligned  bool                 // the interval counts from 1970, not from the previous run
 	periodic bool                 // the line follows the clock when that is put back, so it runs in both hours
@@ -33,25 +37,83 @@ func (w *Times) Next(last, t time.Time) time.Time {
 		last = last.Truncate(time.Second)
 		return last.Add(t.Sub(last) / w.every * w.every).Add(w.every)
 	}
+	from := t.Truncate(time.Second).Add(time.Second).In(w.location())
 	for {
-		next := w.calendar.Next(t)
-		if next.IsZero() || w.periodic {
+		next, end := w.firstFrom(from), offsetEnd(from)
+		switch {
+		case next.IsZero():
 			return next
+		case end.IsZero() || next.Before(end):
+			return next.In(t.Location())
 		}
-		end := repeatedUntil(next.In(w.calendar.Location))
-		if !next.Before(end) {
-			return next
-		}
-		t = end.Add(-time.Second)
+		from = end
 	}
 }
 
-// repeatedUntil returns until when the clocks show times for the second time, after the last change before t.
-func repeatedUntil(t time.Time) time.Time {
-	change, _ := t.ZoneBounds()
-	_, before := change.Add(-time.Second).In(t.Location()).Zone()
-	_, after := t.Zone()
-	return change.Add(time.Duration(before-after) * time.Second)
+// firstFrom returns the first time at or after from, provided that the clocks do not change again.
+func (w *Times) firstFrom(from time.Time) time.Time {
+	change, _ := from.ZoneBounds()
+	before, now := offset(change.Add(-time.Second).In(from.Location())), offset(from)
+	settled := change.Add((now - before).Abs())
+	switch {
+	case !from.Before(settled):
+	case now < before && !w.periodic: // the clocks show these times for the second time
+		from = settled
+	case now > before: // a skipped time runs when the clocks would have shown it
+		skipped, regular := w.match(from, before), w.match(from, now)
+		if skipped.Before(settled) && skipped.Before(regular) {
+			return skipped
+		}
+	}
+	return w.match(from, now)
+}
+
+// match returns the first time at or after from that matches on a clock with a fixed offset, or zero.
+func (w *Times) match(from time.Time, offset time.Duration) time.Time {
+	shown := w.calendar.Next(from.UTC().Add(offset - time.Second))
+	if shown.IsZero() {
+		return shown
+	}
+	return shown.Add(-offset)
+}
+
+// offset returns by how much the clocks are ahead of UTC.
+func offset(t time.Time) time.Duration {
+	_, seconds := t.Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// offsetEnd returns a time after t before which the clocks do not change. It is zero if they never do.
+func offsetEnd(t time.Time) time.Time {
+	_, end := t.ZoneBounds()
+	if !end.IsZero() && !end.After(t) { // for zones with a yearly rule, ZoneBounds ends a leap year a day early
+		return end.Add(24 * time.Hour)
+	}
+	return end
+}
+
+// NeedsZone reports whether the times depend on a time zone that the expression does not name.
+func (w *Times) NeedsZone() bool { return w.zone == time.Local }
+
+// In returns the times in a zone, unless the expression names its own.
+func (w *Times) In(zone *Zone) *Times {
+	if !w.NeedsZone() {
+		return w
+	}
+	moved := *w
+	moved.implied = zone
+	return &moved
+}
+
+// ImpliedZone returns the zone of an expression that needs one: that of In, or else that of this node.
+func (w *Times) ImpliedZone() *Zone { return cmp.Or(w.implied, LocalZone()) }
+
+// location returns the zone in which the times are meant. It is nil for an interval.
+func (w *Times) location() *time.Location {
+	if w.NeedsZone() {
+		return w.ImpliedZone().location
+	}
+	return w.zone
 }
 
 // Last returns the last time up to t, for a schedule that was due at first.
@@ -62,12 +124,15 @@ func (w *Times) Last(first, t time.Time) time.Time {
 	case w.calendar == nil:
 		return w.Next(first, t).Add(-w.every)
 	}
-	return w.calendar.Prev(t.Truncate(time.Second).Add(time.Second))
+	// A search with Next finds the same times as Next does when the clocks change.
+	at := func(seconds int) time.Time { return first.Add(time.Duration(seconds) * time.Second) }
+	return at(sort.Search(int(t.Unix()-first.Unix()), func(i int) bool { return w.Next(first, at(i)).After(t) }))
 }
 
 // Equal reports whether two expressions select the same values, however they are spelled.
 func (w *Times) Equal(other *Times) bool {
-	return w.eitherDay() == other.eitherDay() && w.spell(false) == other.spell(false)
+	return w.eitherDay() == other.eitherDay() && w.spell(false) == other.spell(false) &&
+		w.location().String() == other.location().String()
 }
 
 // eitherDay reports whether it is enough that the day of the month or the day of the week matches.
@@ -86,6 +151,8 @@ func (w *Times) Warning() string {
 		return w.difference() + "; write the one that is meant"
 	case w.longStep:
 		return "a step is longer than its field, so as in cron only the first value counts; for an interval, write @every, as in '@every 90m'"
+	case w.NeedsZone():
+		return w.ImpliedZone().Warning()
 	}
 	return ""
 }

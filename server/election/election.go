@@ -1,10 +1,12 @@
 // Package election decides which node is the leader, the node that serves all lists.
 //
-// It needs no quorum. Each node tells its peers its [Status], and calls [Election.Update] with theirs. The rules are:
+// Each node tells its peers its [Status], and calls [Election.Update] with theirs. The rules are:
 //
 //   - A node follows a peer that says that it leads, and keeps following it.
 //   - Of two leaders that meet, the one with more followers stays, then the older one, then the one with the lower id.
-//   - If nobody leads, the best candidate takes the lead, unless a peer still follows a leader that this node cannot reach.
+//   - If nobody leads, the best candidate takes the lead, unless a leader that this node cannot reach is still alive.
+//   - A leader needs half of the nodes that are not gone. So during the first seconds of a partition, only the larger side has one.
+//   - A leader that is about to go, or slow, resigns if a peer is not.
 //   - A node that has started or stood still first searches for its peers.
 //
 // The package has no I/O, no clock and no lock. Times are in milliseconds.
@@ -29,6 +31,8 @@ type Node struct {
 	Number uint16 // for the caller
 	Zone   string
 	Status Status
+
+	ReachesAll bool // it has a link to each peer that this node has one to; only a slow node needs to know
 }
 
 // Facts is what a node knows when it decides.
@@ -39,9 +43,13 @@ type Facts struct {
 	ID      nodeset.ID
 	Zone    string
 	Fitness wire.Fitness
+	Slow    bool
 
-	Peers   []Node // those that run and have sent their status
-	Members int    // the number of all peers
+	Peers        []Node // those that run and have sent their status
+	Members      int    // the number of all peers
+	Absent, Gone int    // how many of all peers have these verdicts
+
+	LeaderLives bool // this node has lost touch with its leader, but others have not
 }
 
 // Election is the state of one node.
@@ -74,7 +82,7 @@ func (e *Election) Forget(now int64) {
 // Update decides whom the node follows. It must be called when a fact has changed, and several times a second.
 func (e *Election) Update(f *Facts) {
 	own := &e.own
-	own.Fitness = f.Fitness
+	own.Fitness, own.Slow = f.Fitness, f.Slow
 	own.Searching = own.Searching && !e.hasFound(f)
 	if f.Members == 0 && !own.Searching {
 		e.lead(f)
@@ -127,7 +135,7 @@ func (e *Election) followers(f *Facts) (n uint16) {
 
 // chooseLeader returns the node to follow among those that lead now, or nil.
 func (e *Election) chooseLeader(f *Facts) (best *Node) {
-	if e.own.Leader == f.ID && !e.shouldResign(f) {
+	if e.own.Leader == f.ID && !e.shouldResign(f) && !e.isOutnumbered(f) {
 		best = &Node{ID: f.ID, Status: e.own}
 		best.Status.Followers = e.followers(f)
 	}
@@ -136,7 +144,7 @@ func (e *Election) chooseLeader(f *Facts) (best *Node) {
 		case p.Status.Leader != p.ID:
 		case p.ID == e.own.Leader:
 			return p
-		case best == nil || stays(p, best) && !(best.ID == f.ID && planted.Is(planted.TwoLeaders)):
+		case best == nil, stays(p, best) && !(best.ID == f.ID && planted.Is(planted.TwoLeaders)):
 			best = p
 		}
 	}
@@ -151,21 +159,42 @@ func stays(a, b *Node) bool {
 	return cmp.Or(cmp.Compare(b.Status.Followers, a.Status.Followers), cmp.Compare(a.Status.Term, b.Status.Term), bytes.Compare(a.ID[:], b.ID[:])) < 0
 }
 
-// shouldResign reports whether this node is about to go, and a peer stays.
+// shouldResign reports whether this node is about to go, and a peer stays, or whether it is slow, and a peer is healthy.
 func (e *Election) shouldResign(f *Facts) bool {
-	return f.Fitness >= wire.Leaving && slices.ContainsFunc(f.Peers, func(p Node) bool { return p.Status.Fitness < min(f.Fitness, wire.Ending) })
+	return slices.ContainsFunc(f.Peers, func(p Node) bool {
+		if f.Fitness >= wire.Leaving {
+			return p.Status.Fitness < min(f.Fitness, wire.Ending)
+		}
+		return f.Slow && !p.Status.Slow && p.Status.Fitness <= f.Fitness && p.ReachesAll
+	})
+}
+
+// isHalf reports whether this node and so many peers are at least half of the nodes that are not gone.
+func (f *Facts) isHalf(peers int) bool { return 2*(1+peers) >= 1+f.Members-f.Gone }
+
+// isOutnumbered reports whether this leader must give way to one that it cannot meet: most nodes are absent and may have elected
+// one, or more peers follow such a leader than this node.
+func (e *Election) isOutnumbered(f *Facts) bool {
+	others := uint16(0)
+	for i := range f.Peers {
+		leader := f.Peers[i].Status.Leader
+		if leader != f.ID && leader != (nodeset.ID{}) && !slices.ContainsFunc(f.Peers, func(p Node) bool { return p.ID == leader }) {
+			others++
+		}
+	}
+	return others > e.followers(f) || !f.isHalf(f.Members-f.Gone-f.Absent)
 }
 
 // fillVacancy takes the lead if no other node will.
 func (e *Election) fillVacancy(f *Facts) {
 	vouches := func(p Node) bool { return p.Status.Leader != nodeset.ID{} && p.Status.Leader != f.ID }
-	if e.own.Searching || e.shouldResign(f) || slices.ContainsFunc(f.Peers, vouches) {
+	if e.own.Searching || e.shouldResign(f) || f.LeaderLives || !f.isHalf(len(f.Peers)) || slices.ContainsFunc(f.Peers, vouches) {
 		e.vacantFrom = 0
 		return
 	}
 	e.vacantFrom = cmp.Or(e.vacantFrom, f.Now)
 	self := Node{ID: f.ID, Zone: f.Zone, Status: e.own}
-	better := func(p Node) bool { return e.compare(p, self) < 0 }
+	better := func(p Node) bool { return e.compare(&p, &self) < 0 }
 	if !slices.ContainsFunc(f.Peers, better) || f.Now-e.vacantFrom >= claimAnyway {
 		e.lead(f)
 	}
@@ -173,21 +202,29 @@ func (e *Election) fillVacancy(f *Facts) {
 
 // compare orders candidates. The node that has run longest is likely to have all copies. Copies are in other zones than the
 // leader.
-func (e *Election) compare(a, b Node) int {
-	nearLeader := func(n Node) int {
-		if n.Zone != "" && n.Zone == e.lastZone {
+func (e *Election) compare(a, b *Node) int {
+	handicap := func(n *Node) int {
+		switch {
+		case n.Status.Slow:
+			return 2
+		case n.Zone != "" && n.Zone == e.lastZone:
 			return 1
 		}
 		return 0
 	}
-	return cmp.Or(cmp.Compare(a.Status.Fitness, b.Status.Fitness), cmp.Compare(nearLeader(a), nearLeader(b)),
+	return cmp.Or(cmp.Compare(a.Status.Fitness, b.Status.Fitness), cmp.Compare(handicap(a), handicap(b)),
 		cmp.Compare(a.Status.Started, b.Status.Started), bytes.Compare(a.ID[:], b.ID[:]))
 }
 
 // Successors returns the numbers of the peers in the order in which they would succeed the leader.
 func (e *Election) Successors(peers []Node) []uint16 {
+	sorted := make([]*Node, len(peers))
+	for i := range peers {
+		sorted[i] = &peers[i]
+	}
+	slices.SortFunc(sorted, e.compare)
 	numbers := make([]uint16, 0, len(peers))
-	for _, p := range slices.SortedFunc(slices.Values(peers), e.compare) {
+	for _, p := range sorted {
 		numbers = append(numbers, p.Number)
 	}
 	return numbers

@@ -16,13 +16,14 @@ type group struct {
 	now   int64
 	nodes []*testNode
 	cut   map[[2]int]bool
+	early bool // nodes that cannot be reached are absent, and not gone yet
 }
 
 type testNode struct {
 	*Election
-	zone    string
-	fitness wire.Fitness
-	down    bool
+	zone       string
+	fitness    wire.Fitness
+	down, slow bool
 }
 
 func idOf(i int) nodeset.ID { return nodeset.ID{byte(100 - i)} }
@@ -41,10 +42,14 @@ func (g *group) run(ms int64) {
 	for end := g.now + ms; g.now < end; g.now += 10 {
 		facts := make([]Facts, len(g.nodes))
 		for i, n := range g.nodes {
-			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Members: len(g.nodes) - 1}
+			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Slow: n.slow, Members: len(g.nodes) - 1}
 			for k, p := range g.nodes {
 				if k != i && !p.down && !g.cut[[2]int{min(i, k), max(i, k)}] {
-					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: uint16(k), Zone: p.zone, Status: p.Status()})
+					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: uint16(k), Zone: p.zone, Status: p.Status(), ReachesAll: true})
+				} else if k != i && g.early {
+					facts[i].Absent++
+				} else if k != i {
+					facts[i].Gone++
 				}
 			}
 		}
@@ -162,4 +167,41 @@ func TestLeaderThatStoodStillFollows(t *testing.T) {
 	g.nodes[0].Forget(g.now)
 	g.run(100)
 	require.Equal(t, []int{1, 1}, g.leaders())
+}
+
+func TestOnlyTheLargerSideLeadsAtFirst(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.cut[[2]int{0, 1}], g.cut[[2]int{0, 2}], g.early = true, true, true
+	g.run(5000)
+	require.Equal(t, []int{-1, 1, 1}, g.leaders())
+	g.early = false
+	g.run(100)
+	require.Equal(t, []int{0, 1, 1}, g.leaders())
+	delete(g.cut, [2]int{0, 2})
+	g.run(100)
+	require.Equal(t, []int{-1, 1, 1}, g.leaders(), "the two leaders need not meet")
+}
+
+func TestSlowLeaderResignsForAHealthyNode(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.nodes[0].slow, g.nodes[1].slow = true, true
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+	g.nodes[2].slow = true
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+}
+
+func TestOnlyFrequentStallsMakeANodeSlow(t *testing.T) {
+	t.Parallel()
+	var rare, frequent Stalls
+	for i := range int64(10) {
+		rare.Note(i*30_000, 10_000)
+		require.False(t, rare.Slow(i*30_000))
+		frequent.Note(i*2000, 1000)
+	}
+	require.True(t, frequent.Slow(20_000))
+	require.False(t, frequent.Slow(100_000))
 }

@@ -1,10 +1,3 @@
-// Package forward carries the commands of clients to the leader, and their replies back. Each client has a [Stream] of
-// messages. All streams between two nodes share the links of these nodes.
-//
-// A stream has at most a window of bytes on its way in each direction. So a client that does not read holds up no other,
-// and no stream overflows a link. Links may lose frames. Then the stream breaks: no message is skipped or repeated.
-//
-// The package has no goroutine and never blocks. It does not know what the messages mean; package session does.
 package forward
 
 import (
@@ -22,6 +15,8 @@ type Options struct {
 	// Accept is called with each stream that another node opens. It returns what wakes the owner of the stream, or nil if
 	// the node takes no streams.
 	Accept func(*Stream) (wake func())
+	// Now returns the time in milliseconds.
+	Now func() int64
 	// FirstID is the id of the first stream. It must be random, so that no stream has the id of one before a restart.
 	FirstID uint64
 }
@@ -34,9 +29,9 @@ type Mux struct {
 	streams map[key]*Stream
 	target  uint16 // the node to which streams are opened; 0: none
 	nextID  uint64
-	guests  int       // streams that other nodes have opened
-	starved []*Stream // they wait for room on a link
-	head    []byte    // reused
+	origins map[uint16]*origin // the nodes that have opened streams
+	starved []*Stream          // they wait for room on a link
+	head    []byte             // reused
 }
 
 // key identifies a stream.
@@ -47,7 +42,9 @@ type key struct {
 }
 
 // New returns a Mux without streams and target.
-func New(o Options) *Mux { return &Mux{o: o, streams: map[key]*Stream{}, nextID: o.FirstID} }
+func New(o Options) *Mux {
+	return &Mux{o: o, streams: map[key]*Stream{}, origins: map[uint16]*origin{}, nextID: o.FirstID}
+}
 
 // Open returns a new stream to the target, or nil if there is none. wake is called when the stream has changed. The caller
 // must close it.
@@ -113,10 +110,11 @@ func (m *Mux) streamsOf(node uint16) []*Stream {
 	return list
 }
 
-// Resume goes on with the streams for which a link had no room. It must be called several times a second.
+// Resume goes on with the streams for which a link had no room, and finds silent nodes. It must be called several times a second.
 func (m *Mux) Resume() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.checkOrigins()
 	starved := m.starved
 	m.starved = nil
 	for _, s := range starved {
@@ -126,10 +124,13 @@ func (m *Mux) Resume() {
 }
 
 // Guests returns how many streams of other nodes are open.
-func (m *Mux) Guests() int {
+func (m *Mux) Guests() (count int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.guests
+	for _, o := range m.origins {
+		count += o.streams
+	}
+	return count
 }
 
 // Receive handles a frame of another node. It keeps no reference to it. An error says that no node sends such a frame.
@@ -150,6 +151,8 @@ func (m *Mux) Receive(from uint16, payload []byte) error {
 		s.receive(&f)
 	case f.op == opData:
 		(&Stream{mux: m, key: k}).post(opReset, nil)
+	case k == pingKey(from):
+		m.noteAnswer(from)
 	}
 	return nil
 }
@@ -160,6 +163,6 @@ func (m *Mux) accept(k key) *Stream {
 		return nil
 	}
 	m.streams[k] = s
-	m.guests++
+	m.addGuest(k.peer)
 	return s
 }

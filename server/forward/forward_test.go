@@ -14,6 +14,8 @@ type side struct {
 	*Mux
 	frames   [][]byte // on their way
 	full     bool
+	now      int64
+	wakes    int // of the accepted streams
 	accepted []*Stream
 }
 
@@ -27,8 +29,9 @@ func newSide() *side {
 		HasRoom: func(uint16) bool { return !s.full },
 		Accept: func(stream *Stream) func() {
 			s.accepted = append(s.accepted, stream)
-			return func() {}
+			return func() { s.wakes++ }
 		},
+		Now: func() int64 { return s.now },
 	})
 	return s
 }

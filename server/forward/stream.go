@@ -45,8 +45,13 @@ type Stream struct {
 	consumed, told  uint64 // bytes taken, and how many the other side knows of
 	state           State
 	muted, starved  bool
+	asks            bool // it is in origin.waiting
+	answered        bool // it was, and Present has not reported the answer yet
 	signal, closing []byte
 }
+
+// Peer returns the node at the other side.
+func (s *Stream) Peer() uint16 { return s.key.peer }
 
 // Begin begins a message. The caller appends its bytes to the result, and passes that to End.
 func (s *Stream) Begin() []byte { return append(s.draft, make([]byte, lengthSize)...) }
@@ -181,7 +186,8 @@ func (s *Stream) Ended() bool { return s.ended.Load() }
 func (s *Stream) Close(last []byte) {
 	s.mux.mu.Lock()
 	defer s.mux.mu.Unlock()
-	if s.state == Open && (s.sent > 0 || s.key.guest) {
+	peerKnowsIt := s.sent > 0 || s.key.guest
+	if s.state == Open && peerKnowsIt {
 		s.post(opClose, last)
 	}
 	s.remove(Closed)
@@ -256,6 +262,6 @@ func (s *Stream) remove(why State) {
 	s.state, s.out, s.from = why, nil, 0
 	s.ended.Store(true)
 	if delete(s.mux.streams, s.key); s.key.guest {
-		s.mux.guests--
+		s.mux.removeGuest(s.key.peer)
 	}
 }

@@ -1,11 +1,3 @@
-// Package glob matches names with glob patterns in the same way as Redis:
-//
-//	?       one character
-//	*       any characters, or none
-//	[a-c]   one of these characters; [^a-c] one of the others
-//	\x      the character x
-//
-// Patterns for queues are matched by github.com/tidwall/match, which does not know [a-c].
 package glob
 
 // stepsPerByte limits the work for each byte of a name, so that a malicious pattern costs little. No useful pattern
@@ -65,8 +57,28 @@ func matchOne(pattern string, c byte) (matches bool, size int) {
 
 // matchClass matches one character with a pattern that begins with a class such as [a-c].
 func matchClass(pattern string, c byte) (matches bool, size int) {
-	negated, size := eachRange(pattern, func(low, high byte) { matches = matches || low <= c && c <= high })
+	negated, size := eachRange(pattern, func(low, high byte) {
+		if low <= c && c <= high {
+			matches = true
+		}
+	})
 	return matches != negated, size
+}
+
+// Class returns the characters that the class at the beginning of a pattern matches, and the length of its text.
+func Class(pattern string) (members []byte, size int) {
+	var listed [256]bool
+	negated, size := eachRange(pattern, func(low, high byte) {
+		for c := int(low); c <= int(high); c++ {
+			listed[c] = true
+		}
+	})
+	for c := range listed {
+		if listed[c] != negated {
+			members = append(members, byte(c))
+		}
+	}
+	return members, size
 }
 
 // eachRange calls yield with the ranges of the class at the beginning of a pattern. If the class has no end, the whole

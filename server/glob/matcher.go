@@ -60,7 +60,9 @@ func (m *Matcher) Matches() bool { return m.states[m.last/64]>>(m.last%64)&1 != 
 // Settled reports whether the rest of the text cannot change the result.
 func (m *Matcher) Settled() bool {
 	endsWithStar := m.stays[m.last/64]>>(m.last%64)&1 != 0
-	return m.Matches() && endsWithStar || m.reached == 0 && m.states[0] == 0
+	always := m.Matches() && endsWithStar
+	never := m.reached == 0 && m.states[0] == 0
+	return always || never
 }
 
 // Feed goes on with the next piece of the text.

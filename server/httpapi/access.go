@@ -17,7 +17,7 @@ func checkAccess(b Broker, health, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
-		if r.URL.Path == alivePath || r.URL.Path == readyPath {
+		if isHealthCheck(r) {
 			health.ServeHTTP(w, r)
 			return
 		}
@@ -73,7 +73,8 @@ func authenticate(b Broker, next http.Handler) http.Handler {
 		if given {
 			login = b.Login(r.RemoteAddr, name, password)
 		}
-		if login == nil && (given || !b.Open()) {
+		needsLogin := given || !b.Open()
+		if login == nil && needsLogin {
 			w.Header().Set("WWW-Authenticate", `Basic realm="disqo", charset="UTF-8"`)
 			writeText(w, http.StatusUnauthorized, "a name and a password are asked for, by Basic authentication, or the password of the default user as a Bearer token")
 			return

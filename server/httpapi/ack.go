@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // jobID is the format of job IDs. The token of a delivery may follow.
@@ -63,15 +63,20 @@ func (g gateway) readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [
 	for _, item := range in.Nack {
 		var one nackRequest
 		if json.Unmarshal(item, &one.ID) != nil && g.decodeLeniently(r, item, &one, nackFields) != nil {
-			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, group and reason")
+			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, yield, group, reason, ttl, newBody and newBodyEncoding")
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, nil, errBadID(one.ID)
 		}
-		if one.restsGroup() && (one.Delay == nil || *one.Delay <= 0) {
+		noDelay := one.Delay == nil || *one.Delay <= 0
+		if one.restsGroup() && noDelay {
 			return nil, nil, badRequest("group lets the group of %s rest for the time of delay: add a delay; nothing was done", one.ID)
 		}
-		nacks = append(nacks, one.command())
+		revision, err := one.revision(item, g.broker.MaxJob())
+		if err != nil {
+			return nil, nil, err
+		}
+		nacks = append(nacks, append(one.command(), revision...))
 	}
 	if n := len(acks) + len(nacks); n == 0 || n > batchJobsMax {
 		return nil, nil, badRequest("there is nothing to acknowledge, or there are more than %d nacks and results", batchJobsMax)
@@ -82,8 +87,8 @@ func (g gateway) readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [
 // The fields that cause no warning. A worker may give a job back as the object that it got from jobs:get.
 var (
 	ackFields  = []string{"ack", "nack"}
-	nackFields = []string{"id", "delay", "free", "group", "reason",
-		"queue", "queueKey", "body", "encoding", "nacks", "additionalDeliveries", "token", "tries"}
+	nackFields = []string{"id", "delay", "free", "yield", "group", "reason", "ttl", "newBody", "newBodyEncoding",
+		"queue", "queueKey", "body", "encoding", "nacks", "additionalDeliveries", "token", "tries", "kicks"}
 )
 
 // decodeLeniently is json.Unmarshal for an object. Like version 0.2, it ignores unknown fields, but it logs them.
@@ -108,20 +113,27 @@ type ackRequest struct {
 	ID       string  `json:"id"`
 	Result   *string `json:"result"`
 	Encoding string  `json:"resultEncoding"`
+	Failed   *string `json:"failed"` // why the job has failed for good
 }
 
-// ackCommands returns an ACKJOB for each job with a result, and one for all others.
+// ackCommands returns an ACKJOB for each job with a result or a failure, and one for all others.
 func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
 	plain := newCommand("ACKJOB")
 	for _, item := range items {
 		var one ackRequest
 		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
-			return nil, badRequest("an ack is an id, or an object with the strings id, result and resultEncoding")
+			return nil, badRequest("an ack is an id, or an object with the strings id, result, resultEncoding and failed")
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, errBadID(one.ID)
 		}
-		if one.Result == nil {
+		switch {
+		case one.Failed != nil && one.Result != nil:
+			return nil, badRequest("%s has both result and failed: leave one out; nothing was done", one.ID)
+		case one.Failed != nil:
+			commands = append(commands, newCommand("ACKJOB", one.ID, "FAILED", *one.Failed))
+			continue
+		case one.Result == nil:
 			plain = append(plain, []byte(one.ID))
 			continue
 		}
@@ -144,8 +156,8 @@ func (a *ackRequest) result(item json.RawMessage) ([]byte, error) {
 		return nil, badRequest("the result of %s is no Unicode text; send it as base64", a.ID)
 	}
 	result, err := (&body{*a.Result, a.Encoding}).bytes()
-	if len(result) > node.MaxResult {
-		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, node.MaxResult)}
+	if len(result) > wire.MaxResult {
+		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, wire.MaxResult)}
 	}
 	return result, err
 }
@@ -155,8 +167,31 @@ type nackRequest struct {
 	ID     string `json:"id"`
 	Delay  *int64 `json:"delay"`
 	Free   bool   `json:"free"`
+	Yield  bool   `json:"yield"`
 	Group  any    `json:"group"` // true lets the group rest; a job that is sent back whole has the key of its group here
 	Reason string `json:"reason"`
+
+	TTL      uint32  `json:"ttl"`
+	NewBody  *string `json:"newBody"` // a job that is sent back whole has "body", which changes nothing
+	Encoding string  `json:"newBodyEncoding"`
+}
+
+// revision returns the options TTL and BODY. item is the JSON of the request. Like ackRequest.result, it checks the limit of the command.
+func (f *nackRequest) revision(item json.RawMessage, limit int64) (options [][]byte, err error) {
+	if f.TTL > 0 {
+		options = newCommand("TTL", fmt.Sprint(f.TTL))
+	}
+	if f.NewBody == nil {
+		return options, nil
+	}
+	if !keptText(item, *f.NewBody) {
+		return nil, badRequest("the new body of %s is no Unicode text; send it as base64", f.ID)
+	}
+	raw, err := (&body{*f.NewBody, f.Encoding}).bytes()
+	if int64(len(raw)) > limit {
+		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the new body of %s exceeds max-job-size %d; nothing was done", f.ID, limit)}
+	}
+	return append(options, []byte("BODY"), raw), err
 }
 
 // restsGroup reports whether the job's whole group shall rest for the time of the delay.
@@ -169,6 +204,9 @@ func (f *nackRequest) command() [][]byte {
 	}
 	if f.Free {
 		cmd = append(cmd, []byte("FREE"))
+	}
+	if f.Yield {
+		cmd = append(cmd, []byte("YIELD"))
 	}
 	if f.restsGroup() {
 		cmd = append(cmd, []byte("GROUP"))

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // The broadcaster reads the state of the broker each second if there are subscribers, and else only for each sample. If
@@ -139,7 +139,8 @@ func (b *broadcaster) subscribe(scope Scope) *subscriber {
 		}
 		from = b.parts[scope.Rules]
 	}
-	if isNew || len(from.subscribers) == 0 && time.Since(from.refreshedAt) > tickInterval { // the state is old
+	stale := len(from.subscribers) == 0 && time.Since(from.refreshedAt) > tickInterval
+	if isNew || stale { // the state is old
 		from.refresh(false)
 	}
 	sub := &subscriber{from: from, events: make(chan []byte, subscriberQueue)}
@@ -179,7 +180,7 @@ func (b *broadcaster) stateEvent() []byte {
 // refresh reads the state of the broker and returns what changed. sampled says whether to add a sample to the history.
 // The caller holds b.mu.
 func (b *broadcaster) refresh(sampled bool) *frame {
-	f, queues, cluster, nodes := b.scope.read(b.broker)
+	f, queues, all := b.scope.read(b.broker)
 	now, since := time.Now(), b.refreshedAt
 	b.refreshedAt = now
 	b.refreshes++
@@ -196,28 +197,30 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		b.node.NotReady = noJobsPrefix + full
 	}
 	if !b.scope.limited() {
-		b.expiries.read(b.broker, &f, queues, cluster, sampled)
+		b.expiries.read(b.broker, &f, queues, all, sampled)
 	}
 	b.node.Expired = b.expiries.frames(b.scope)
-	sum := sumStats(cluster)
-	if cluster != nil {
+	var sum *stats.Queue
+	if all.Totals != nil {
+		sum = &all.Sum
 		b.node.Cluster = newClusterFrame(sum)
-		b.node.Cluster.Nodes, b.node.Cluster.Queues = nodes, len(cluster)
+		b.node.Cluster.Nodes, b.node.Cluster.Queues, b.node.Cluster.Incomplete = all.Nodes, all.Queues, all.Incomplete
 	}
-	if b.refreshQueues(out, queues, cluster, since); b.scope.limited() {
+	if b.refreshQueues(out, queues, all.Totals, since); b.scope.limited() {
 		b.sumFlows(out)
 		return out
 	}
 	b.total.updateRates(&f.Jobs, 1, since, now)
 	if b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out; sampled {
-		b.total.addSample(out, "", f.Jobs.Jobs[node.ClassQueued], sum)
+		b.total.addSample(out, "", f.Jobs.Jobs[store.ClassQueued], sum)
 	}
 	return out
 }
 
-// refreshQueues adds the queues that have changed since a time to out. It empties cluster. The caller holds b.mu.
-func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster map[string]stats.Queue, since time.Time) {
-	update := func(q *node.QueueStat) {
+// refreshQueues adds the queues that have changed since a time to out. The caller holds b.mu.
+func (b *broadcaster) refreshQueues(out *frame, queues []store.QueueStat, cluster map[string]stats.Queue, since time.Time) {
+	for i := range queues {
+		q := &queues[i]
 		t, known := b.queues[q.Name]
 		if !known {
 			shown, _ := displayQueue([]byte(q.Name))
@@ -230,9 +233,11 @@ func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster
 		t.frame.set(q)
 		var total *stats.Queue
 		if cluster != nil {
-			in := cluster[q.Name]
+			in, ok := cluster[q.Name]
+			if !ok {
+				in = b.broker.Totals(q.Name)
+			}
 			total, t.frame.Cluster = &in, newClusterFrame(&in)
-			delete(cluster, q.Name)
 		} else {
 			t.frame.Cluster = clusterFrame{}
 		}
@@ -244,14 +249,6 @@ func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster
 			out.Queues = append(out.Queues, t.frame)
 		}
 	}
-	for i := range queues {
-		update(&queues[i])
-	}
-	for name := range cluster { // queues that only other nodes have
-		if b.queues[name] != nil || len(b.queues) < QueuesMax {
-			update(&node.QueueStat{Name: name})
-		}
-	}
 	for name, t := range b.queues {
 		if t.lastRefresh != b.refreshes {
 			out.Gone = append(out.Gone, t.frame.Key)
@@ -260,22 +257,10 @@ func (b *broadcaster) refreshQueues(out *frame, queues []node.QueueStat, cluster
 	}
 }
 
-// sumStats returns the sum of the totals of all queues, or nil if there is no other node.
-func sumStats(queues map[string]stats.Queue) *stats.Queue {
-	if queues == nil {
-		return nil
-	}
-	sum := &stats.Queue{}
-	for _, q := range queues {
-		sum.Add(q)
-	}
-	return sum
-}
-
 // updateRates updates the numbers of jobs that came and left, and the rates. If the queue is new to the tracker, but
 // was created before the last refresh, its old jobs do not count for the rate.
-func (t *tracker) updateRates(c *node.Counts, created int64, since, now time.Time) {
-	in, out := c.Events[node.EventQueued], c.Events[node.EventLeft]
+func (t *tracker) updateRates(c *store.Counts, created int64, since, now time.Time) {
+	in, out := c.Events[store.EventQueued], c.Events[store.EventLeft]
 	if t.created != created {
 		t.created, t.in, t.out = created, 0, 0
 		if created < since.UnixMilli() || since.IsZero() {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // fakeBroker is a broker whose state is set by the test.
@@ -28,7 +28,7 @@ type fakeBroker struct {
 // brokerState is what fakeBroker returns.
 type brokerState struct {
 	Stats
-	Queues  []node.QueueStat
+	Queues  []store.QueueStat
 	cluster map[string]stats.Queue
 }
 
@@ -38,11 +38,17 @@ func (s *fakeBroker) Admits(string) bool            { return true }
 func (s *fakeBroker) Open() bool                    { return true }
 func (s *fakeBroker) MaySeeStats(Login, bool) error { return nil }
 func (s *fakeBroker) Stats() Stats                  { return s.update(func(*brokerState) {}).Stats }
-func (s *fakeBroker) Queues() []node.QueueStat      { return s.update(func(*brokerState) {}).Queues }
-func (s *fakeBroker) ClusterQueues() (map[string]stats.Queue, int) {
-	return maps.Clone(s.update(func(*brokerState) {}).cluster), 2
+func (s *fakeBroker) Queues() []store.QueueStat     { return s.update(func(*brokerState) {}).Queues }
+func (s *fakeBroker) Overview(scope Scope) *stats.Overview {
+	o := &stats.Overview{Totals: maps.Clone(s.update(func(*brokerState) {}).cluster), Expired: map[string]int64{}, Nodes: 2}
+	maps.DeleteFunc(o.Totals, func(name string, _ stats.Queue) bool { return scope.limited() && !scope.Has(name) })
+	for name, q := range o.Totals {
+		o.Sum.Add(q)
+		o.Queues, o.Expired[name] = o.Queues+1, q.Expired
+	}
+	return o
 }
-func (s *fakeBroker) EachQueue(do func(*node.QueueStat)) {
+func (s *fakeBroker) EachQueue(do func(*store.QueueStat)) {
 	for _, q := range s.Queues() {
 		do(&q)
 	}
@@ -51,9 +57,10 @@ func (s *fakeBroker) Scope(Login) Scope { return Scope{} }
 func (s *fakeBroker) Dashboard() string { return "ro" }
 func (s *fakeBroker) MaxJob() int64     { return 1 }
 
-func (s *fakeBroker) Totals(string) stats.Queue    { return stats.Queue{} }
-func (s *fakeBroker) Rules(string) *node.Rules     { return nil }
-func (s *fakeBroker) MayChangeSettings(Login) bool { return false }
+func (s *fakeBroker) Totals(string) stats.Queue          { return stats.Queue{} }
+func (s *fakeBroker) Rules(string) *store.Rules          { return nil }
+func (s *fakeBroker) HiddenBy(string) (string, []string) { return "", nil }
+func (s *fakeBroker) MayChangeSettings(Login) bool       { return false }
 
 func (s *fakeBroker) Broadcasts(string) bool              { return false }
 func (s *fakeBroker) SetBroadcasts(string, bool) error    { return nil }
@@ -86,8 +93,8 @@ func (s *fakeBroker) update(f func(f *brokerState)) brokerState {
 // setTraffic sets how many jobs came to the first queue and left it.
 func (s *fakeBroker) setTraffic(in, out uint64) {
 	s.update(func(f *brokerState) {
-		for _, c := range []*node.Counts{&f.Queues[0].Counts, &f.Jobs} {
-			c.Events[node.EventQueued], c.Events[node.EventLeft] = in, out
+		for _, c := range []*store.Counts{&f.Queues[0].Counts, &f.Jobs} {
+			c.Events[store.EventQueued], c.Events[store.EventLeft] = in, out
 		}
 	})
 }
@@ -106,7 +113,7 @@ func nextFrame(t *testing.T, sub *subscriber) (name string, f frame) {
 // inVirtualTime runs a broadcaster in virtual time.
 func inVirtualTime(t *testing.T, do func(t *testing.T, b *fakeBroker, w *broadcaster)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &fakeBroker{f: brokerState{Queues: []node.QueueStat{{Name: "a b", Created: time.Now().UnixMilli()}}}}
+		b := &fakeBroker{f: brokerState{Queues: []store.QueueStat{{Name: "a b", Created: time.Now().UnixMilli()}}}}
 		w := newBroadcaster(b)
 		done := make(chan struct{})
 		go func() {
@@ -134,7 +141,7 @@ func TestStateAndChanges(t *testing.T) {
 		require.Equal(t, map[string]series{"": nil}, f.History)
 
 		b.setTraffic(120, 95)
-		b.update(func(f *brokerState) { f.Queues[0].Counts.Jobs[node.ClassQueued] = 3 })
+		b.update(func(f *brokerState) { f.Queues[0].Counts.Jobs[store.ClassQueued] = 3 })
 		name, f = nextFrame(t, sub)
 		require.Equal(t, "change", name)
 		require.Equal(t, 20.0, f.Queues[0].In)
@@ -150,7 +157,7 @@ func TestStateAndChanges(t *testing.T) {
 		require.True(t, f.Sampled)
 		require.Equal(t, map[string]sample{"a%20b": {20, 5, 3, 20, 5, 3}, "": {20, 5, 0, 20, 5, 0}}, f.Sample)
 
-		b.update(func(f *brokerState) { f.Queues[0].Pause = node.PauseIn })
+		b.update(func(f *brokerState) { f.Queues[0].Pause = store.PauseIn })
 		_, f = nextFrame(t, sub)
 		require.Equal(t, "in", f.Queues[0].Pause)
 		b.update(func(f *brokerState) { f.Queues = nil })

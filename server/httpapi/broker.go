@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // Broker is the server behind the HTTP API. Its methods may be called from any goroutine.
@@ -26,19 +26,20 @@ type Broker interface {
 	MaySeeStats(login Login, queues bool) error
 	// Stats returns the statistics of the node for metrics and the dashboard.
 	Stats() Stats
-	// Queues returns at most QueuesMax queues. It prefers those that it returned the last time.
-	Queues() []node.QueueStat
+	// Queues returns at most QueuesMax queues: first those that need attention, then those that it returned the last time.
+	Queues() []store.QueueStat
 	// EachQueue calls do with every queue of this node. do must not block.
-	EachQueue(do func(*node.QueueStat))
+	EachQueue(do func(*store.QueueStat))
 	// Scope returns the queues that a user may see.
 	Scope(login Login) Scope
-	// ClusterQueues returns the totals of all queues in the cluster by name, and how many nodes they include. It
-	// returns nil if there is no other node.
-	ClusterQueues() (queues map[string]stats.Queue, nodes int)
+	// Overview returns the totals of the queues in a scope, and which of them need attention.
+	Overview(scope Scope) *stats.Overview
 	// Totals returns those of one queue, or its statistics at this node if there are none.
 	Totals(queue string) stats.Queue
 	// Rules returns the settings that apply to a queue, or nil.
-	Rules(queue string) *node.Rules
+	Rules(queue string) *store.Rules
+	// HiddenBy returns the settings of the next wider pattern that a pattern hides, as words of QSET, or nil.
+	HiddenBy(pattern string) (wider string, words []string)
 	// MayChangeSettings reports whether a user may run QSET, at least for some queues.
 	MayChangeSettings(login Login) bool
 	// Dashboard returns which pages there are: "yes", "ro" (without buttons) or "no".

@@ -19,6 +19,7 @@ type deliveredJob struct {
 	Extra *int64 `json:"additionalDeliveries,omitempty"`
 	Token int64  `json:"token,omitempty"`
 	Tries *int64 `json:"tries,omitempty"`
+	Kicks *int64 `json:"kicks,omitempty"`
 }
 
 func newDeliveredJob(v any) (d deliveredJob, ok bool) {
@@ -43,6 +44,8 @@ func newDeliveredJob(v any) (d deliveredJob, ok bool) {
 			d.Token = value
 		case "tries":
 			d.Tries = &value
+		case "kicks":
+			d.Kicks = &value
 		}
 	}
 	return d, true
@@ -50,7 +53,7 @@ func newDeliveredJob(v any) (d deliveredJob, ok bool) {
 
 // getOptions returns the options of GETJOB that boolean parameters ask for.
 func getOptions(p map[string]string) (options []string, held bool, err error) {
-	for _, name := range []string{"withcounters", "withtoken", "withtries", "held"} {
+	for _, name := range []string{"withcounters", "withtoken", "withtries", "withkicks", "held"} {
 		on, err := boolParameter(p, name, false)
 		if err != nil {
 			return nil, false, err

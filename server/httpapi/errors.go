@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/disqo/disqo/server/fault"
 )
 
 // problem is an error with the HTTP status for the answer.
@@ -26,12 +28,16 @@ var statuses = map[string]int{
 	"PAUSED": http.StatusConflict, "MAXLEN": http.StatusConflict, "TOOLATE": http.StatusConflict, "OOM": http.StatusServiceUnavailable,
 	"MISCONF": http.StatusServiceUnavailable, "NOREPL": http.StatusServiceUnavailable, "LOADING": http.StatusServiceUnavailable,
 	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable, "INCOMPLETE": http.StatusServiceUnavailable,
+	"OLDNODE": http.StatusConflict,
 }
 
 func (f Fault) problem() *problem {
 	code, text, _ := strings.Cut(string(f), " ")
 	status, ok := statuses[code]
-	if !ok {
+	switch {
+	case "ERR "+text == fault.Unanswered: // it has no code of its own
+		status = http.StatusServiceUnavailable
+	case !ok:
 		status = http.StatusBadRequest
 	}
 	return &problem{status, code, text}

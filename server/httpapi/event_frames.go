@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // frame is the data of an event of /v1/events. A "state" event has everything, a "change" event only what changed.
@@ -77,6 +77,8 @@ type clusterFrame struct {
 	Out       int64 `json:"out"`
 	Nodes     int   `json:"nodes,omitempty"`  // that the totals include; only for all queues together
 	Queues    int   `json:"queues,omitempty"` // that exist; only for all queues together
+
+	Incomplete bool `json:"incomplete,omitempty"` // some queues are not counted; only for all queues together
 }
 
 func newClusterFrame(q *stats.Queue) clusterFrame {
@@ -155,14 +157,14 @@ func (p *Peer) state() string {
 }
 
 // set copies all fields except the rates and WaitsFor from q.
-func (f *queueFrame) set(q *node.QueueStat) {
+func (f *queueFrame) set(q *store.QueueStat) {
 	jobs := &q.Counts.Jobs
-	f.Live, f.Queued, f.Active, f.Delayed, f.Dead = q.Live, jobs[node.ClassQueued], jobs[node.ClassActive], jobs[node.ClassDelayed], jobs[node.ClassDead]
+	f.Live, f.Queued, f.Active, f.Delayed, f.Dead = q.Live, jobs[store.ClassQueued], jobs[store.ClassActive], jobs[store.ClassDelayed], jobs[store.ClassDead]
 	f.Oldest, f.Consumers, f.Pause = q.Oldest/int64(time.Millisecond), q.Blocked, q.Pause.String()
 }
 
 // setWaitsFor notes why the jobs of a queue wait. total has its totals, or is nil if there is no other node.
-func (f *queueFrame) setWaitsFor(q *node.QueueStat, total *stats.Queue) {
+func (f *queueFrame) setWaitsFor(q *store.QueueStat, total *stats.Queue) {
 	if f.WaitsFor = q.Obstacle.String(); total != nil {
 		f.WaitsFor = total.WaitsFor()
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // A queue whose jobs have all expired is dropped after some minutes, with its counters. But the loss must still be on the
@@ -37,20 +37,16 @@ type expiries struct {
 
 // read takes the counts from what a refresh has read. A single node with too many queues to list is read anew. That takes
 // long, so it happens only with a sample, and only if jobs have expired.
-func (e *expiries) read(b Broker, f *Stats, listed []node.QueueStat, cluster map[string]stats.Queue, sampled bool) {
+func (e *expiries) read(b Broker, f *Stats, listed []store.QueueStat, all *stats.Overview, sampled bool) {
 	counts := map[string]int64{}
-	add := func(q *node.QueueStat) {
-		if n := q.Counts.Events[node.EventExpired]; n > 0 {
+	add := func(q *store.QueueStat) {
+		if n := q.Counts.Events[store.EventExpired]; n > 0 {
 			counts[q.Name] = int64(n)
 		}
 	}
-	switch ofNode := f.Jobs.Events[node.EventExpired]; {
-	case cluster != nil:
-		for name, q := range cluster {
-			if q.Expired > 0 {
-				counts[name] = q.Expired
-			}
-		}
+	switch ofNode := f.Jobs.Events[store.EventExpired]; {
+	case all.Totals != nil:
+		counts = all.Expired
 	case len(listed) < QueuesMax:
 		for i := range listed {
 			add(&listed[i])

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 )
 
 func TestExpiriesOutlastTheirQueues(t *testing.T) {
@@ -31,15 +31,15 @@ func TestExpiriesOutlastTheirQueues(t *testing.T) {
 
 func TestExpiriesOfManyQueues(t *testing.T) {
 	b := &fakeBroker{}
-	b.f.Queues = make([]node.QueueStat, QueuesMax+2*expiriesMax)
+	b.f.Queues = make([]store.QueueStat, QueuesMax+2*expiriesMax)
 	for i := range b.f.Queues {
 		if b.f.Queues[i].Name = strconv.Itoa(i); i >= QueuesMax {
-			b.f.Queues[i].Counts.Events[node.EventExpired] = 1
-			b.f.Jobs.Events[node.EventExpired]++
+			b.f.Queues[i].Counts.Events[store.EventExpired] = 1
+			b.f.Jobs.Events[store.EventExpired]++
 		}
 	}
 	var e expiries
-	e.read(b, &b.f.Stats, b.f.Queues[:QueuesMax], nil, true)
+	e.read(b, &b.f.Stats, b.f.Queues[:QueuesMax], b.Overview(Scope{}), true)
 	require.Len(t, e.recent, expiriesMax, "none of them is listed")
 	require.Len(t, e.frames(Scope{}), expiriesShownMax)
 }

@@ -33,7 +33,6 @@ func (s *Server) Close() { s.once.Do(func() { close(s.broadcaster.quit) }) }
 func New(b Broker, hourly func(subject string) *slog.Logger) *Server {
 	g := gateway{b, newBroadcaster(b), &readers{queues: map[string][]*reader{}}, hourly}
 	mux, origins := http.NewServeMux(), http.NewCrossOriginProtection()
-	serveHealth(b, mux)
 	mux.Handle("GET "+metricsPath, authenticate(b, metricsHandler(b)))
 	for i := range routes {
 		mux.Handle(routes[i].method+" "+routes[i].path, authenticate(b, g.routeHandler(&routes[i])))
@@ -43,22 +42,7 @@ func New(b Broker, hourly func(subject string) *slog.Logger) *Server {
 	servePages(b, mux)
 	protected := origins.Handler(mux)
 	next := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { protected.ServeHTTP(w, escapeJobID(queueParameter(r))) })
-	return &Server{Handler: checkAccess(b, mux, next), broadcaster: g.broadcaster}
-}
-
-// serveHealth serves the health checks, which need neither a password nor a permission.
-func serveHealth(b Broker, mux *http.ServeMux) {
-	mux.HandleFunc("GET "+alivePath, func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
-	mux.HandleFunc("GET "+readyPath, func(w http.ResponseWriter, _ *http.Request) {
-		switch err, full := b.Ready(), b.Full(); {
-		case err != nil:
-			writeText(w, http.StatusServiceUnavailable, err.Error())
-		case full != "": // still ready, because consumers must come here to free memory
-			writeText(w, http.StatusOK, "ok, but "+noJobsPrefix+full)
-		default:
-			writeText(w, http.StatusOK, "ok")
-		}
-	})
+	return &Server{Handler: checkAccess(b, healthHandler(b), next), broadcaster: g.broadcaster}
 }
 
 // routeHandler checks the query of a request, converts JSON to UTF-8, and calls the function of the route.

@@ -92,6 +92,34 @@ func TestHealthAndReadiness(t *testing.T) {
 	require.Equal(t, "ok\n", body)
 }
 
+func TestDefaultChecksOfLoadBalancers(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	addr := strings.TrimPrefix(s.baseURL(), "http://")
+	require.Equal(t, "+OK\r\n", s.c.Do("CONFIG", "SET", "requirepass", "s3cret"))
+	require.Equal(t, "+OK\r\n", s.c.Do("AUTH", "s3cret"))
+	for _, status := range []string{"200 OK", "503 Service Unavailable"} {
+		for _, request := range []string{
+			"OPTIONS / HTTP/1.0", "OPTIONS /readyz HTTP/1.0", "GET / HTTP/1.0", "HEAD /readyz HTTP/1.0",
+			"GET / HTTP/1.1\r\nHost: lb.example\r\nConnection: close\r\nUser-Agent: ELB-HealthChecker/2.0",
+			"GET / HTTP/1.1\r\nHost: lb.example\r\nConnection: close\r\nUser-Agent: Azure Traffic Manager Endpoint Monitor",
+			"GET / HTTP/1.1\r\nHost: lb.example\r\nConnection: close\r\nUser-Agent: Mozilla/5.0 (compatible; Cloudflare-Traffic-Manager/1.0)",
+		} {
+			nc, err := net.Dial("tcp", addr)
+			require.NoError(t, err)
+			_, err = io.WriteString(nc, request+"\r\n\r\n")
+			require.NoError(t, err)
+			answer, err := io.ReadAll(nc)
+			require.NoError(t, err)
+			require.NoError(t, nc.Close())
+			require.Contains(t, string(answer), status, request)
+		}
+		require.Equal(t, "+OK\r\n", s.c.Do("CLUSTER", "LEAVING", "yes"))
+	}
+	code, _ := s.get("/")
+	require.Equal(t, 401, code, "the dashboard needs the password")
+}
+
 // With the maximum number of long polls, health checks, metrics and producers still work. One more long poll is
 // refused.
 func TestReadyBesideLongPolls(t *testing.T) {

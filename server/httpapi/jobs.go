@@ -53,7 +53,11 @@ func (g gateway) find(r *http.Request, id string, p map[string]string) (fields [
 }
 
 func (g gateway) remove(w http.ResponseWriter, r *http.Request) {
-	v, err := g.callOne(r, newCommand("ACKJOB", r.PathValue("id")))
+	cmd := newCommand("ACKJOB", r.PathValue("id"))
+	if reason, given := parameters(r)["failed"]; given {
+		cmd = append(cmd, newCommand("FAILED", reason)...)
+	}
+	v, err := g.callOne(r, cmd)
 	if err == nil && v == int64(0) {
 		err = Fault("NOJOB this node does not know the job, or it is done, or it was delivered again")
 	}
@@ -76,6 +80,9 @@ func (g gateway) jobVerb(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	cmd, err := jobCommand(verb, id, p)
+	if err == nil {
+		cmd, err = g.withNewBody(w, r, cmd, p)
+	}
 	var n int64
 	var silent silentNodes
 	if err == nil {
@@ -102,12 +109,12 @@ func jobCommand(verb, id string, p map[string]string) ([][]byte, error) {
 		name = "KICKJOB"
 	}
 	cmd := newCommand(name, id)
-	for _, option := range [...]string{"delay", "reason", "priority"} {
+	for _, option := range [...]string{"delay", "reason", "priority", "ttl"} {
 		if value, given := p[option]; given {
 			cmd = append(cmd, newCommand(option, value)...)
 		}
 	}
-	for _, flag := range [...]string{"free", "group"} {
+	for _, flag := range [...]string{"free", "yield", "group"} {
 		on, err := boolParameter(p, flag, false)
 		if err != nil {
 			return nil, err
@@ -117,6 +124,15 @@ func jobCommand(verb, id string, p map[string]string) ([][]byte, error) {
 		}
 	}
 	return withCluster(cmd, p)
+}
+
+// withNewBody adds the body of the request to a NACK, if the parameter newbody says so.
+func (g gateway) withNewBody(w http.ResponseWriter, r *http.Request, cmd [][]byte, p map[string]string) ([][]byte, error) {
+	if on, err := boolParameter(p, "newbody", false); err != nil || !on {
+		return cmd, err
+	}
+	raw, err := readBody(w, r, g.broker.MaxJob())
+	return append(cmd, []byte("BODY"), raw), err
 }
 
 // waitForEnd answers how a job ends, or with 204 if it has not ended in time.

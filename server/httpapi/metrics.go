@@ -3,7 +3,8 @@ package httpapi
 import (
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/persistence"
+	"github.com/disqo/disqo/store"
 )
 
 // metrics are the metrics of a broker. metricsHandler adds those of Go and of the process.
@@ -42,25 +43,25 @@ var metrics = []metric{
 	}),
 
 	gauge("queues", "Queues that are live.", func(s *scrape) float64 { return float64(s.QueueCount) }),
-	queueGauges("queue_jobs", "Jobs of a queue, by state; of the first queues only.", []string{"state"}, func(q *node.QueueStat, emit emit) {
+	queueGauges("queue_jobs", "Jobs of a queue, by state; of the first queues only.", []string{"state"}, func(q *store.QueueStat, emit emit) {
 		for k, state := range states {
 			emit(float64(q.Counts.Jobs[k]), state)
 		}
 	}),
-	queueGauges("queue_cluster_jobs", "Active and dead jobs of a queue that no other node counts: the sum over all nodes has each job once.", []string{"state"}, func(q *node.QueueStat, emit emit) {
+	queueGauges("queue_cluster_jobs", "Active and dead jobs of a queue that no other node counts: the sum over all nodes has each job once.", []string{"state"}, func(q *store.QueueStat, emit emit) {
 		emit(float64(q.Leased+q.Inherited.Leased), "active")
 		emit(float64(q.DeadHere), "dead")
 	}),
-	queueGauges("queue_oldest_job_age_seconds", "Age of the oldest queued job of a queue.", nil, func(q *node.QueueStat, emit emit) { emit(oldestAge(q)) }),
-	queueCounters("queue_job_events_total", "What happened to jobs of a queue at this node.", []string{"event"}, func(q *node.QueueStat, emit emit) {
+	queueGauges("queue_oldest_job_age_seconds", "Age of the oldest queued job of a queue.", nil, func(q *store.QueueStat, emit emit) { emit(oldestAge(q)) }),
+	queueCounters("queue_job_events_total", "What happened to jobs of a queue at this node.", []string{"event"}, func(q *store.QueueStat, emit emit) {
 		for k, event := range events {
 			emit(float64(q.Counts.Events[k]), event)
 		}
 	}),
-	queueGauges("queue_blocked_consumers", "Consumers waiting for jobs of a queue.", nil, func(q *node.QueueStat, emit emit) { emit(float64(q.Blocked)) }),
-	queueGauges("queue_paused", "1 if a queue is paused in that direction.", []string{"direction"}, func(q *node.QueueStat, emit emit) {
-		emit(oneIf(q.Pause&node.PauseIn != 0), "in")
-		emit(oneIf(q.Pause&node.PauseOut != 0), "out")
+	queueGauges("queue_blocked_consumers", "Consumers waiting for jobs of a queue.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Blocked)) }),
+	queueGauges("queue_paused", "1 if a queue is paused in that direction.", []string{"direction"}, func(q *store.QueueStat, emit emit) {
+		emit(oneIf(q.Pause&store.PauseIn != 0), "in")
+		emit(oneIf(q.Pause&store.PauseOut != 0), "out")
 	}),
 	ruledGauges("queue_waits_for", "1 if this is why the queued jobs of a queue with limits wait at this node.", []string{"reason"}, func(q *ruledQueue, emit emit) {
 		if q.Limited() {
@@ -88,15 +89,15 @@ var metrics = []metric{
 	gauge("loading", "1 while the append-only file is loaded.", func(s *scrape) float64 { return oneIf(s.Loading) }),
 
 	gauge("aof_enabled", "1 if there is an append-only file.", func(s *scrape) float64 { return oneIf(s.Log.State != "off") }),
-	logGauge("aof_size_bytes", "Bytes of the append-only file that are used.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Used) }),
-	logGauge("aof_disk_bytes", "Bytes that the append-only file takes on the disk.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Disk) }),
-	logGauge("aof_segments", "Files of the append-only file.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Files) }),
-	logCounter("aof_batches_total", "Batches written to the append-only file.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Batches) }),
-	logCounter("aof_syncs_total", "Syncs of the append-only file.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Syncs) }),
-	logCounter("aof_slow_syncs_total", "Syncs that took longer than a second.", func(l *node.LogInfo) float64 { return float64(l.Sizes.Slow) }),
-	logGauge("aof_last_sync_seconds", "Time that the last sync took.", func(l *node.LogInfo) float64 { return l.Sizes.SyncLast.Seconds() }),
-	logGauge("aof_disk_full", "1 while no job is added, as the disk is full.", func(l *node.LogInfo) float64 { return oneIf(l.Full != nil) }),
-	logGauge("aof_failed", "1 if the append-only file cannot be written any more.", func(l *node.LogInfo) float64 { return oneIf(l.Err != nil) }),
+	logGauge("aof_size_bytes", "Bytes of the append-only file that are used.", func(l *persistence.Info) float64 { return float64(l.Sizes.Used) }),
+	logGauge("aof_disk_bytes", "Bytes that the append-only file takes on the disk.", func(l *persistence.Info) float64 { return float64(l.Sizes.Disk) }),
+	logGauge("aof_segments", "Files of the append-only file.", func(l *persistence.Info) float64 { return float64(l.Sizes.Files) }),
+	logCounter("aof_batches_total", "Batches written to the append-only file.", func(l *persistence.Info) float64 { return float64(l.Sizes.Batches) }),
+	logCounter("aof_syncs_total", "Syncs of the append-only file.", func(l *persistence.Info) float64 { return float64(l.Sizes.Syncs) }),
+	logCounter("aof_slow_syncs_total", "Syncs that took longer than a second.", func(l *persistence.Info) float64 { return float64(l.Sizes.Slow) }),
+	logGauge("aof_last_sync_seconds", "Time that the last sync took.", func(l *persistence.Info) float64 { return l.Sizes.SyncLast.Seconds() }),
+	logGauge("aof_disk_full", "1 while no job is added, as the disk is full.", func(l *persistence.Info) float64 { return oneIf(l.Full != nil) }),
+	logGauge("aof_failed", "1 if the append-only file cannot be written any more.", func(l *persistence.Info) float64 { return oneIf(l.Err != nil) }),
 
 	gauge("sick", "1 while this node cannot work: its disk hangs, a firewall blocks it, or it is a clone.", func(s *scrape) float64 { return oneIf(s.Sick) }),
 	gauge("cluster_nodes", "Nodes of the cluster, this one included, dead ones too.", func(s *scrape) float64 { return float64(s.Known) }),
@@ -120,13 +121,13 @@ var metrics = []metric{
 // Labels for the job states and events in node.Counts.
 var (
 	states = [...]string{
-		node.ClassWaiting: "wait-repl", node.ClassActive: "active", node.ClassDelayed: "delayed", node.ClassQueued: "queued", node.ClassAcked: "acked",
-		node.ClassDead: "dead",
+		store.ClassWaiting: "wait-repl", store.ClassActive: "active", store.ClassDelayed: "delayed", store.ClassQueued: "queued", store.ClassAcked: "acked",
+		store.ClassDead: "dead",
 	}
 	events = [...]string{
-		node.EventDelivered: "delivered", node.EventReturned: "returned", node.EventAcked: "acked", node.EventNacked: "nacked", node.EventExpired: "expired",
-		node.EventRetried: "retried", node.EventDied: "died", node.EventKicked: "kicked", node.EventPurged: "purged",
-		node.EventQueued: "queued", node.EventLeft: "left",
+		store.EventDelivered: "delivered", store.EventReturned: "returned", store.EventAcked: "acked", store.EventNacked: "nacked", store.EventExpired: "expired",
+		store.EventRetried: "retried", store.EventDied: "died", store.EventKicked: "kicked", store.EventPurged: "purged",
+		store.EventQueued: "queued", store.EventLeft: "left",
 	}
 )
 
@@ -134,7 +135,7 @@ var (
 var obstacles = [...]string{"pause", "leader", "breaker", "active", "rate", "groups"}
 
 // oldestAge returns the age of the oldest queued job of a queue in seconds, or 0 if there is none.
-func oldestAge(q *node.QueueStat) float64 {
+func oldestAge(q *store.QueueStat) float64 {
 	if q.Oldest == 0 {
 		return 0
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/persistence"
+	"github.com/disqo/disqo/store"
 )
 
 // metricsHandler serves the metrics for Prometheus.
@@ -40,15 +41,15 @@ const (
 // scrape has all numbers that one scrape shows.
 type scrape struct {
 	Stats
-	queues []node.QueueStat // those that have their own samples
-	labels []string         // the label of each queue
-	ruled  []ruledQueue     // those of them that have settings
+	queues []store.QueueStat // those that have their own samples
+	labels []string          // the label of each queue
+	ruled  []ruledQueue      // those of them that have settings
 }
 
 // ruledQueue is a queue with its settings.
 type ruledQueue struct {
-	*node.Rules
-	stat  *node.QueueStat
+	*store.Rules
+	stat  *store.QueueStat
 	label string
 	used  quotaUse
 }
@@ -93,16 +94,16 @@ func counter(name, help string, value func(*scrape) float64) metric {
 }
 
 // queueGauges returns a metric with samples for each queue. Its first label is the queue; labels has the others.
-func queueGauges(name, help string, labels []string, samples func(*node.QueueStat, emit)) metric {
+func queueGauges(name, help string, labels []string, samples func(*store.QueueStat, emit)) metric {
 	return gauges(name, help, append([]string{"queue"}, labels...), eachQueue(samples))
 }
 
 // queueCounters is like queueGauges, but for numbers that only increase.
-func queueCounters(name, help string, labels []string, samples func(*node.QueueStat, emit)) metric {
+func queueCounters(name, help string, labels []string, samples func(*store.QueueStat, emit)) metric {
 	return counters(name, help, append([]string{"queue"}, labels...), eachQueue(samples))
 }
 
-func eachQueue(samples func(*node.QueueStat, emit)) func(*scrape, emit) {
+func eachQueue(samples func(*store.QueueStat, emit)) func(*scrape, emit) {
 	return func(s *scrape, emit emit) {
 		for i := range s.queues {
 			samples(&s.queues[i], func(value float64, labels ...string) { emit(value, append([]string{s.labels[i]}, labels...)...) })
@@ -138,16 +139,16 @@ func peerGauge(name, help string, value func(*Peer) float64) metric {
 }
 
 // logGauge returns a metric that has a sample only if there is an append-only file.
-func logGauge(name, help string, value func(*node.LogInfo) float64) metric {
+func logGauge(name, help string, value func(*persistence.Info) float64) metric {
 	return gauges(name, help, nil, ifLogged(value))
 }
 
 // logCounter is like logGauge, but for numbers that only increase.
-func logCounter(name, help string, value func(*node.LogInfo) float64) metric {
+func logCounter(name, help string, value func(*persistence.Info) float64) metric {
 	return counters(name, help, nil, ifLogged(value))
 }
 
-func ifLogged(value func(*node.LogInfo) float64) func(*scrape, emit) {
+func ifLogged(value func(*persistence.Info) float64) func(*scrape, emit) {
 	return func(s *scrape, emit emit) {
 		if s.Log.State != "off" {
 			emit(value(&s.Log))

@@ -11,7 +11,7 @@ const retryAfter = "5"
 
 // Reserved reports whether a request must be answered even if there are too many others: health checks and metrics.
 func Reserved(r *http.Request) bool {
-	return r.URL.Path == alivePath || r.URL.Path == readyPath || r.URL.Path == metricsPath
+	return isHealthCheck(r) || r.URL.Path == metricsPath
 }
 
 // Waits reports whether a request can wait for jobs, which may take minutes.

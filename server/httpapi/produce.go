@@ -17,6 +17,9 @@ var numberOptions = []string{"replicate", "sync", "delay", "retry", "ttl", "maxl
 // keyOptions are the options of ADDJOB whose values are texts of users. Spaces around them count.
 var keyOptions = []string{"unique", "group"}
 
+// flagOptions are the options of ADDJOB without a value.
+var flagOptions = []string{"followup", "async"}
+
 // addjobOptions returns the arguments of ADDJOB after the body: the timeout and the options. It takes exactParameters.
 func addjobOptions(exact map[string]string) ([][]byte, error) {
 	p, timeout := trimmed(exact), addTimeout
@@ -44,11 +47,16 @@ func addjobOptions(exact map[string]string) ([][]byte, error) {
 			options = append(options, newCommand(name, value)...)
 		}
 	}
-	async, err := boolParameter(p, "async", false)
-	if async {
-		options = append(options, newCommand("async")...)
+	for _, name := range flagOptions {
+		set, err := boolParameter(p, name, false)
+		if err != nil {
+			return nil, err
+		}
+		if set {
+			options = append(options, newCommand(name)...)
+		}
 	}
-	return options, err
+	return options, nil
 }
 
 // addjobCommand returns an ADDJOB.

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"sync"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 )
 
 // queuesRememberedMax is how many queues are remembered. Each needs about 300 bytes and its name.
@@ -29,7 +29,7 @@ func newSteadyCounters() *steadyCounters {
 }
 
 // scrapedQueues returns the queues that have their own samples in a scrape.
-func (c *steadyCounters) scrapedQueues(b Broker) []node.QueueStat {
+func (c *steadyCounters) scrapedQueues(b Broker) []store.QueueStat {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := b.Queues()
@@ -50,7 +50,7 @@ func (c *steadyCounters) scrapedQueues(b Broker) []node.QueueStat {
 }
 
 // addEarlier adds the counts from before the queue was dropped. The caller holds c.mu.
-func (c *steadyCounters) addEarlier(q *node.QueueStat) {
+func (c *steadyCounters) addEarlier(q *store.QueueStat) {
 	e := c.byQueue[q.Name]
 	if e == nil {
 		e = &queueEvents{created: q.Created}

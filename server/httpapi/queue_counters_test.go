@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
 )
 
 // The counts of a dropped queue are remembered, for a limited number of queues.
@@ -14,10 +14,10 @@ func TestCountersOfDroppedQueues(t *testing.T) {
 	t.Parallel()
 	b, p := &fakeBroker{}, newSteadyCounters()
 	scrape := func(name string, created int64, acked uint64) uint64 {
-		q := node.QueueStat{Name: name, Created: created}
-		q.Counts.Events[node.EventAcked] = acked
-		b.update(func(f *brokerState) { f.Queues = []node.QueueStat{q} })
-		return p.scrapedQueues(b)[0].Counts.Events[node.EventAcked]
+		q := store.QueueStat{Name: name, Created: created}
+		q.Counts.Events[store.EventAcked] = acked
+		b.update(func(f *brokerState) { f.Queues = []store.QueueStat{q} })
+		return p.scrapedQueues(b)[0].Counts.Events[store.EventAcked]
 	}
 	require.EqualValues(t, 5, scrape("mail", 1, 5))
 	require.EqualValues(t, 7, scrape("mail", 1, 7))

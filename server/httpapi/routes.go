@@ -51,12 +51,13 @@ const queueFields = " The field cluster has the totals of all nodes. With settin
 	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)."
 
 // settingFields describes the settings of a pattern.
-const settingFields = " The field options is what PUT takes. configuredAt is the id of a node, if they come from its configuration."
+const settingFields = " The field options is what PUT takes. configuredAt is the id of a node, if they come from its configuration." +
+	" hides has a wider pattern, and those of its settings that do not apply because of this one."
 
 // bulkText ends the summaries of the routes that change many jobs.
 const bulkText = `, at whatever nodes hold them: {"ids":[id]}, up to 1000. The field count says how many have changed.`
 
-// addParams are the options of ADDJOB.
+// addParams are the options of ADDJOB that schedules have too.
 var addParams = []param{
 	{"delay", "integer", "seconds until it is queued", nil}, {"retry", "integer", "seconds that a consumer has; 0: deliver at most once", nil}, {"ttl", "integer", "seconds that it lives", nil},
 	{"maxlen", "integer", "refuse if so many are queued", nil}, {"priority", "integer", "0 is the most urgent, 1024 the default", nil}, {"maxtries", "integer", "failed deliveries after which it is dead", nil},
@@ -70,14 +71,16 @@ var addParams = []param{
 // routes has all paths that OpenAPI describes.
 var routes = []route{
 	{http.MethodPost, "/v1/queues/{queue}/jobs", "Add a job: the body is that of the request. With Content-Type application/json and an array, add a batch: texts, or objects with body, encoding and group. The group of an object wins over the parameter.",
-		addParams, nil, "application/octet-stream", []int{201, 400, 409, 413, 415, 503}, gateway.add},
+		append([]param{{"followup", "boolean", "it continues accepted work: quotas count it, but do not refuse it if the user may get jobs", nil}}, addParams...),
+		nil, "application/octet-stream", []int{201, 400, 409, 413, 415, 503}, gateway.add},
 	{http.MethodPost, "/v1/queues/{queue}/jobs:get", "Get jobs. They are delivered: acknowledge them, or they come again.",
 		[]param{{"count", "integer", "how many at most; 1 by default", nil}, {"wait", "string", "most that this waits for one: 20s, up to 5m", nil}, {"withcounters", "boolean", "with nacks and additionalDeliveries", nil},
 			{"withtoken", "boolean", "with a token that says which delivery this is", nil}, {"withtries", "boolean", "with the number of failed deliveries", nil},
+			{"withkicks", "boolean", "with how often the job was put back after it had died", nil},
 			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil}},
 		nil, "", []int{200, 204, 400, 503}, gateway.get},
-	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding"}],"nack":[id or {"id","delay","free","group","reason"}]}.`,
-		nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.ack},
+	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding","failed"}],"nack":[id or {"id","delay","free","yield","group","reason","ttl","newBody","newBodyEncoding"}]}.`,
+		nil, nil, jsonType, []int{200, 400, 409, 413, 415, 503}, gateway.ack},
 	{http.MethodPost, "/v1/jobs:kick", "Queue dead jobs again" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.kickJobs},
 	{http.MethodPost, "/v1/jobs:run", "Queue delayed jobs now" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.runJobs},
 	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.deleteJobs},
@@ -85,12 +88,15 @@ var routes = []route{
 		nil, "", []int{200, 400}, gateway.jobs},
 	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding.",
 		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
-	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.", nil, nil, "", []int{204, 400, 404, 503}, gateway.remove},
+	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.",
+		[]param{{"failed", "string", "it has failed for good, for this reason", nil}}, nil, "", []int{204, 400, 404, 503}, gateway.remove},
 	{http.MethodPost, "/v1/jobs/{id...}", "wait: its outcome, with result or reason; nack: give it back; working: it takes longer; bury: it is dead; kick: it is not; promote: another priority.",
 		[]param{{"delay", "integer", "seconds until it is queued", []string{"nack"}}, {"free", "boolean", "this is no failure", []string{"nack"}}, {"group", "boolean", "its whole group rests for the time of delay", []string{"nack"}},
+			{"ttl", "integer", "it lives at least so many seconds from now", []string{"nack"}}, {"newbody", "boolean", "the body of the request replaces that of the job", []string{"nack"}},
+			{"yield", "boolean", "it goes behind the jobs that wait, and blocks no ordered group", []string{"nack"}},
 			{"reason", "string", "why", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
 			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}, {"cluster", "boolean", clusterParam.description, []string{"bury", "kick", "promote"}}},
-		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 503}, gateway.jobVerb},
+		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 413, 503}, gateway.jobVerb},
 	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster." + queueFields, []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
 	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node." + queueFields, nil, nil, "", []int{200, 404}, gateway.queue},
 	{http.MethodPost, "/v1/queues/{queue}", "pause, resume, purge, or kick its dead jobs.",

@@ -130,7 +130,8 @@ func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		options, err = addjobOptions(exactParameters(r))
 	}
-	if err == nil && (p["when"] == "" || p["queue"] == "") {
+	incomplete := p["when"] == "" || p["queue"] == ""
+	if err == nil && incomplete {
 		err = badRequest("say when, and where the jobs go: ?when=@daily&queue=reports")
 	}
 	catchUp := false

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // A user who is limited to some queues gets events from a broadcaster of their own, which users with the same rules share.
@@ -53,28 +53,52 @@ func (s *sample) add(other sample) {
 	}
 }
 
-// read returns the statistics of the node, up to QueuesMax of its queues, and the totals of the cluster, as far as they are
-// in the scope.
-func (s Scope) read(b Broker) (f Stats, queues []node.QueueStat, cluster map[string]stats.Queue, nodes int) {
-	f = b.Stats()
-	cluster, nodes = b.ClusterQueues()
+// read returns the statistics of the node, up to QueuesMax queues of the cluster, and its totals, as far as they are in the scope.
+func (s Scope) read(b Broker) (f Stats, queues []store.QueueStat, all *stats.Overview) {
+	f, all = b.Stats(), b.Overview(s)
 	if !s.limited() {
-		return f, b.Queues(), cluster, nodes
+		return f, shownQueues(b.Queues(), all), all
 	}
-	maps.DeleteFunc(cluster, func(name string, _ stats.Queue) bool { return !s.Has(name) })
-	f.Jobs, f.QueueCount = node.Counts{}, 0
-	b.EachQueue(func(q *node.QueueStat) {
+	urgent := make(map[string]bool, len(all.Urgent))
+	for _, name := range all.Urgent {
+		urgent[name] = true
+	}
+	f.Jobs, f.QueueCount = store.Counts{}, 0
+	b.EachQueue(func(q *store.QueueStat) {
 		if !s.Has(q.Name) {
 			return
 		}
 		if f.Jobs.Add(&q.Counts); q.Live {
 			f.QueueCount++
 		}
-		if len(queues) < QueuesMax {
+		if len(queues) < QueuesMax || urgent[q.Name] {
 			queues = append(queues, *q)
 		}
 	})
-	return f, queues, cluster, nodes
+	return f, shownQueues(queues, all), all
+}
+
+// shownQueues chooses up to QueuesMax queues: the urgent ones, then those of this node, then others. A queue that only other nodes
+// have has only its name.
+func shownQueues(local []store.QueueStat, all *stats.Overview) []store.QueueStat {
+	candidates := make(map[string]*store.QueueStat, len(local))
+	names := slices.Clone(all.Urgent)
+	for i := range local {
+		candidates[local[i].Name], names = &local[i], append(names, local[i].Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all.Totals)) {
+		if candidates[name] == nil {
+			candidates[name], names = &store.QueueStat{Name: name}, append(names, name)
+		}
+	}
+	shown := make([]store.QueueStat, 0, min(len(candidates), QueuesMax))
+	for _, name := range names {
+		if q := candidates[name]; q != nil && len(shown) < QueuesMax {
+			shown = append(shown, *q)
+			delete(candidates, name)
+		}
+	}
+	return shown
 }
 
 // sumFlows sets the rates and the sample of all queues together from those of the single queues. The sum of their counters

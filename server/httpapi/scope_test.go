@@ -7,21 +7,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // The events of a limited user have the permitted queues, with their history, and totals of only these.
 func TestEventsOfAScope(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, b *fakeBroker, w *broadcaster) {
-		queue := func(name string, queued int) node.QueueStat {
-			q := node.QueueStat{Name: name, Live: true}
-			q.Counts.Jobs[node.ClassQueued] = queued
+		queue := func(name string, queued int) store.QueueStat {
+			q := store.QueueStat{Name: name, Live: true}
+			q.Counts.Jobs[store.ClassQueued] = queued
 			return q
 		}
 		b.update(func(f *brokerState) {
-			f.Queues, f.QueueCount = []node.QueueStat{queue("mine", 2), queue("secret", 50)}, 2
-			f.Jobs.Jobs[node.ClassQueued] = 52
+			f.Queues, f.QueueCount = []store.QueueStat{queue("mine", 2), queue("secret", 50)}, 2
+			f.Jobs.Jobs[store.ClassQueued] = 52
 			f.cluster = map[string]stats.Queue{"mine": {Queued: 3}, "mine too": {Queued: 4}, "secret": {Queued: 50}, "secret too": {Dead: 1}}
 		})
 		time.Sleep(ticksPerSample*tickInterval + tickInterval/2)

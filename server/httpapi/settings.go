@@ -5,9 +5,10 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // settingsPath is the path of the settings of one pattern, without the pattern.
@@ -35,9 +36,18 @@ func (g gateway) settings(w http.ResponseWriter, r *http.Request) {
 	}
 	after := exactParameters(r)["after"]
 	list = slices.DeleteFunc(list, func(item any) bool { return string(patternOf(item)) <= after })
-	answer := page("settings", list, count, settingObject)
+	answer := page("settings", list, count, g.describeSetting)
 	answer["mayChange"] = g.broker.MayChangeSettings(loginOf(r))
 	writeJSON(w, http.StatusOK, answer)
+}
+
+// describeSetting is settingObject with the settings of a wider pattern that this one hides.
+func (g gateway) describeSetting(reply any) map[string]any {
+	out := settingObject(reply)
+	if wider, words := g.broker.HiddenBy(string(patternOf(reply))); words != nil {
+		out["hides"] = map[string]string{"pattern": wider, "settings": strings.Join(words, " ")}
+	}
+	return out
 }
 
 // page returns an answer with up to count items of a list, which says whether more follow.
@@ -58,7 +68,7 @@ func (g gateway) showSettings(w http.ResponseWriter, r *http.Request) {
 	case at < 0:
 		writeError(w, errNoSettings)
 	default:
-		writeJSON(w, http.StatusOK, settingObject(list[at]))
+		writeJSON(w, http.StatusOK, g.describeSetting(list[at]))
 	}
 }
 
@@ -99,7 +109,7 @@ func (g gateway) queueSettings(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	answer := settingObject(v)
+	answer := g.describeSetting(v)
 	answer["mayChange"] = g.broker.MayChangeSettings(loginOf(r))
 	writeJSON(w, http.StatusOK, answer)
 }
@@ -136,7 +146,7 @@ type quotaUse struct {
 
 // newQuotaUse returns the use of quotas by a queue with these rules and totals. The totals have the bytes of all copies, so it
 // assumes that each job has their mean size, as the quota does.
-func newQuotaUse(r *node.Rules, total stats.Queue) quotaUse {
+func newQuotaUse(r *store.Rules, total stats.Queue) quotaUse {
 	size := float64(total.CopyBytes) / float64(max(1, total.Copies))
 	return quotaUse{Jobs: total.Jobs(), MaxJobs: r.MaxJobs, Bytes: int64(math.Round(size * float64(total.Jobs()))), MaxBytes: r.MaxBytes}
 }

@@ -176,6 +176,8 @@ func testGroupsAndQuotas(t *testing.T, s *site) {
 		s.add("q", "0123456789", query)
 	}
 	require.Contains(t, s.refusal(409, "POST", "/v1/queues/q/jobs", "x"), "MAXLEN the queue would exceed its quota MAXJOBS 5")
+	s.must(201, "POST", "/v1/queues/q2/jobs?followup=true", strings.Repeat("x", 1001))
+	s.refusal(409, "POST", "/v1/queues/q2/jobs?followup=false", "x")
 	held := map[any]string{}
 	for range 4 {
 		id := field(s.must(200, "POST", "/v1/queues/q/jobs:get?wait=20s", "").([]any)[0], "id").(string)

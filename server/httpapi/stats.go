@@ -3,7 +3,10 @@ package httpapi
 import (
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/persistence"
+	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/store"
 )
 
 // Stats are the numbers that metrics and the dashboard show. Queues come from Broker.Queues.
@@ -22,7 +25,7 @@ type Stats struct {
 	Channels, Patterns, Subscribers int   // that have subscribers; clients with subscriptions
 	Unpublished                     int64 // messages of channels that were not sent to a node
 
-	Jobs       node.Counts
+	Jobs       store.Counts
 	QueueCount int // live queues
 
 	MemoryUsed, MemoryMax int64 // bytes used by jobs and queues; 0: no limit
@@ -31,7 +34,7 @@ type Stats struct {
 	ClientMemoryMax int64        // bytes; 0: no limit
 	Evicted         int64        // clients that were closed because of that limit
 
-	Log     node.LogInfo
+	Log     persistence.Info
 	Loading bool
 
 	Peers                []Peer
@@ -42,7 +45,7 @@ type Stats struct {
 	LinksSent, LinksRead int64 // bytes
 	BadMessages          int64
 	Copies               Histogram // how long ADDJOBs waited for copies
-	LostCopies           node.Copies
+	LostCopies           store.Copies
 }
 
 // MemoryPart is the memory that is used for one purpose.
@@ -56,7 +59,7 @@ type Peer struct {
 	ID      string
 	Address string // host:port for clients
 	Zone    string
-	State   node.PeerState
+	State   peers.State
 	Failed  bool
 	Leaving bool
 }
@@ -78,6 +81,6 @@ type Histogram struct {
 // QueuesMax is how many queues the dashboard lists. queuesScrapedMax is how many have their own samples in the
 // metrics, about 20 each, and up to 11 more for settings.
 const (
-	QueuesMax        = 1000
+	QueuesMax        = stats.ShownMax
 	queuesScrapedMax = 500
 )

@@ -30,7 +30,9 @@ func (n *Node) noteExpired(more []store.Expired) {
 
 func (e *expiries) add(x store.Expired) {
 	for i := range e.list {
-		if known := &e.list[i]; known.Kept == x.Kept && (known.Queue == x.Queue || i >= expiryReportsMax) {
+		known := &e.list[i]
+		coversQueue := known.Queue == x.Queue || i >= expiryReportsMax
+		if coversQueue && known.Kept == x.Kept {
 			known.Jobs += x.Jobs
 			return
 		}
@@ -43,14 +45,15 @@ func (e *expiries) add(x store.Expired) {
 
 // reportExpired calls Options.OnExpired, unless it has done so a short time ago. last says that the node stops.
 func (n *Node) reportExpired(last bool) {
-	e, now := &n.expiries, n.clock.Now()
+	e, now := &n.expiries, n.Clock.Now()
 	e.mu.Lock()
 	var list []store.Expired
-	if len(e.list) > 0 && (last || now >= e.nextAt) {
+	due := last || now >= e.nextAt
+	if due && len(e.list) > 0 {
 		list, e.list, e.nextAt = e.list, nil, now+expiryReportEvery
 	}
 	e.mu.Unlock()
 	for _, x := range list {
-		n.onExpired(x)
+		n.options.OnExpired(x)
 	}
 }

@@ -1,196 +1,163 @@
 package node
 
 import (
-	"encoding/hex"
-	"math/bits"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/disqo/disqo/server/node/ask"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/clustertime"
+	"github.com/disqo/disqo/server/node/departure"
+	"github.com/disqo/disqo/server/node/errand"
+	"github.com/disqo/disqo/server/node/intake"
+	"github.com/disqo/disqo/server/node/leader"
+	"github.com/disqo/disqo/server/node/lookup"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/persistence"
+	"github.com/disqo/disqo/server/node/publish"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/recovery"
+	"github.com/disqo/disqo/server/node/rulebook"
+	"github.com/disqo/disqo/server/node/search"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/server/node/survey"
 	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/server/stats"
-	"github.com/disqo/disqo/store"
 )
 
-// Node is a running broker without client connections. All methods are safe for concurrent use.
+// Node is a running broker without client connections. All methods are safe for concurrent use, and the fields never change.
+//
+// The parts that are named here follow a Hold or a Replacement; see hold.go.
 type Node struct {
-	*state
-	hold        *Hold        // nil, except in the Node that Hold.Begin returns
-	replacement *Replacement // nil, except in the Node that With returns
+	*shared
+	Shards  *shards.Shards
+	Queues  queueing.Queues
+	Errands errand.Errands
+	Rules   rulebook.Rules
+	Surveys survey.Surveys
+	Lookups lookup.Lookups
 }
 
-// state is what a Node shares with those of its Holds.
-type state struct {
-	identity atomic.Pointer[identity]
-	startID  uint64 // random, new each time the node starts, never 0
-	clock    Clock
-	rand     func() uint64
-	manual   bool                                // see Options.Manual
-	await    func(done func() bool, until int64) // nil outside of simulations
+// shared is what a Node has in common with those of its Holds and Replacements.
+type shared struct {
+	Clock     clock.Clock
+	Waits     *clock.Waits
+	Time      *clustertime.Time
+	Self      *peers.Self
+	Peers     *peers.Peers
+	AOF       *persistence.AOF
+	Recovery  *recovery.Recovery
+	Departure *departure.Departure
+	Leader    *leader.Leader
+	Searcher  *search.Searcher
+	Asker     *ask.Asker
+	Publisher *publish.Publisher
+	Stats     *stats.Cluster
+	Scheduler *schedule.Scheduler // for reading; SetSchedule and DropSchedule make changes
+	intake    *intake.Intake
 
-	shards    []shard
-	hashShift uint // hash16 >> hashShift is the number of the shard
+	options  Options
+	timers   timers
+	expiries expiries
+	resetMu  sync.RWMutex // held for writing during Reset
 
-	queues          quota        // names of queues
-	orphanAcks      quota        // acknowledgements of unknown jobs
-	usedAtMost      atomic.Int64 // bytes; a little more than Used
-	emptyAt         atomic.Int64 // when the node started without jobs, ms; 0: it had some
-	complete        atomic.Bool  // the log had all jobs that the node ever had
-	maxMemory       atomic.Int64 // limit for Used, 0 if there is none
-	ampleUpTo       atomic.Int64 // what Used may be at memory level 0
-	finishedBytes   atomic.Int64 // the part of Used that finished jobs take
-	evicting        atomic.Bool  // see evictFinished
-	finishedEvicted atomic.Int64
-	noEviction      atomic.Bool
-	defaultRepl     atomic.Int64 // see SetDefaults
-	defaultSync     atomic.Int64
-
-	ruling     ruling
-	quotas     quotas
-	expiries   expiries
-	onExpired  func(store.Expired)
-	onBadRules func(name string, err error)
-	errorText  func(error) string
-
-	timers    timers
-	scheduler *schedule.Scheduler
+	invalid      atomic.Int64 // messages that no node can have sent
+	unknownKinds atomic.Int64 // messages of kinds that this version does not know
 
 	schedulesSuspended atomic.Bool
-
-	journal       atomic.Pointer[journal] // nil while there is no log
-	onLogFailure  func(error)
-	onEnd         func(*store.Ended)
-	watched       func(*store.ID) bool
-	logMu         sync.Mutex              // held while the log is switched on or off; taken before a shard's lock
-	lastSegment   uint32                  // a new log numbers its segments from the next one; under logMu
-	lastLog       atomic.Pointer[LogInfo] // the log that was switched off last
-	logTime       logTime
-	loading       progress
-	reclaimRule   reclaimRule
-	wakeCompactor chan struct{} // gets a value when the log may have segments to delete
-
-	listShards     atomic.Int32 // shards with hasLists
-	expiringShards atomic.Int32 // shards with a nextExpiry
-	lead           lead
-
-	peers    peers
-	leaving  atomic.Bool // the node leaves the cluster or ends
-	ending   atomic.Bool // the node's process is about to end
-	drain    drain
-	handOver handOver
-	stats    *stats.Cluster
-	lookups  lookups
-	asking   asks
-	errands  errands
-
-	heldReturns heldReturns
-	polls       polls
-
-	handoverReserve handoverReserve
+	minoritySince      atomic.Int64 // since when schedules wait for a majority, ms; 0: they do not
 }
 
-// New makes a node without jobs. Call OpenLog next if the node has a log, then Start.
+// New makes a node without jobs. Call AOF.Open next if the node has an AOF, then Start.
 func New(o Options) (*Node, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
 	}
-	n := &Node{state: &state{
-		clock: o.Clock, rand: o.Rand, startID: o.Rand() | 1, manual: o.Manual, await: o.Await, onLogFailure: o.OnFail,
-		onEnd: o.OnEnd, watched: o.Watched,
-		wakeCompactor: make(chan struct{}, 1), shards: make([]shard, o.Shards), onExpired: o.OnExpired, onBadRules: o.OnBadRules,
-	}}
-	n.hashShift = uint(16 - bits.TrailingZeros(uint(o.Shards)))
-	n.SetID(o.ID)
-	n.queues.max.Store(o.MaxQueues)
-	n.orphanAcks.max.Store(maxOrphanAcks)
-	n.SetDefaults(defaultRepl, defaultSync)
-	n.asking.init(n.startID, o.OnQuestion)
-	n.errands.last, n.errands.rounds, n.errorText = n.startID, map[uint64]*inbox{}, o.ErrorText
-	n.initPeers(o.Bus)
-	n.SetRepair(lostAfter, repairRate)
-	n.emptyAt.Store(n.clock.Now())
-	n.SetMaxMemory(o.MaxMemory)
-	n.noEviction.Store(o.NoEviction)
-	for i := range n.shards {
-		n.shards[i].store = store.NewShard(n.clock.Now(), store.Limits{
-			Queues: &n.queues, OrphanAcks: &n.orphanAcks, Nodes: n.peers.index, Seed: n.rand(),
-			Backlogged: n.backlogged, Links: linkLoad{n}, DefaultCopies: n.DefaultCopies,
-		})
-		n.shards[i].number = i
-		n.shards[i].nextTimer.Store(never)
-	}
+	n := &Node{shared: &shared{options: o, Clock: o.Clock, Waits: clock.NewWaits(o.Clock, o.Await)}}
 	n.timers.init()
-	n.initLead(&o)
-	n.scheduler = schedule.New(scheduleNode{Node: n}, schedule.Options{
-		Job: o.ScheduledJob, OnError: o.OnScheduleError, Log: n.peers.bus.Log, Clustered: o.Bus != nil,
+	h, c, alarm := hooks{n}, n.Clock, n.timers.alarm
+	p := peers.New(h, peers.Options{ID: o.ID, Rand: o.Rand, Clock: c, Alarm: alarm, Bus: o.Bus, Receive: n.receive})
+	ss := shards.New(h, c, alarm, p, o.Shards)
+	ss.SetMaxQueues(o.MaxQueues)
+	ss.SetMaxMemory(o.MaxMemory)
+	ss.SetNoEviction(o.NoEviction)
+	n.Self, n.Peers, n.Shards = &p.Self, p, ss
+
+	n.Time = clustertime.New(c, p, ss)
+	n.Stats = stats.New(statsNode{n})
+	n.AOF = persistence.New(h, c, p, ss, o.Manual, o.OnFail)
+	n.Rules = rulebook.New(h, p, ss, o.OnBadRules)
+	n.Queues = queueing.New(c, p, ss, &n.Rules, n.Stats)
+	n.Queues.SetDefaults(defaultRepl, defaultSync)
+	n.Errands = errand.New(c, n.Waits, p, ss, o.ErrorText)
+	n.Lookups = lookup.New(c, n.Waits, p, ss, o.Watched)
+	n.Searcher = search.New(c, ss)
+	n.Asker = ask.New(c, n.Waits, p, o.OnQuestion)
+	n.Publisher = publish.New(n.Waits, p)
+	n.Recovery = recovery.New(c, p, ss, n.Stats)
+	n.Departure = departure.New(h, c, p, ss, n.Recovery)
+	n.Leader = leader.New(h, leader.Options{
+		Clock: c, Alarm: alarm, Peers: p, Shards: ss, Rules: &n.Rules, Recovery: n.Recovery, OnChange: o.OnLeader, OnGuest: o.OnGuest,
 	})
-	n.stats = stats.New(statsNode{n})
+	n.intake = intake.New(p, ss, &n.Rules, n.Leader)
+	n.Surveys = survey.New(c, p, ss, &n.Rules, n.Leader, n.Recovery)
+	n.Scheduler = schedule.New(scheduleNode{Node: n}, schedule.Options{
+		Job: o.ScheduledJob, OnError: o.OnScheduleError, Log: p.Bus.Log, Clustered: o.Bus != nil,
+	})
 	return n, nil
 }
 
 // Start starts the timers of jobs. It does nothing if the node is Manual.
 func (n *Node) Start() {
-	if !n.manual {
+	if !n.options.Manual {
 		n.timers.start(n)
 	}
 }
 
-// Close stops the timers and the links to peers, and closes the log. It may be called again. Jobs can still be read
+// Close stops the timers and the links to peers, and closes the AOF. It may be called again. Jobs can still be read
 // afterwards. An error means that the last changes may not be on disk.
 func (n *Node) Close() error {
-	if n.peers.links != nil {
-		n.peers.links.Close()
+	if n.Peers.Links != nil {
+		n.Peers.Links.Close()
 	}
 	n.timers.stop()
 	n.reportExpired(true)
-	n.recordClock(false)
-	return n.closeLog()
+	n.AOF.RecordClock(false)
+	return n.AOF.Close()
 }
 
-// identity is the node's id.
-type identity struct {
-	id       string
-	idPrefix [4]byte // the first bytes of the id; each job id that is made here contains them
+// ResumeLinks undoes SuspendLinks, when the node has been silent for some time. If the peers may have taken over its jobs,
+// it locates them as after a freeze. That must begin before it announces any job: otherwise a peer could give the
+// job up while this node does the same.
+func (n *Node) ResumeLinks(silence time.Duration) {
+	n.Shards.Thaw(silence.Milliseconds())
+	n.Peers.ResumeLinks()
 }
 
-// ID returns the node's id.
-func (n *Node) ID() string { return n.identity.Load().id }
-
-// SetID gives the node another id: 40 hexadecimal digits. The ids of its jobs do not change.
-func (n *Node) SetID(id string) {
-	next := &identity{id: id}
-	_, _ = hex.Decode(next.idPrefix[:], []byte(id[:8]))
-	n.identity.Store(next)
+// SetPeers is [peers.Peers.Set], but waits for the end of a Reset.
+func (n *Node) SetPeers(list []peers.Peer) {
+	n.resetMu.RLock()
+	defer n.resetMu.RUnlock()
+	n.Peers.Set(list)
 }
 
-// Now returns the node's time in milliseconds.
-func (n *Node) Now() int64 { return n.clock.Now() }
-
-// SetMaxQueues sets the limit for the number of queues. Existing queues stay.
-func (n *Node) SetMaxQueues(most int64) { n.queues.max.Store(most) }
-
-// SetDefaults sets the copies of a job whose producer does not name a number. repl nodes hold the job, or all nodes if
-// there are fewer. The producer gets its answer when sync of them hold it.
-func (n *Node) SetDefaults(repl, sync int) {
-	if was := n.defaultRepl.Swap(int64(repl)); was != 0 && was < int64(repl) {
-		n.peers.checkNeeded.Store(true)
+// Reset removes all peers, jobs and queues, and gives the node another id unless id is "".
+func (n *Node) Reset(id string, logged *shards.AOFPos) error {
+	n.resetMu.Lock()
+	defer n.resetMu.Unlock()
+	n.Peers.Set(nil)
+	if err := n.Queues.Flush(logged); err != nil {
+		return err
 	}
-	n.defaultSync.Store(int64(sync))
+	n.Peers.Reset(id)
+	return nil
 }
 
-// DefaultCopies returns how many nodes hold a job if its producer does not name a number.
-func (n *Node) DefaultCopies() int { return min(int(n.defaultRepl.Load()), n.Size()) }
-
-// quota is a limit that all shards share. It implements store.Quota.
-type quota struct{ max, taken atomic.Int64 }
-
-// Take takes one, and reports false if the limit is reached.
-func (q *quota) Take() bool {
-	if q.taken.Add(1) <= q.max.Load() {
-		return true
+// UpdateView finds out which peers can be reached, and which node leads.
+func (n *Node) UpdateView() {
+	if n.Peers.Links != nil {
+		n.Leader.Refresh()
+		n.Lookups.Renew()
 	}
-	q.taken.Add(-1)
-	return false
 }
-
-// Give returns one.
-func (q *quota) Give() { q.taken.Add(-1) }

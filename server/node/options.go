@@ -7,7 +7,11 @@ import (
 	"math/rand/v2"
 
 	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/node/ask"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Options configure a node. Only ID is required. The zero value of each other field means its default.
@@ -24,15 +28,15 @@ type Options struct {
 	// NoEviction keeps jobs that can never be delivered again, also when memory is full.
 	NoEviction bool
 	// Clock tells the time. The default is the clock of the machine.
-	Clock Clock
-	// OnFail is called once, from any goroutine, when the log has failed. Changes that were not answered by then may
+	Clock clock.Clock
+	// OnFail is called once, from any goroutine, when the AOF has failed. Changes that were not answered by then may
 	// never be answered, so the caller must end the node.
 	OnFail func(error)
 	// OnEnd is called, from any goroutine, when a job has died, or when one has ended that Watched reports. It must not
 	// block. The default does nothing.
 	OnEnd func(*store.Ended)
 	// Watched reports whether a client waits for the end of a job.
-	Watched func(*store.ID) bool
+	Watched func(*jobid.ID) bool
 	// ScheduledJob and OnScheduleError are Job and OnError of schedule.Options. The defaults let a node run no schedules.
 	ScheduledJob    func(add [][]byte) (*store.Spec, error)
 	OnScheduleError func(name string, err error)
@@ -40,7 +44,7 @@ type Options struct {
 	// with an entry of the replicated table that the node cannot read. The defaults do nothing.
 	OnExpired  func(store.Expired)
 	OnBadRules func(name string, err error)
-	// OnLeader is called, from any goroutine, when the leader, the role of this node or the rules of queues have changed. It must
+	// OnLeader is called, from any goroutine, when the leader or the role of this node has changed. It must
 	// not block. The default does nothing.
 	OnLeader func()
 	// OnGuest is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
@@ -48,15 +52,15 @@ type Options struct {
 	OnGuest func(*forward.Stream) (wake func())
 	// OnQuestion is called with each request that another node has sent by Ask. It must not block. If it returns true, it must see to it
 	// that Answer is called. The default refuses all.
-	OnQuestion func(*Question) bool
+	OnQuestion func(*ask.Question) bool
 	// ErrorText returns the reply for the error of a command that the node has run for a client of another one. The default adds ERR.
 	ErrorText func(error) string
 	// Rand returns random bits for job ids. It must be safe for concurrent use. The default is math/rand/v2, which the
 	// system seeds.
 	Rand func() uint64
 	// Bus connects the node to its peers. If it is nil, the node never has peers.
-	Bus *Bus
-	// Manual starts no goroutine. It is for simulators: time passes only in RunDue and RunLog, and only one goroutine at
+	Bus *peers.Bus
+	// Manual starts no goroutine. It is for simulators: time passes only in RunDue and AOF.RunDue, and only one goroutine at
 	// a time may use the node.
 	Manual bool
 	// Await lets a simulator drive the waits of commands for other nodes. It must return when done has returned true, or Clock.Now
@@ -69,7 +73,6 @@ const (
 	defaultMaxQueues = 1_000_000
 	defaultRepl      = 3
 	defaultSync      = 2
-	maxOrphanAcks    = 100_000 // 200 bytes each
 )
 
 // fill checks the options and sets the defaults.
@@ -86,9 +89,9 @@ func (o *Options) fill() error {
 	if o.MaxQueues == 0 {
 		o.MaxQueues = defaultMaxQueues
 	}
-	o.Clock.fill()
+	o.Clock.Fill()
 	if o.OnEnd == nil {
-		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*store.ID) bool { return false }
+		o.OnEnd, o.Watched = func(*store.Ended) {}, func(*jobid.ID) bool { return false }
 	}
 	if o.OnExpired == nil {
 		o.OnExpired = func(store.Expired) {}
@@ -106,7 +109,7 @@ func (o *Options) fill() error {
 		o.ErrorText = func(err error) string { return "ERR " + err.Error() }
 	}
 	if o.OnQuestion == nil {
-		o.OnQuestion = func(*Question) bool { return false }
+		o.OnQuestion = func(*ask.Question) bool { return false }
 	}
 	if o.Rand == nil {
 		o.Rand = rand.Uint64

@@ -1,71 +1,78 @@
 package node
 
 import (
+	"time"
+
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/rendezvous"
 	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/settings"
 )
 
-// Scheduler returns the scheduler of the node, for reading. Use SetSchedule and DropSchedule for changes.
-func (n *Node) Scheduler() *schedule.Scheduler { return n.scheduler }
-
 // SetSchedule is [schedule.Scheduler.Set], and adds to logged what must be safe before the answer.
-func (n *Node) SetSchedule(sc *schedule.Schedule, guard schedule.Guard, logged *LogPos) error {
-	return n.scheduler.Set(scheduleNode{n, logged}, sc, guard)
+func (n *Node) SetSchedule(sc *schedule.Schedule, guard schedule.Guard, logged *shards.AOFPos) error {
+	return n.Scheduler.Set(scheduleNode{n, logged}, sc, guard)
 }
 
 // DropSchedule is the same for [schedule.Scheduler.Delete].
-func (n *Node) DropSchedule(name string, guard schedule.Guard, logged *LogPos) (existed bool, err error) {
-	return n.scheduler.Delete(scheduleNode{n, logged}, name, guard)
+func (n *Node) DropSchedule(name string, guard schedule.Guard, logged *shards.AOFPos) (existed bool, err error) {
+	return n.Scheduler.Delete(scheduleNode{n, logged}, name, guard)
 }
 
-// loadSchedules plans all schedules of the log.
+// loadSchedules plans all schedules of the AOF.
 func (n *Node) loadSchedules() {
-	for i := range n.shards {
-		var list []store.Schedule
-		n.shards[i].read(func(s *store.Shard) { list = s.Schedules() })
+	for _, sh := range n.Shards.All() {
+		var list []settings.Schedule
+		sh.Read(func(s *store.Shard) { list = s.Schedules() })
 		for _, sc := range list {
-			n.scheduler.Changed(sc.Name)
+			n.Scheduler.Changed(sc.Name)
 		}
 	}
-	n.scheduler.Loaded()
+	n.Scheduler.Loaded()
 }
 
 // scheduleNode implements schedule.Node, which documents the methods.
 type scheduleNode struct {
 	*Node
-	logged *LogPos // nil: no client waits for the changes
+	logged *shards.AOFPos // nil: no client waits for the changes
 }
 
-func (n scheduleNode) SystemTime() int64 { return n.clock.System() }
-func (n scheduleNode) WakeAt(due int64)  { n.timers.reschedule(due) }
-func (n scheduleNode) Suspended() bool   { return n.ending.Load() || n.schedulesSuspended.Load() }
+func (n scheduleNode) Now() int64 { return n.Clock.Now() }
 
-func (n scheduleNode) Stored(name string) (sc store.Schedule) {
-	n.byQueue([]byte(name)).read(func(s *store.Shard) { sc = s.ScheduleOf(name) })
+func (n scheduleNode) SystemTime() int64 { return n.Time.ForSchedules() }
+func (n scheduleNode) WakeAt(due int64)  { n.timers.alarm.WakeAt(due) }
+func (n scheduleNode) Suspended() bool {
+	return n.Self.Ending() || n.schedulesSuspended.Load() || n.minoritySince.Load() != 0
+}
+
+func (n scheduleNode) Stored(name string) (sc settings.Schedule) {
+	n.Shards.ByQueue([]byte(name)).Read(func(s *store.Shard) { sc = s.ScheduleOf(name) })
 	return sc
 }
 
 func (n scheduleNode) Update(name string, textSize int, urgent bool, change func(schedule.Table, int64, *store.Effects)) error {
-	need, logged := reservation{changeSize + len(name) + textSize, aof.Ordinary}, n.logged
+	need, logged := shards.Reservation{Bytes: shards.ChangeSize + len(name) + textSize, Class: aof.Ordinary}, n.logged
 	if urgent {
-		need.class = aof.Urgent
+		need.Class = aof.Urgent
 	}
 	if logged == nil {
-		logged = &LogPos{}
+		logged = &shards.AOFPos{}
 	}
-	return n.apply(n.byQueue([]byte(name)), need, logged, func(s *store.Shard, now int64, fx *store.Effects) { change(s, now, fx) })
+	return n.Shards.Apply(n.Shards.ByQueue([]byte(name)), need, logged, func(s *store.Shard, now int64, fx *store.Effects) { change(s, now, fx) })
 }
 
 // Rank puts a node that leaves the cluster last.
 func (n scheduleNode) Rank(name string) (rank int) {
 	own := uint64(0)
-	if self := nodeID(n.ID()); !n.Leaving() {
+	if self := n.Self.NodeID(); !n.Self.Leaving() {
 		own = rendezvous.Weight(name, self[:])
 	}
-	n.peers.view.Load().Linked.Each(func(number uint16) bool {
-		if id := n.peers.index.ID(number); rendezvous.Weight(name, id[:]) > own {
+	n.Peers.View().Linked.Each(func(number uint16) bool {
+		if id := n.Peers.Index.ID(number); rendezvous.Weight(name, id[:]) > own {
 			rank++
 		}
 		return true
@@ -73,23 +80,41 @@ func (n scheduleNode) Rank(name string) (rank int) {
 	return rank
 }
 
-func (n scheduleNode) AddJob(spec *store.Spec) (id store.ID, waits bool, err error) {
+func (n scheduleNode) AddJob(spec *store.Spec) (id jobid.ID, waits bool, err error) {
 	if spec.Sync == 0 { // also with REPLICATE: no producer could react to a refusal while a node is down
-		spec.Sync = n.reachableSync()
+		spec.Sync = n.Queues.ReachableSync()
 	}
-	return n.Add(spec, false, &LogPos{})
+	return n.Queues.Add(spec, false, &shards.AOFPos{})
 }
 
-func (n scheduleNode) AbandonJob(id store.ID) (ok bool, err error) {
-	_, _, ok, err = n.GiveUp(&id, &LogPos{})
+func (n scheduleNode) AbandonJob(id jobid.ID) (ok bool, err error) {
+	_, _, ok, err = n.Queues.GiveUp(&id, &shards.AOFPos{})
 	return ok, err
 }
 
-func (n scheduleNode) CancelClaim(id store.ID) (ok bool) {
-	n.applyUnlogged(n.byHash(id.Hash()), func(s *store.Shard, now int64, fx *store.Effects) {
+func (n scheduleNode) CancelClaim(id jobid.ID) (ok bool) {
+	n.Shards.ApplyUnlogged(n.Shards.ByHash(id.Hash()), func(s *store.Shard, now int64, fx *store.Effects) {
 		if _, added := s.Get(&id); !added {
 			_, _, ok = s.GiveUp(now, &id, fx)
 		}
 	})
 	return ok
+}
+
+// SuspendSchedules makes the node start no runs: its peers make them.
+func (n *Node) SuspendSchedules() { n.schedulesSuspended.Store(true) }
+
+// ResumeSchedules undoes SuspendSchedules after some time. As after a stall, the node first learns what has run.
+func (n *Node) ResumeSchedules(after time.Duration) {
+	n.Scheduler.Stalled(after.Milliseconds(), n.Peers.Size() > 1)
+	n.schedulesSuspended.Store(false)
+}
+
+// resumeWithMajority is called before schedules run. When the node has a majority again, they first learn what has run, as after a stall.
+func (n *Node) resumeWithMajority(now int64) {
+	if n.Peers.LacksMajority() {
+		n.minoritySince.CompareAndSwap(0, now)
+	} else if since := n.minoritySince.Swap(0); since != 0 {
+		n.Scheduler.Stalled(now-since+peers.BackingLasts, n.Peers.Size() > 1)
+	}
 }

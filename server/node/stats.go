@@ -1,72 +1,82 @@
 package node
 
 import (
+	"math"
+
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// ClusterStats returns what the node knows about the queues of its cluster.
-func (n *Node) ClusterStats() *stats.Cluster { return n.stats }
-
 // shareStats is the upkeep of the statistics.
 func (n *Node) shareStats() {
-	if n.hasUpkeep() {
-		n.stats.Share()
+	if n.HasUpkeep() {
+		n.Stats.Share()
 	} else { // there may be no further call
-		n.stats.Reset()
+		n.Stats.Reset()
 	}
 }
 
 // statsNode implements stats.Node, which documents the methods.
 type statsNode struct{ *Node }
 
+func (n statsNode) Now() int64 { return n.Clock.Now() }
+
 func (n statsNode) Members() (self stats.Member, peers []stats.Member) {
-	self, p := stats.Member{ID: nodeID(n.ID()), Leaving: n.Leaving()}, &n.peers
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for id, m := range p.members {
-		if st := p.links.State(id); st.Up && !m.suspect {
-			peers = append(peers, stats.Member{ID: id, Session: st.Session, Leaving: m.Leaving})
+	for _, m := range n.Peers.Members() {
+		if link := n.Peers.Links.State(m.ID); link.Up && !m.Suspect {
+			peers = append(peers, stats.Member{ID: m.ID, Session: link.Session, Leaving: m.Leaving, KnowsDigests: wire.Kind(link.Kinds) > wire.CommonKinds})
 		}
 	}
-	return self, peers
+	return stats.Member{ID: n.Self.NodeID(), Leaving: n.Self.Leaving()}, peers
 }
 
+// recountBatch is how many jobs are visited before the shard's lock is released for a moment.
+const recountBatch = 512
+
 func (n statsNode) SetCountingPeers(peers []stats.Member) {
-	var others store.Set
+	var others nodeset.Set
 	for _, m := range peers {
-		if number, ok := n.peers.index.Find(m.ID); ok {
+		if number, ok := n.Peers.Index.Find(m.ID); ok {
 			others = others.With(number)
 		}
 	}
-	for i := range n.shards {
-		for pos := int64(0); pos >= 0; {
-			n.applyUnlogged(&n.shards[i], func(s *store.Shard, _ int64, _ *store.Effects) {
-				pos = s.CountDeadWith(others, pos, forgetBatch)
-			})
-		}
-	}
+	n.Shards.Walk(func(s *store.Shard, _, pos int64) int64 { return s.CountDeadWith(others, pos, recountBatch) })
 }
 
-func (n statsNode) NumQueues() int64 { return n.queues.taken.Load() }
+func (n statsNode) MaxQueues() int64 { return min(n.Shards.QueueQuota.Max(), math.MaxInt32) }
 
-func (n statsNode) EachQueue(yield func(store.QueueStat)) {
-	n.ScanQueues(0, -1, true, func(st store.QueueStat) bool {
-		yield(st)
-		return true
-	})
+func (n statsNode) BeginReading() {
+	n.Shards.OnEach(func(s *store.Shard, _ int64, _ *store.Effects) { s.BeginStats() })
+}
+
+// readBatch is how many queues are read under one hold of a shard's lock.
+const readBatch = 128
+
+func (n statsNode) ReadChanged(limit int, yield func([]store.QueueStat)) (more bool) {
+	var list []store.QueueStat
+	for _, sh := range n.Shards.All() {
+		for full := true; full && limit > 0; limit -= len(list) {
+			batch := min(limit, readBatch)
+			list = list[:0]
+			n.Shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { list = s.ReadStats(now, list, batch) })
+			yield(list)
+			full = len(list) == batch
+		}
+	}
+	return limit == 0
 }
 
 func (n statsNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
-	n.byQueue(name).read(func(s *store.Shard) { st, ok = s.Stat(n.clock.Now(), name, true) })
+	n.Shards.ByQueue(name).Read(func(s *store.Shard) { st, ok = s.Stat(n.Clock.Now(), name, true) })
 	return st, ok
 }
 
-func (n statsNode) Send(to store.NodeID, payload []byte) {
+func (n statsNode) Send(to nodeset.ID, payload []byte) {
 	frame := replication.AppendFrame(make([]byte, 0, replication.FrameOverhead+len(payload)), byte(wire.KindStats), func(dst []byte) []byte {
 		return append(dst, payload...)
 	})
-	n.peers.links.Post(to, frame, nil)
+	n.Peers.Links.Post(to, frame, nil)
 }

@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"testing"
@@ -6,83 +6,85 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // requireStats checks what each node says about a queue. The counts of jobs that came and left are not compared.
-func (c *testCluster) requireStats(queue string, want stats.Queue) {
-	c.t.Helper()
+func requireStats(c *nodetest.Cluster, queue string, want stats.Queue) {
+	c.T.Helper()
 	nodes := 0
-	for _, m := range c.nodes {
-		if !m.stopped {
+	for _, m := range c.Nodes {
+		if !m.Stopped {
 			nodes++
 		}
 	}
-	for i, m := range c.nodes {
-		if m.stopped {
+	for i, m := range c.Nodes {
+		if m.Stopped {
 			continue
 		}
-		got, n, ok := m.stats.Queue([]byte(queue))
+		got, n, ok := m.Stats.Queue([]byte(queue))
 		got.Oldest, got.In, got.Out, got.InRate, got.OutRate = 0, 0, 0, 0, 0
-		require.Equal(c.t, want, got, "node %d", i)
+		require.Equal(c.T, want, got, "node %d", i)
 		if ok {
-			require.Equal(c.t, nodes, n, "node %d", i)
+			require.Equal(c.T, nodes, n, "node %d", i)
 		}
 	}
 }
 
 // ownStat returns what a node itself has of a queue.
-func (m *testNode) ownStat(queue string) store.QueueStat {
-	st, _ := statsNode{m.Node}.OneQueue([]byte(queue))
+func ownStat(m *nodetest.Node, queue string) store.QueueStat {
+	st, _ := m.ForStats().OneQueue([]byte(queue))
 	return st
 }
 
 // All nodes know the totals. A job with copies counts once, in whatever state it is.
 func TestStatsOfCluster(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 5)
-	a, b := c.nodes[0], c.nodes[1]
-	c.run(5 * time.Second)
+	c := nodetest.NewCluster(t, 5)
+	a, b := c.Nodes[0], c.Nodes[1]
+	c.Run(5 * time.Second)
 	for range 10 {
-		a.add("q", 0)
-		b.add("q", 0)
+		a.Add("q", 0)
+		b.Add("q", 0)
 	}
 	for range 3 {
-		c.nodes[2].add("q", 3600)
+		c.Nodes[2].Add("q", 3600)
 	}
-	c.run(time.Second)
-	ids := a.fetch("q", 9)
+	c.Run(time.Second)
+	ids := a.Fetch("q", 9)
 	for _, id := range ids[:7] {
-		ok, err := a.buryHere(&id, "no")
+		ok, err := nodetest.BuryHere(a.Node, &id, "no")
 		require.True(t, ok)
 		require.NoError(t, err)
 	}
-	c.run(4 * time.Second)
-	c.requireStats("q", stats.Queue{Queued: 11, Active: 2, Delayed: 3, Dead: 7})
-	ticket, err := b.Block([][]byte{[]byte("other")}, store.Taking{}, consumer{})
+	c.Run(4 * time.Second)
+	requireStats(c, "q", stats.Queue{Queued: 11, Active: 2, Delayed: 3, Dead: 7})
+	ticket, err := b.Queues.Block([][]byte{[]byte("other")}, store.Taking{}, nodetest.Consumer{})
 	require.NoError(t, err)
-	c.run(4 * time.Second)
-	c.requireStats("other", stats.Queue{Consumers: 1})
+	c.Run(4 * time.Second)
+	requireStats(c, "other", stats.Queue{Consumers: 1})
 
-	a.stopped = true // its queued jobs are at no living node until their retry time, but dead jobs have other holders
-	c.run(10 * time.Second)
-	c.requireStats("q", stats.Queue{Queued: 10, Delayed: 3, Dead: 7})
-	a.stopped = false
-	c.run(10 * time.Second)
-	c.requireStats("q", stats.Queue{Queued: 11, Active: 2, Delayed: 3, Dead: 7})
+	a.Stopped = true // its queued jobs are at no living node until their retry time, but dead jobs have other holders
+	c.Run(10 * time.Second)
+	requireStats(c, "q", stats.Queue{Queued: 10, Delayed: 3, Dead: 7})
+	a.Stopped = false
+	c.Run(10 * time.Second)
+	requireStats(c, "q", stats.Queue{Queued: 11, Active: 2, Delayed: 3, Dead: 7})
 
-	b.Unblock(ticket)
-	for _, m := range c.nodes {
-		require.NoError(t, m.Flush(&LogPos{}))
+	b.Queues.Unblock(ticket)
+	for _, m := range c.Nodes {
+		require.NoError(t, m.Queues.Flush(&shards.AOFPos{}))
 	}
-	c.run(10 * time.Minute)
-	for _, m := range c.nodes {
-		_, _, ok := m.stats.Queue([]byte("q"))
+	c.Run(10 * time.Minute)
+	for _, m := range c.Nodes {
+		_, _, ok := m.Stats.Queue([]byte("q"))
 		require.False(t, ok)
-		all, _ := m.stats.Queues()
-		require.Empty(t, all)
+		require.Zero(t, m.Stats.Overview(nil).Queues)
 	}
 }
 
@@ -90,84 +92,83 @@ func TestStatsOfCluster(t *testing.T) {
 // dead job is counted once.
 func TestStatsAfterRestart(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 3)
-	c.run(5 * time.Second)
+	c := nodetest.NewCluster(t, 3)
+	c.Run(5 * time.Second)
 	for range 20 {
-		id := c.nodes[0].add("q", 0)
-		c.run(time.Second)
-		ok, err := c.nodes[0].buryHere(&id, "")
+		id := c.Nodes[0].Add("q", 0)
+		c.Run(time.Second)
+		ok, err := nodetest.BuryHere(c.Nodes[0].Node, &id, "")
 		require.True(t, ok)
 		require.NoError(t, err)
 	}
-	c.run(4 * time.Second)
-	c.requireStats("q", stats.Queue{Dead: 20})
-	m := c.nodes[1]
-	m.start(m.ID(), 7)
-	m.Node.SetPeers([]Peer{{ID: c.nodes[0].ID()}, {ID: c.nodes[2].ID()}})
-	c.run(20 * time.Second)
-	require.Equal(t, 20, m.Jobs())
-	c.requireStats("q", stats.Queue{Dead: 20})
+	c.Run(4 * time.Second)
+	requireStats(c, "q", stats.Queue{Dead: 20})
+	m := c.Nodes[1]
+	m.Start(m.Self.ID(), 7)
+	m.SetPeers([]peers.Peer{{ID: c.Nodes[0].Self.ID()}, {ID: c.Nodes[2].Self.ID()}})
+	c.Run(20 * time.Second)
+	require.Equal(t, 20, m.Shards.Jobs())
+	requireStats(c, "q", stats.Queue{Dead: 20})
 }
 
 // Rates count each job once, also if another node takes it to a consumer. Unchanged statistics are sent rarely.
 func TestStatsOfMovedJobs(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 3)
-	c.run(5 * time.Second)
+	c := nodetest.NewCluster(t, 3)
+	c.Run(5 * time.Second)
 	for range 10 {
 		for range 5 {
-			c.nodes[0].add("q", 0)
+			c.Nodes[0].Add("q", 0)
 		}
-		ticket, err := c.nodes[1].Block([][]byte{[]byte("q")}, store.Taking{}, consumer{}) // gets one, and some for later
+		ticket, err := c.Nodes[1].Queues.Block([][]byte{[]byte("q")}, store.Taking{}, nodetest.Consumer{}) // gets one, and some for later
 		require.NoError(t, err)
-		c.run(time.Second)
-		c.nodes[1].Unblock(ticket)
-		for _, m := range c.nodes {
-			_, err = m.Fetch([][]byte{[]byte("q")}, store.Taking{}, 100, &LogPos{}, func(*Job) bool { return true })
+		c.Run(time.Second)
+		c.Nodes[1].Queues.Unblock(ticket)
+		for _, m := range c.Nodes {
+			_, err = m.Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 100, &shards.AOFPos{}, func(*store.Job) bool { return true })
 			require.NoError(t, err)
 		}
 	}
-	for _, m := range c.nodes {
-		q, _, _ := m.stats.Queue([]byte("q"))
+	for _, m := range c.Nodes {
+		q, _, _ := m.Stats.Queue([]byte("q"))
 		require.EqualValues(t, 5, q.InRate)
 		require.InDelta(t, 5, q.OutRate, 1)
 	}
-	c.run(5 * time.Second)
-	require.NotZero(t, c.nodes[1].ownStat("q").Leased)
-	for _, m := range c.nodes {
-		q, _, _ := m.stats.Queue([]byte("q"))
+	c.Run(5 * time.Second)
+	require.NotZero(t, ownStat(c.Nodes[1], "q").Leased)
+	for _, m := range c.Nodes {
+		q, _, _ := m.Stats.Queue([]byte("q"))
 		require.Equal(t, stats.Queue{Active: 50, In: 50, Out: 50}, q)
 	}
-	before := c.sent
-	c.run(30 * time.Second)
-	require.LessOrEqual(t, c.sent-before, 3*3*3)
+	before := c.Sent
+	c.Run(30 * time.Second)
+	require.LessOrEqual(t, c.Sent-before, 3*3*3)
 }
 
 // A job is deleted from the queue of the node that took it, and the node that gave it is gone. No count is negative.
 func TestStatsOfADeletedImport(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 3)
-	c.run(5 * time.Second)
-	id := c.nodes[0].add("q", 0)
-	c.run(time.Second)
-	_, err := c.nodes[1].Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &LogPos{}, func(*Job) bool { return true })
+	c := nodetest.NewCluster(t, 3)
+	c.Run(5 * time.Second)
+	id := c.Nodes[0].Add("q", 0)
+	c.Run(time.Second)
+	_, err := c.Nodes[1].Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
 	require.NoError(t, err)
-	c.run(2 * time.Second)
-	require.EqualValues(t, 1, c.nodes[1].ownStat("q").Counts.Jobs[ClassQueued])
-	c.nodes[0].stopped = true
-	_, err = c.nodes[1].Delete(&id, &LogPos{})
+	c.Run(2 * time.Second)
+	require.EqualValues(t, 1, ownStat(c.Nodes[1], "q").Counts.Jobs[store.ClassQueued])
+	c.Nodes[0].Stopped = true
+	_, err = c.Nodes[1].Queues.Delete(&id, &shards.AOFPos{})
 	require.NoError(t, err)
-	c.run(40 * time.Second)
-	q, _, _ := c.nodes[1].stats.Queue([]byte("q"))
+	c.Run(40 * time.Second)
+	q, _, _ := c.Nodes[1].Stats.Queue([]byte("q"))
 	require.Zero(t, q)
-	all, _ := c.nodes[1].stats.Queues()
-	require.Zero(t, all["q"])
+	require.Zero(t, c.Nodes[1].Stats.Overview(nil).Sum)
 }
 
 func TestMalformedStats(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t, 2)
-	c.nodes[0].receive(nodeID(c.nodes[1].ID()), 1, byte(wire.KindStats), []byte{10, 2, 'q'})
-	invalid, _ := c.nodes[0].BadMessages()
+	c := nodetest.NewCluster(t, 2)
+	c.Nodes[0].Receive(c.Nodes[1].Self.NodeID(), 1, byte(wire.KindStats), []byte{10, 2, 'q'})
+	invalid, _ := c.Nodes[0].BadMessages()
 	require.EqualValues(t, 1, invalid)
 }

@@ -1,5 +1,3 @@
-// Package pubsub knows which clients have subscribed to which channels, and gives them the messages. It does not depend
-// on sockets, and it stores no message.
 package pubsub
 
 import (
@@ -86,26 +84,23 @@ type Hub struct {
 
 	mu          sync.Mutex
 	subscribers [kinds]map[string]map[*Subscriber]struct{} // by the name of the channel or pattern; no empty maps
-	matchers    map[string]matcher                         // for each pattern among the subscribers
+	matchers    glob.Index[matcher]                        // for each pattern among the subscribers
 	clients     int                                        // with subscriptions
 }
 
 // matcher is a pattern in the form in which each message is matched with it.
 type matcher struct {
-	simplified string
-	clients    map[*Subscriber]struct{} // the same map as in Hub.subscribers
+	pattern, simplified string
+	clients             map[*Subscriber]struct{} // the same map as in Hub.subscribers
 }
 
 // addMatcher is called for the first subscriber of a pattern. The caller holds the lock.
 func (h *Hub) addMatcher(pattern string) {
-	if h.matchers == nil {
-		h.matchers = map[string]matcher{}
-	}
-	m := matcher{pattern, h.subscribers[Pattern][pattern]}
+	m := &matcher{pattern, pattern, h.subscribers[Pattern][pattern]}
 	if short := glob.Simplify(pattern); len(short) < len(pattern)/2 { // otherwise a second copy is not worth its memory
 		m.simplified = short
 	}
-	h.matchers[pattern] = m
+	h.matchers = h.matchers.With(pattern, m)
 }
 
 // Subscribe adds a subscription, unless the client has it already.
@@ -182,7 +177,7 @@ func (h *Hub) remove(s *Subscriber, kind Kind, name string) {
 	}
 	if delete(h.subscribers[kind][name], s); len(h.subscribers[kind][name]) == 0 {
 		if delete(h.subscribers[kind], name); kind == Pattern {
-			delete(h.matchers, name)
+			h.matchers = h.matchers.With(name, nil)
 		}
 	}
 	h.changed(kind, name)
@@ -241,11 +236,11 @@ func (h *Hub) PublishWith(channel, message, attachment []byte, to Audience) (rec
 		}
 	}
 	receivers = send(clients, "message", name, message)
-	for pattern, m := range h.matchers {
+	h.matchers.Candidates(channel, func(m *matcher) {
 		if glob.Match(m.simplified, name) {
-			receivers += send(to.among(Pattern, m.clients), "pmessage", pattern, channel, message)
+			receivers += send(to.among(Pattern, m.clients), "pmessage", m.pattern, channel, message)
 		}
-	}
+	})
 	return receivers
 }
 

@@ -42,7 +42,7 @@ func (d *Decoder) Space() []byte {
 		buf := make([]byte, size)
 		copy(buf, d.buf[d.r:d.w])
 		d.replaceBuffer(buf, have)
-	} else if d.r >= max(have, 1) || d.r > 0 && len(d.buf)-d.w < minSpace {
+	} else if cramped := d.r > 0 && len(d.buf)-d.w < minSpace; cramped || d.r >= max(have, 1) {
 		copy(d.buf, d.buf[d.r:d.w])
 		d.r, d.w = 0, have
 	}
@@ -59,7 +59,8 @@ func (d *Decoder) bufferSize(have int) int {
 	switch known := d.state.inBulk && d.state.tooLarge == nil; {
 	case known:
 		need = d.state.pos + d.state.bulkSize + 2
-		if need > size && (full || size < pipelineBuffer) {
+		mayGrow := full || size < pipelineBuffer
+		if need > size && mayGrow {
 			size = max(2*size, min(need+minBuffer, max(pipelineBuffer, growthFactor*have)))
 			if d.state.bulkSize > need/2 { // few arguments follow a job, and the caller has reserved only this; see Demand
 				size = min(size, max(need+minBuffer, pipelineBuffer))

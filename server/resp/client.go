@@ -78,6 +78,7 @@ func ReadReply(r Reader, limits ReplyLimits) (any, error) {
 		return string(text) == "t", nil
 	}
 	n, ok := parseInt(text)
+	isArray := kind == '*' || kind == '~' || kind == '>'
 	switch {
 	case !ok:
 	case kind == ':':
@@ -89,7 +90,7 @@ func ReadReply(r Reader, limits ReplyLimits) (any, error) {
 	case n < 0:
 	case kind == '$' && n <= int64(limits.Bulk):
 		return readBulk(r, int(n))
-	case (kind == '*' || kind == '~' || kind == '>') && n <= int64(limits.Array) && limits.Depth > 0:
+	case isArray && n <= int64(limits.Array) && limits.Depth > 0:
 		return readArray(r, int(n), limits)
 	case kind == '%' && n <= int64(limits.Array/2) && limits.Depth > 0:
 		list, err := readArray(r, int(2*n), limits)

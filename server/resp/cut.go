@@ -75,3 +75,14 @@ func ReplySize(b []byte) int {
 	}
 	return len(b) - len(rest)
 }
+
+// EachCommand calls yield with the whole commands at the beginning of b. It returns false if yield has.
+func EachCommand(b []byte, yield func(args [][]byte) bool) bool {
+	var args [][]byte
+	for ok := true; ok; {
+		if args, b, ok = CutCommand(b, args[:0]); ok && !yield(args) {
+			return false
+		}
+	}
+	return true
+}

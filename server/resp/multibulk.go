@@ -224,7 +224,10 @@ func parseInt(b []byte) (int64, bool) {
 	if negative {
 		b = b[1:]
 	}
-	if len(b) == 0 || len(b) > 19 || b[0] == '0' && (negative || len(b) > 1) {
+	if len(b) == 0 || len(b) > 19 {
+		return 0, false
+	}
+	if leadingZero := b[0] == '0' && (negative || len(b) > 1); leadingZero {
 		return 0, false
 	}
 	var n uint64 // 19 digits always fit

@@ -45,7 +45,8 @@ func cutWord(line []byte) (word, rest []byte, balanced bool) {
 			continue
 		}
 		// A space or the end of the line must follow the closing quote.
-		return word, rest, balanced && (len(rest) == 0 || isSpace(rest[0]))
+		wordEnds := len(rest) == 0 || isSpace(rest[0])
+		return word, rest, balanced && wordEnds
 	}
 	return line, nil, true
 }

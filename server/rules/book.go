@@ -3,28 +3,24 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
-	"github.com/tidwall/match"
-
+	"github.com/disqo/disqo/server/glob"
 	"github.com/disqo/disqo/store"
 )
 
-// Limits for clients and directives. Each change copies the book, and each new queue is compared with the globs.
+// Limits for clients and directives. A name is compared with each glob that begins and ends with a wildcard.
 const (
 	MaxPatterns = 10_000
 	MaxGlobs    = 1000
 	MaxPattern  = 2048 // bytes
-
-	matchStepsMax = 100 // for each byte of a name, so that no glob takes long
 )
 
 // Setting has the options of a pattern, and says where they come from.
 type Setting struct {
 	Pattern string
 	Node    string // the id of the node that has them in its configuration; "": they are from QSET
+	Classes bool   // the pattern has brackets that are classes, as in KEYS. In the patterns of version 0.3, they are literal
 	*Options
 }
 
@@ -34,6 +30,9 @@ const (
 	fromCommand   = "="
 	fromDirective = "@"
 )
+
+// withClasses ends the text of an entry with Classes. Version 0.3 cannot read it, so it does not apply the entry to other queues.
+const withClasses = " BRACKETS"
 
 // EntryName returns the name of a setting's entry in the replicated table.
 func (s *Setting) EntryName() string {
@@ -45,12 +44,17 @@ func (s *Setting) EntryName() string {
 
 // EntryText returns its text.
 func (s *Setting) EntryText() string {
-	return strings.TrimSpace(s.Node + " " + strings.Join(s.Words(), " "))
+	text := strings.TrimSpace(s.Node + " " + strings.Join(s.Words(), " "))
+	if s.Classes {
+		text += withClasses
+	}
+	return text
 }
 
 // FromEntry returns the setting of an entry. It has no options if text is empty, or after an error.
 func FromEntry(name, text string) (*Setting, error) {
-	s, words := &Setting{Pattern: name[min(1, len(name)):]}, strings.Fields(text)
+	text, classes := strings.CutSuffix(text, withClasses)
+	s, words := &Setting{Pattern: name[min(1, len(name)):], Classes: classes}, strings.Fields(text)
 	switch {
 	case strings.HasPrefix(name, fromCommand):
 	case !strings.HasPrefix(name, fromDirective):
@@ -68,77 +72,45 @@ func FromEntry(name, text string) (*Setting, error) {
 	return s, err
 }
 
-// IsGlob reports whether a pattern can match more than one name.
-func IsGlob(pattern string) bool { return strings.ContainsAny(pattern, "*?") }
-
-// CheckPattern returns what is wrong with a pattern, or nil.
-func CheckPattern(pattern string) error {
-	if pattern == "" || len(pattern) > MaxPattern {
-		return fmt.Errorf("a pattern has 1 to %d bytes", MaxPattern)
-	}
-	return nil
-}
-
 // layers has the settings of a pattern. Either may be nil.
 type layers struct{ command, directive *Setting }
 
-func (l layers) top() *Setting { return cmp.Or(l.command, l.directive) }
-
-// glob is a pattern with wildcards.
-type glob struct {
-	prefix   string // what all matching names begin with
-	literals int    // characters that stand for themselves
-	stars    int
-	*Setting
-}
-
-func globOf(s *Setting) glob {
-	p := s.Pattern
-	g := glob{prefix: p[:strings.IndexAny(p, `*?\`)], Setting: s}
-	for i := 0; i < len(p); i++ {
-		switch p[i] {
-		case '*':
-			g.stars++
-		case '?':
-		case '\\':
-			i++
-			fallthrough
-		default:
-			g.literals++
-		}
+// top returns the setting that counts. l may be nil.
+func (l *layers) top() *Setting {
+	if l == nil {
+		return nil
 	}
-	return g
-}
-
-// compareGlobs orders globs from the most specific one on. All nodes come to the same order.
-func compareGlobs(a, b glob) int {
-	return cmp.Or(b.literals-a.literals, a.stars-b.stars, len(b.prefix)-len(a.prefix), cmp.Compare(a.Pattern, b.Pattern))
+	return cmp.Or(l.command, l.directive)
 }
 
 // Book has the settings of all patterns. It never changes. A nil Book is empty.
 type Book struct {
-	patterns       map[string]layers
-	globs          []glob
-	limits, quotas int // patterns that have some
+	patterns                *glob.Tree[layers]
+	globs                   glob.Index[rankedGlob]
+	patternCount, globCount int
+	limits, quotas          int // patterns that have some
 }
 
 // With returns a book with some other settings. One without options is removed.
 func (b *Book) With(changes ...*Setting) *Book {
-	next := &Book{patterns: map[string]layers{}}
+	next := &Book{}
 	if b != nil {
-		*next = Book{maps.Clone(b.patterns), slices.Clone(b.globs), b.limits, b.quotas}
+		*next = *b
 	}
 	for _, s := range changes {
 		next.put(s)
 	}
-	if len(next.patterns) == 0 {
+	if next.patterns == nil {
 		return nil
 	}
 	return next
 }
 
 func (b *Book) put(s *Setting) {
-	l := b.patterns[s.Pattern]
+	l := &layers{}
+	if old := b.patterns.Get([]byte(s.Pattern)); old != nil {
+		*l = *old
+	}
 	b.list(l.top(), -1)
 	layer := &l.command
 	if s.Node != "" {
@@ -147,9 +119,10 @@ func (b *Book) put(s *Setting) {
 	if *layer = s; s.Options == nil {
 		*layer = nil
 	}
-	if b.patterns[s.Pattern] = l; l.top() == nil {
-		delete(b.patterns, s.Pattern)
+	if l.top() == nil {
+		l = nil
 	}
+	b.patterns = b.patterns.With(s.Pattern, l)
 	b.list(l.top(), 1)
 }
 
@@ -158,6 +131,7 @@ func (b *Book) list(s *Setting, n int) {
 	if s == nil {
 		return
 	}
+	b.patternCount += n
 	if s.Limited() {
 		b.limits += n
 	}
@@ -167,12 +141,11 @@ func (b *Book) list(s *Setting, n int) {
 	if !IsGlob(s.Pattern) {
 		return
 	}
-	g := globOf(s)
-	if at, found := slices.BinarySearchFunc(b.globs, g, compareGlobs); found {
-		b.globs = slices.Delete(b.globs, at, at+1)
-	} else {
-		b.globs = slices.Insert(b.globs, at, g)
+	var g *rankedGlob
+	if n > 0 {
+		g = globOf(s)
 	}
+	b.globs, b.globCount = b.globs.With(s.Pattern, g), b.globCount+n
 }
 
 // Match returns the setting that applies to a queue, or nil.
@@ -180,22 +153,18 @@ func (b *Book) Match(queue []byte) *Setting {
 	if b == nil {
 		return nil
 	}
-	if s := b.patterns[string(queue)].top(); s != nil && !IsGlob(s.Pattern) {
+	if s := b.patterns.Get(queue).top(); s != nil && !IsGlob(s.Pattern) {
 		return s
 	}
-	for i := range b.globs {
-		g := &b.globs[i]
-		if len(queue) < len(g.prefix) || string(queue[:len(g.prefix)]) != g.prefix {
-			continue
-		}
-		if g.Pattern[len(g.prefix):] == "*" {
-			return g.Setting
-		}
-		if ok, _ := match.MatchLimit(string(queue), g.Pattern, matchStepsMax); ok {
-			return g.Setting
-		}
+	return bestMatch(b.globs, queue, nil)
+}
+
+// MeansClasses reports whether the brackets of a pattern are classes. A pattern keeps its meaning for as long as it has settings.
+func (b *Book) MeansClasses(pattern string) bool {
+	if stored, _ := b.Find(pattern); stored != nil {
+		return stored.Classes
 	}
-	return nil
+	return HasBrackets(pattern)
 }
 
 // For implements store.Rulebook.
@@ -214,19 +183,27 @@ func (b *Book) Find(pattern string) (top, directive *Setting) {
 	if b == nil {
 		return nil, nil
 	}
-	l := b.patterns[pattern]
-	return l.top(), l.directive
+	if l := b.patterns.Get([]byte(pattern)); l != nil {
+		return l.top(), l.directive
+	}
+	return nil, nil
 }
 
 // Patterns returns all patterns in alphabetical order.
-func (b *Book) Patterns() []string {
+func (b *Book) Patterns() []string { return b.PatternsWith("") }
+
+// PatternsWith returns the patterns that begin with each of some prefixes, in alphabetical order for each.
+func (b *Book) PatternsWith(prefixes ...string) (patterns []string) {
 	if b == nil {
 		return nil
 	}
-	return slices.Sorted(maps.Keys(b.patterns))
+	for _, prefix := range prefixes {
+		b.patterns.Below(prefix, func(l *layers) { patterns = append(patterns, l.top().Pattern) })
+	}
+	return patterns
 }
 
-// HasLimits reports whether some queues may have a gate.
+// HasLimits reports whether some queues may have a limiter.
 func (b *Book) HasLimits() bool { return b != nil && b.limits > 0 }
 
 // HasQuotas reports whether some queues may have MAXJOBS or MAXBYTES.
@@ -236,9 +213,9 @@ func (b *Book) HasQuotas() bool { return b != nil && b.quotas > 0 }
 func (b *Book) CheckRoom(pattern string) error {
 	switch top, _ := b.Find(pattern); {
 	case b == nil || top != nil:
-	case len(b.patterns) >= MaxPatterns:
+	case b.patternCount >= MaxPatterns:
 		return fmt.Errorf("there are settings for %d patterns already; one glob such as 'mail:*' can stand for many queues", MaxPatterns)
-	case IsGlob(pattern) && len(b.globs) >= MaxGlobs:
+	case IsGlob(pattern) && b.globCount >= MaxGlobs:
 		return fmt.Errorf("there are settings for %d globs already; remove some with QUNSET", MaxGlobs)
 	}
 	return nil

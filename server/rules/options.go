@@ -168,10 +168,11 @@ func (r *row) valueError(b bounds, value string) error {
 // check returns an error if settings contradict each other.
 func (o *Options) check() error {
 	d := &o.Defaults
+	retries := d.MaxTries > 0 || d.BackoffFirst > 0
 	switch atMostOnce := d.HasRetry && d.Retry == 0; {
 	case d.BackoffMax < d.BackoffFirst:
 		return fmt.Errorf("BACKOFF %d %d: the longest time is shorter than the first", d.BackoffFirst, d.BackoffMax)
-	case atMostOnce && (d.MaxTries > 0 || d.BackoffFirst > 0):
+	case atMostOnce && retries:
 		return errors.New("MAXTRIES and BACKOFF need RETRY above 0: a job with RETRY 0 is delivered once at most")
 	case atMostOnce && o.NeedsLease() != "":
 		return fmt.Errorf("%s needs RETRY above 0: a job with RETRY 0 has no lease", o.NeedsLease())

@@ -55,7 +55,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		for _, node := range []string{"", "abc"} {
-			s := &Setting{Pattern: words, Node: node, Options: o}
+			s := &Setting{Pattern: words, Node: node, Classes: len(words)%2 == 0, Options: o}
 			back, err := FromEntry(s.EntryName(), s.EntryText())
 			require.NoError(t, err)
 			require.Equal(t, s, back)
@@ -77,6 +77,50 @@ func TestMostSpecificPatternApplies(t *testing.T) {
 	}
 	require.Equal(t, "*", book.With(&Setting{Pattern: "mail:*"}).Match([]byte("mail:us")).Pattern)
 	require.Equal(t, "mail:*", book.Match([]byte("mail:us")).Pattern, "a book never changes")
+}
+
+// bookOf returns the book after some QSETs.
+func bookOf(t *testing.T, lines ...string) (book *Book) {
+	for _, line := range lines {
+		pattern, words, _ := strings.Cut(line, " ")
+		book = book.With(&Setting{Pattern: pattern, Classes: book.MeansClasses(pattern), Options: parse(t, words)})
+	}
+	return book
+}
+
+func TestBrackets(t *testing.T) {
+	t.Parallel()
+	book := bookOf(t, "* FAIR", "m* FAIR", "m? FAIR", "m[0-9]* FAIR", "m[12]* FAIR", "m1* FAIR", "n[^a]* FAIR", "x[1] FAIR", `y\[1]* FAIR`, "z[* FAIR")
+	for name, text := range map[string]string{"=old[1]*": "FAIR", "@file[1]*": "node FAIR BRACKETS"} {
+		stored, err := FromEntry(name, text)
+		require.NoError(t, err)
+		book = book.With(stored)
+	}
+	for queue, want := range map[string]string{
+		"m1": "m1*", "m2": "m[12]*", "m3x": "m[0-9]*", "ma": "m?", "m[12]": "m*", "nb": "n[^a]*", "na": "*", "x[1]": "x[1]", "x1": "*",
+		"y[1]": `y\[1]*`, "y1": "*", "z[a": "z[*", "old[1]a": "old[1]*", "old1": "*", "file1": "file[1]*", "file[1]": "file[1]*",
+	} {
+		require.Equal(t, want, book.Match([]byte(queue)).Pattern, queue)
+	}
+	require.False(t, book.MeansClasses("old[1]*"), "another QSET keeps the meaning")
+	require.True(t, book.With(&Setting{Pattern: "old[1]*"}).MeansClasses("old[1]*"))
+}
+
+func TestHiddenSettings(t *testing.T) {
+	t.Parallel()
+	book := bookOf(t, "* ONEXPIRE dead FAIR", "mail* RATE 5 1 ORDERED", "mail? RATE 1 1 ORDERED", "mail[12]* RATE 9 1", "sms TTL 5", "own ONEXPIRE drop FAIR")
+	for pattern, want := range map[string][]string{
+		"sms":   {"sms * [ONEXPIRE dead FAIR]"},
+		"mail*": {"mail* * [ONEXPIRE dead]", "mail[12]* mail* [ORDERED]"},
+		"*":     {"mail* * [ONEXPIRE dead]", "sms * [ONEXPIRE dead FAIR]"},
+		"own":   nil, "mail?": nil, "unknown*": nil,
+	} {
+		var got []string
+		for _, h := range book.HiddenAround(pattern) {
+			got = append(got, fmt.Sprint(h.By, " ", h.Of, " ", h.Words()))
+		}
+		require.Equal(t, want, got, pattern)
+	}
 }
 
 func TestCommandOverridesDirective(t *testing.T) {

@@ -20,7 +20,7 @@ func (s *Scheduler) resume(awaitPeers bool) {
 	}
 }
 
-// Loaded is called when the node has loaded its log, and has called Changed for each schedule in it.
+// Loaded is called when the node has loaded its AOF, and has called Changed for each schedule in it.
 func (s *Scheduler) Loaded() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

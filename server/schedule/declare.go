@@ -48,17 +48,31 @@ type Guard func(queue string) error
 
 // Set adds a schedule, or replaces the one with its name. If the times stay the same, so do Next, Last and Runs.
 //
-// The change is made through st, so that the caller can wait until it is in the log.
+// The change is made through st, so that the caller can wait until it is in the AOF.
 func (s *Scheduler) Set(st Store, sc *Schedule, guard Guard) error {
 	times, err := cron.Parse(sc.When)
 	if now := time.UnixMilli(s.node.SystemTime()); err != nil || times.Next(now, now).IsZero() {
 		return &WhenError{err}
 	}
+	times = s.inZone(times, st.Stored(sc.Name).Text)
 	text, err := encode(sc, times)
 	if err == nil {
 		_, err = s.setText(st, sc.Name, text, times, guard)
 	}
 	return err
+}
+
+// inZone gives times without a zone that of this node. old is the stored text that they replace. If its expression is the same,
+// its zone stays, unless that is in doubt: programs declare their schedules at each start, at any node, and a schedule that moved
+// between zones would repeat or miss runs.
+func (s *Scheduler) inZone(times *cron.Times, old string) *cron.Times {
+	if was, err := s.cache.parse(old); err == nil {
+		zone := was.times.ImpliedZone()
+		if kept := times.In(zone); zone.Warning() == "" && kept.Equal(was.times) {
+			return kept
+		}
+	}
+	return times.In(s.cache.local)
 }
 
 // Delete deletes a schedule through st, and reports whether there was one.

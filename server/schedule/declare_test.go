@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/settings"
 )
 
 func TestRefusedChanges(t *testing.T) {
@@ -59,7 +59,7 @@ func TestSchedulesOfOtherVersions(t *testing.T) {
 		"a": `{"when":"TZ=UTC 30 4 28 * 2",` + job, "b": `{"when":"TZ=Mars/One @daily",` + job,
 		"c": `{"when":"@daily","cron":"@sunrise",` + job, "d": "?",
 	} {
-		n.receive(store.Schedule{Name: name, Text: text, Ran: n.now})
+		n.receive(settings.Schedule{Name: name, Text: text, Ran: n.now})
 	}
 	list := n.listed()
 	require.Len(t, list, 4)

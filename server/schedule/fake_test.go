@@ -9,6 +9,7 @@ import (
 
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // fakeNode implements Node and Table, with virtual time. It keeps the jobs that were added, and no others.
@@ -20,13 +21,13 @@ type fakeNode struct {
 	rank   int
 	ending bool
 
-	table   map[string]store.Schedule
+	table   map[string]settings.Schedule
 	logErr  error // Update and AbandonJob return it
 	addErr  error // AddJob returns it
 	waits   bool  // new jobs wait for their key and their copies
 	addTime int64 // milliseconds that AddJob takes
 	jobs    []fakeJob
-	waiting map[store.ID]*store.Spec
+	waiting map[jobid.ID]*store.Spec
 	failed  []string // the names that OnError got
 }
 
@@ -41,7 +42,7 @@ func newNode(t *testing.T, now, zone string) *fakeNode {
 	require.NoError(t, err)
 	start, err := time.ParseInLocation("2006-01-02 15:04", now, at)
 	require.NoError(t, err)
-	n := &fakeNode{t: t, now: start.UnixMilli(), table: map[string]store.Schedule{}, waiting: map[store.ID]*store.Spec{}}
+	n := &fakeNode{t: t, now: start.UnixMilli(), table: map[string]settings.Schedule{}, waiting: map[jobid.ID]*store.Spec{}}
 	n.start(false)
 	return n
 }
@@ -76,7 +77,7 @@ func (n *fakeNode) declare(name, when, queue, body string) {
 }
 
 // receive stores a schedule that another node has sent.
-func (n *fakeNode) receive(sc store.Schedule) {
+func (n *fakeNode) receive(sc settings.Schedule) {
 	n.table[sc.Name] = sc
 	n.Changed(sc.Name)
 }
@@ -105,12 +106,12 @@ func (n *fakeNode) confirm(err error) {
 	}
 }
 
-func (n *fakeNode) Now() int64                        { return n.now }
-func (n *fakeNode) SystemTime() int64                 { return n.now + n.ahead }
-func (n *fakeNode) WakeAt(due int64)                  { require.Equal(n.t, n.Due(), due) }
-func (n *fakeNode) Rank(string) int                   { return n.rank }
-func (n *fakeNode) Suspended() bool                   { return n.ending }
-func (n *fakeNode) Stored(name string) store.Schedule { return n.ScheduleOf(name) }
+func (n *fakeNode) Now() int64                           { return n.now }
+func (n *fakeNode) SystemTime() int64                    { return n.now + n.ahead }
+func (n *fakeNode) WakeAt(due int64)                     { require.Equal(n.t, n.Due(), due) }
+func (n *fakeNode) Rank(string) int                      { return n.rank }
+func (n *fakeNode) Suspended() bool                      { return n.ending }
+func (n *fakeNode) Stored(name string) settings.Schedule { return n.ScheduleOf(name) }
 
 func (n *fakeNode) Update(name string, _ int, _ bool, change func(Table, int64, *store.Effects)) error {
 	if n.logErr == nil {
@@ -122,7 +123,7 @@ func (n *fakeNode) Update(name string, _ int, _ bool, change func(Table, int64, 
 	return n.logErr
 }
 
-func (n *fakeNode) AddJob(spec *store.Spec) (id store.ID, waits bool, err error) {
+func (n *fakeNode) AddJob(spec *store.Spec) (id jobid.ID, waits bool, err error) {
 	if n.addErr != nil {
 		return id, false, n.addErr
 	}
@@ -135,28 +136,28 @@ func (n *fakeNode) AddJob(spec *store.Spec) (id store.ID, waits bool, err error)
 	return spec.ID, n.waits, nil
 }
 
-func (n *fakeNode) AbandonJob(id store.ID) (ok bool, err error) {
+func (n *fakeNode) AbandonJob(id jobid.ID) (ok bool, err error) {
 	return n.logErr == nil && n.CancelClaim(id), n.logErr
 }
 
-func (n *fakeNode) CancelClaim(id store.ID) bool {
+func (n *fakeNode) CancelClaim(id jobid.ID) bool {
 	_, ok := n.waiting[id]
 	delete(n.waiting, id)
 	return ok
 }
 
-func (n *fakeNode) ScheduleOf(name string) store.Schedule {
+func (n *fakeNode) ScheduleOf(name string) settings.Schedule {
 	sc := n.table[name]
 	sc.Name = name
 	return sc
 }
 
 func (n *fakeNode) SetSchedule(now int64, name, text string, wall int64, _ *store.Effects) bool {
-	n.table[name] = store.Schedule{Name: name, Text: text, At: now, Ran: wall}
+	n.table[name] = settings.Schedule{Name: name, Text: text, At: now, Ran: wall}
 	return true
 }
 
-func (n *fakeNode) AmendSchedule(sc store.Schedule, _ *store.Effects) { n.table[sc.Name] = sc }
+func (n *fakeNode) AmendSchedule(sc settings.Schedule, _ *store.Effects) { n.table[sc.Name] = sc }
 
 func (n *fakeNode) NoteRun(name string, ran int64, _ *store.Effects) {
 	sc := n.table[name]

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"strings"
 	"time"
+
+	"github.com/disqo/disqo/server/cron"
 )
 
 const (
@@ -82,7 +84,17 @@ func (s *Scheduler) describe(st *state) *Schedule {
 		out.Warning = "this node could not add the job of the next run, and tries again: " +
 			strings.TrimPrefix(st.failure.Error(), "store: ")
 	default:
-		out.Warning = st.times.Warning()
+		out.Warning = s.warning(st.times)
 	}
 	return out
+}
+
+// warning says why times may not be what a client of this node expects, or is "".
+func (s *Scheduler) warning(times *cron.Times) string {
+	warning, zone := times.Warning(), times.ImpliedZone()
+	if warning != "" || !times.NeedsZone() || zone.Agrees(s.cache.local, time.UnixMilli(s.node.SystemTime())) {
+		return warning
+	}
+	return "it runs in the time zone " + zone.Name + ", in which it was first declared, and this node has another one; " +
+		"name the zone that is meant, as in 'CRON_TZ=Europe/Berlin 0 9 * * *'"
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // missedAfter is in milliseconds. A run is missed if the node was not up until so long after it.
@@ -14,7 +15,7 @@ const missedAfter = 60_000
 
 // state is what a listing shows of a schedule.
 type state struct {
-	store.Schedule // shares the memory of its strings with the store
+	settings.Schedule // shares the memory of its strings with the store
 	parsed
 	next    int64 // the time of the next run, or never
 	failure error // why the last attempt of that run has failed here
@@ -51,15 +52,15 @@ func (s *Scheduler) Changed(name string) {
 	case isNew && planned.times == nil:
 		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule cannot be read", "schedule", name,
 			"warning", s.cache.unreadable(stored.Text))
-	case isNew && planned.times.Warning() != "":
+	case isNew && s.warning(planned.times) != "":
 		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule may not mean what it seems to", "schedule", name,
-			"warning", planned.times.Warning())
+			"warning", s.warning(planned.times))
 	}
 }
 
 // follow makes the plan agree with a stored schedule. e is nil if that is deleted. restore says that the store has lost
 // progress that e still has. isNew says that the schedule is new, or has other times. The caller holds the mutex.
-func (s *Scheduler) follow(stored store.Schedule) (e *entry, restore, isNew bool) {
+func (s *Scheduler) follow(stored settings.Schedule) (e *entry, restore, isNew bool) {
 	wall := s.node.SystemTime()
 	e, _ = s.byName.Get(stored.Name)
 	var p parsed
@@ -97,7 +98,7 @@ func (s *Scheduler) follow(stored store.Schedule) (e *entry, restore, isNew bool
 
 // furtherThan reports whether a has more of the history of a schedule than b, which was declared later with the same
 // times. Before the first run, Ran is the time of the declaration, and the first one counts.
-func furtherThan(a, b store.Schedule) bool {
+func furtherThan(a, b settings.Schedule) bool {
 	if b.Runs == 0 {
 		return a.Runs > 0 || a.Ran < b.Ran
 	}
@@ -106,11 +107,11 @@ func furtherThan(a, b store.Schedule) bool {
 
 // restoreProgress is called when a schedule was declared again at a node that did not know all of its runs, or not the
 // schedule itself. It sends all nodes the progress that this one had, unless the store has changed since stored was read.
-func (s *Scheduler) restoreProgress(stored, had store.Schedule) {
+func (s *Scheduler) restoreProgress(stored, had settings.Schedule) {
 	if had.Runs == 0 { // the other nodes take an earlier time only from a later declaration
 		had.At++
 	}
-	// Without space in the log, another node does it.
+	// Without space in the AOF, another node does it.
 	_ = s.node.Update(had.Name, len(had.Text), true, func(t Table, now int64, fx *store.Effects) {
 		if t.ScheduleOf(had.Name) == stored {
 			t.AmendSchedule(had, fx)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/settings"
 )
 
 const dayAndTime = "Jan 2 15:04"
@@ -90,6 +90,6 @@ func TestMissedRuns(t *testing.T) {
 func TestMissedRunKeepsTheInterval(t *testing.T) {
 	t.Parallel()
 	n := newMayNode(t)
-	n.receive(store.Schedule{Name: "s", Text: `{"when":"@every 24h","add":["cQ==","Yg=="]}`, Ran: n.now - 30*time.Hour.Milliseconds()})
+	n.receive(settings.Schedule{Name: "s", Text: `{"when":"@every 24h","add":["cQ==","Yg=="]}`, Ran: n.now - 30*time.Hour.Milliseconds()})
 	require.Equal(t, n.now+18*time.Hour.Milliseconds(), n.listed()[0].Next.UnixMilli())
 }

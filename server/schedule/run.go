@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/unique"
 )
 
 // A run is done when its job has its copies, or when another job has its key. Only then is it counted and announced to the
@@ -29,17 +32,17 @@ var errRunTimeout = errors.New("the other nodes did not answer in time")
 type run struct {
 	s         *Scheduler
 	entry     *entry
-	stored    store.Schedule // the schedule when the run began
-	at        int64          // the time of the run
-	upTo      int64          // the time of the last run that it stands for
-	deadline  int64          // by the node's clock
-	id        store.ID       // of its job
-	abandoned store.ID       // its first job, if that has timed out and was replaced
-	adder     store.Adder    // that of the job's spec, or nil
-	gone      bool           // its job did not wait any more at the deadline
+	stored    settings.Schedule // the schedule when the run began
+	at        int64             // the time of the run
+	upTo      int64             // the time of the last run that it stands for
+	deadline  int64             // by the node's clock
+	id        jobid.ID          // of its job
+	abandoned jobid.ID          // its first job, if that has timed out and was replaced
+	adder     store.Adder       // that of the job's spec, or nil
+	gone      bool              // its job did not wait any more at the deadline
 
 	// These are under Scheduler.mu.
-	first store.ID // its first job, if that waits
+	first jobid.ID // its first job, if that waits
 	ended bool
 	err   error
 }
@@ -118,7 +121,7 @@ func (r *run) start() {
 	}
 	if err != nil || !waits {
 		r.Added(err)
-	} else if r.abandoned == (store.ID{}) {
+	} else if r.abandoned == (jobid.ID{}) {
 		s.mu.Lock()
 		r.first = r.id
 		s.mu.Unlock()
@@ -131,7 +134,7 @@ func (r *run) start() {
 func (r *run) cancelIfOvertaken() {
 	r.s.mu.Lock()
 	id := r.first
-	needless := id != store.ID{} && !r.ended && r.overtaken(r.entry.Ran)
+	needless := id != jobid.ID{} && !r.ended && r.overtaken(r.entry.Ran)
 	r.s.mu.Unlock()
 	if needless && r.s.node.CancelClaim(id) {
 		r.Added(&store.Taken{ID: id})
@@ -145,7 +148,7 @@ func runKey(name string, at int64) []byte {
 	}
 	const begin = "schedule "
 	end := " " + time.UnixMilli(at).UTC().Format(time.RFC3339)
-	return []byte(begin + name[:min(len(name), store.MaxKey-len(begin)-len(end))] + end)
+	return []byte(begin + name[:min(len(name), unique.MaxKey-len(begin)-len(end))] + end)
 }
 
 // Added implements store.Adder. It may be called by any goroutine, and leaves the rest to finishRuns.
@@ -168,7 +171,7 @@ func (s *Scheduler) timeOutRuns(now int64) {
 	s.mu.Lock()
 	for len(s.running) > 0 && s.running[0].deadline <= now && !s.running[0].ended {
 		r := s.running[0]
-		r.deadline = now + runTimeout // it waits on if the log has no space for abandoning its job
+		r.deadline = now + runTimeout // it waits on if the AOF has no space for abandoning its job
 		s.running, late = append(s.running[1:], r), append(late, r)
 	}
 	s.updateDue()
@@ -185,7 +188,7 @@ func (r *run) timeOut() {
 	case err != nil:
 	case !ok && !r.gone: // Added is about to be called, unless the job was flushed
 		r.gone = true
-	case !ok, r.abandoned != store.ID{}:
+	case !ok, r.abandoned != jobid.ID{}:
 		r.Added(errRunTimeout)
 	default:
 		// A node with a copy of the deleted job may have counted the run. So add a job, whatever the others say.
@@ -234,7 +237,7 @@ func (r *run) finish() {
 }
 
 // announce logs and replicates that the run is over, unless another node has done so, or the schedule has other times by
-// now. If the log has no space, the next node finds the key taken and announces the run.
+// now. If the AOF has no space, the next node finds the key taken and announces the run.
 func (r *run) announce(counts bool) {
 	s, name := r.s, r.stored.Name
 	s.mu.Lock()
@@ -276,7 +279,7 @@ func (r *run) replan(over bool, err error) (first bool) {
 	case !s.isCurrent(e):
 	case e.next != r.at: // it was planned again meanwhile
 		s.queue.put(e, e.next)
-	case over: // but the log had no space for announcing that
+	case over: // but the AOF had no space for announcing that
 		e.Ran = r.upTo
 		s.plan(e, wall, s.awake)
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // A node that is behind with its work leaves no run out, also if the next one is due by then.
@@ -120,7 +121,7 @@ func TestRunThatTimesOut(t *testing.T) {
 	n.confirm(&store.Taken{ID: n.jobs[2].ID})
 	n.pass(2 * time.Second)
 	require.Zero(t, n.listed()[0].Runs, "the key of an abandoned job does not pass for the job")
-	n.confirm(&store.Taken{ID: store.ID{7}})
+	n.confirm(&store.Taken{ID: jobid.ID{7}})
 	n.pass(time.Second)
 	require.Equal(t, []any{uint32(1), "", []string{"s"}}, []any{n.listed()[0].Runs, n.listed()[0].Warning, n.failed})
 }

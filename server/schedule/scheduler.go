@@ -10,7 +10,10 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/server/cron"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/settings"
 )
 
 // never is the time of something that does not happen.
@@ -18,19 +21,19 @@ const never = math.MaxInt64
 
 // Table has the stored schedules of one shard. *store.Shard implements it, and documents the methods.
 type Table interface {
-	ScheduleOf(name string) store.Schedule
+	ScheduleOf(name string) settings.Schedule
 	SetSchedule(now int64, name, text string, wall int64, fx *store.Effects) (ok bool)
-	AmendSchedule(sc store.Schedule, fx *store.Effects)
+	AmendSchedule(sc settings.Schedule, fx *store.Effects)
 	NoteRun(name string, ran int64, fx *store.Effects)
 }
 
 // Store reads and changes the stored schedules.
 type Store interface {
 	// Stored returns a schedule. Its text is empty if there is none. The Scheduler may hold its mutex during the call.
-	Stored(name string) store.Schedule
+	Stored(name string) settings.Schedule
 	// Update runs change under the lock of a schedule, logs and replicates the result, and calls Scheduler.Changed. textSize
-	// is the length of the schedule's text. An urgent change may use the log's reserve on a full disk. An error means that
-	// the log had no space, and change did not run.
+	// is the length of the schedule's text. An urgent change may use the AOF's reserve on a full disk. An error means that
+	// the AOF had no space, and change did not run.
 	Update(name string, textSize int, urgent bool, change func(t Table, now int64, fx *store.Effects)) error
 }
 
@@ -39,6 +42,7 @@ type Store interface {
 type Node interface {
 	Store
 	// Now returns the node's time, which nobody can set, and SystemTime that of the system's clock, in Unix milliseconds.
+	// In a cluster, SystemTime follows the median of all system clocks.
 	Now() int64
 	SystemTime() int64
 	// WakeAt says that Scheduler.Due has changed. It must not block.
@@ -48,12 +52,12 @@ type Node interface {
 	// Suspended reports whether the node must start no run: its process is about to end, or it cannot work.
 	Suspended() bool
 	// AddJob adds a job. If waits is true, the spec's Adder gets the result later.
-	AddJob(spec *store.Spec) (id store.ID, waits bool, err error)
+	AddJob(spec *store.Spec) (id jobid.ID, waits bool, err error)
 	// AbandonJob ends the wait of a new job for its key or its copies, and removes it. ok is false if it does not wait. An
-	// error means that the log had no space: the wait continues.
-	AbandonJob(id store.ID) (ok bool, err error)
+	// error means that the AOF had no space: the wait continues.
+	AbandonJob(id jobid.ID) (ok bool, err error)
 	// CancelClaim is AbandonJob for a job that still waits for its key, and leaves any other job alone.
-	CancelClaim(id store.ID) (ok bool)
+	CancelClaim(id jobid.ID) (ok bool)
 }
 
 // Options configure a Scheduler. The zero value of each field means its default.
@@ -96,6 +100,7 @@ func New(node Node, o Options) *Scheduler {
 		o.OnError = func(string, error) {}
 	}
 	s := &Scheduler{node: node, options: o, warnings: admission.NewLines(o.Log)}
+	s.cache.local = cron.LocalZone()
 	s.due.Store(never)
 	s.resume(o.Clustered)
 	return s

@@ -21,6 +21,28 @@ type storedText struct {
 type storedWhen struct {
 	When string `json:"when"`           // as version 0.2 reads it
 	Cron string `json:"cron,omitempty"` // as it was declared, if that version would not understand it
+
+	// The cron.Zone of the node that declared an expression without a zone. Versions before 0.4 neither write nor read it: each
+	// node then uses its own.
+	Zone        string `json:"zone,omitempty"`
+	UnknownZone string `json:"unknownZone,omitempty"`
+}
+
+// times reads the expression. local is the zone of this node.
+func (w storedWhen) times(local *cron.Zone) (times *cron.Times, err error) {
+	if w.Cron != "" {
+		times, err = cron.Parse(w.Cron)
+	} else {
+		times, err = cron.ParseLegacy(w.When)
+	}
+	zone := local
+	if err == nil && w.Zone != "" {
+		zone, err = cron.LoadZone(w.Zone, w.UnknownZone)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return times.In(zone), nil
 }
 
 // encode returns the text of a schedule whose expression means times.
@@ -35,6 +57,9 @@ func encode(s *Schedule, times *cron.Times) (string, error) {
 	when := storedWhen{When: times.Legacy(s.When)}
 	if when.When != s.When {
 		when.Cron = s.When
+	}
+	if zone := times.ImpliedZone(); times.NeedsZone() {
+		when.Zone, when.UnknownZone = zone.Name, zone.Unknown
 	}
 	text, err := json.Marshal(storedText{when, s.CatchUp, s.Add})
 	if err != nil || len(text) > store.MaxSchedule {
@@ -63,6 +88,8 @@ type parsed struct {
 // timesCache has expressions that were read lately. Many schedules have the same one: they share its memory, and it is
 // parsed once. It is safe for concurrent use.
 type timesCache struct {
+	local *cron.Zone // of this node
+
 	mu     sync.Mutex
 	byWhen map[storedWhen]*cron.Times
 }
@@ -81,12 +108,7 @@ func (c *timesCache) parse(text string) (p parsed, err error) {
 	if p.times = c.byWhen[t.storedWhen]; p.times != nil {
 		return p, nil
 	}
-	if t.Cron != "" {
-		p.times, err = cron.Parse(t.Cron)
-	} else {
-		p.times, err = cron.ParseLegacy(t.When)
-	}
-	if err != nil {
+	if p.times, err = t.times(c.local); err != nil {
 		return p, err
 	}
 	if c.byWhen == nil || len(c.byWhen) == timesCacheMax {

@@ -4,35 +4,24 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/keyspace"
 )
 
 // A list command that needs several steps, and the list commands of an EXEC, run in a node.Hold. Meanwhile Session.Node
 // is the node of that hold, so every change that the session makes belongs to it.
 
-// ListUse says what a command has to do with lists.
-type ListUse uint8
-
-const (
-	NoLists      ListUse = iota
-	UsesLists            // it reads or changes the lists that it names
-	PushesToList         // its arguments are a list and new elements
-	MovesToList          // its second argument is a list that gets elements of the first
-	EditsList            // its first argument is a list, and its last one a new element
-	ReadsAllLists
-	ScansLists // it reads all, from the cursor in its first argument on
-	DeletesAllLists
-)
-
-// adds reports whether a command brings new elements.
-func (u ListUse) adds() bool { return u == PushesToList || u == EditsList }
-
 // Atomically runs do as one step for all other clients. do may use the given lists, or all if there are none. writes says
-// that it changes them. If the log has no space, do is not called, and the reply is an error.
+// that it changes them. If the AOF has no space, do is not called, and the reply is an error.
 func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 	if !s.holds() {
-		if err := s.beginHold(lists, writes, node.Growth{}); err != nil {
+		if err := s.beginHold(lists, writes, queueing.Growth{}); err != nil {
 			s.Fail(err)
 			return
 		}
@@ -48,9 +37,9 @@ func (s *Session) RefuseList(err error) {
 }
 
 // holds reports whether the hold has begun.
-func (s *Session) holds() bool { return s.Node.Held() }
+func (s *Session) holds() bool { return s.Node.Shards.Held() }
 
-func (s *Session) beginHold(lists [][]byte, writes bool, g node.Growth) error {
+func (s *Session) beginHold(lists [][]byte, writes bool, g queueing.Growth) error {
 	if s.hold == nil {
 		s.hold = s.Node.NewHold()
 	}
@@ -80,23 +69,24 @@ func (s *Session) replacesJobs(t *transaction) bool {
 	adds, removes := false, false
 	for _, args := range t.commands() {
 		cmd := s.find(args[0])
-		onlyAdds := cmd.isAddJob || cmd.Lists == PushesToList
-		adds = adds || onlyAdds || cmd.Lists == EditsList || cmd.Lists == MovesToList
-		removes = removes || !onlyAdds && cmd.Flags&catalog.Write != 0
+		onlyAdds := cmd.IsAddJob || cmd.Lists == route.PushesToList
+		adds = adds || onlyAdds || cmd.Lists == route.EditsList || cmd.Lists == route.MovesToList
+		mayRemove := !onlyAdds && cmd.Flags&catalog.Write != 0
+		removes = removes || mayRemove
 	}
 	return adds && removes
 }
 
 // beginReplacement makes other nodes hear of the session's removals only when its additions are safe.
 func (s *Session) beginReplacement() {
-	s.replacement = s.Node.BeginReplacement()
+	s.replacement = s.Node.Shards.BeginReplacement()
 	s.Node = s.Node.With(s.replacement)
 }
 
 // endReplacement must be called after the end of the hold.
 func (s *Session) endReplacement() {
 	s.Node = s.Broker.Node
-	s.Node.EndReplacement(s.replacement)
+	s.Node.Shards.EndReplacement(s.replacement)
 	s.replacement = nil
 }
 
@@ -107,10 +97,10 @@ type listSpan struct {
 	wide        bool     // the span may use other queues, too
 	writes      bool
 	denyOOM     bool // a command is refused when memory is full
-	growth      node.Growth
-	targets     [][]byte             // the full names of the lists that get elements
-	loads       map[string]node.Load // what those with settings get
-	largest     int                  // the size of the largest reply so far
+	growth      queueing.Growth
+	targets     [][]byte              // the full names of the lists that get elements
+	loads       map[string]store.Load // what those with settings get
+	largest     int                   // the size of the largest reply so far
 
 	err       error // why no list command is executed
 	postponed []postponed
@@ -125,13 +115,13 @@ func runsInHold(cmd *Command) bool {
 	case "select", "getjob", "qscan", "jscan":
 		return true
 	}
-	return cmd.Lists != NoLists || cmd.Flags&(catalog.NamesQueue|catalog.NamesJobs) != 0
+	return cmd.Lists != route.NoLists || cmd.Flags&(catalog.NamesQueue|catalog.NamesJobs) != 0
 }
 
 // mustPostpone reports whether a command in the hold is executed at the end of the span. So is one for a job whose owner has yet to
 // get an earlier command, and then each further command about jobs, so that they keep their order.
 func (s *Session) mustPostpone(span *listSpan, cmd *Command, args [][]byte) bool {
-	if cmd.Lists != NoLists || cmd.Name == "select" {
+	if cmd.Lists != route.NoLists || cmd.Name == "select" {
 		return false
 	}
 	if cmd.AtOwner && s.awaitsOwnerOf(args[1:]) {
@@ -150,7 +140,7 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 	}
 	for i, args := range t.commands() {
 		cmd := s.find(args[0])
-		if cmd.Lists == NoLists {
+		if cmd.Lists == route.NoLists {
 			usesQueuesInSpan := span.first >= 0 && cmd.Name != "select" && runsInHold(cmd)
 			wide = wide || usesQueuesInSpan
 			database = s.databaseAfter(database, cmd, args)
@@ -159,21 +149,21 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		if span.last = i; span.first < 0 {
 			span.first = i
 		}
-		names, _ := cmd.queuesIn(args, cfg)
+		names, _ := cmd.QueuesIn(args, cfg)
 		if span.wide = span.wide || wide || len(names) == 0; !span.wide {
 			for _, name := range names {
-				span.lists = append(span.lists, nameIn(database, name))
+				span.lists = append(span.lists, keyspace.FullName(database, name))
 			}
 		}
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		span.denyOOM = span.denyOOM || s.needsMemory(cmd)
-		if cmd.Lists.adds() || cmd.Lists == MovesToList {
-			span.addTarget(s.Node, nameIn(database, names[len(names)-1]), cmd, args)
+		if cmd.Lists.Adds() || cmd.Lists == route.MovesToList {
+			span.addTarget(s.Node, keyspace.FullName(database, names[len(names)-1]), cmd, args)
 		}
-		if cmd.Lists == PushesToList {
-			s.Node.AddGrowth(&span.growth, args[1], args[2:])
-		} else if cmd.Lists == EditsList {
-			s.Node.AddGrowth(&span.growth, args[1], args[len(args)-1:])
+		if cmd.Lists == route.PushesToList {
+			s.Node.Queues.AddGrowth(&span.growth, args[1], args[2:])
+		} else if cmd.Lists == route.EditsList {
+			s.Node.Queues.AddGrowth(&span.growth, args[1], args[len(args)-1:])
 		}
 	}
 	if span.wide {
@@ -184,22 +174,22 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 
 // addTarget notes that a command adds to a list.
 func (span *listSpan) addTarget(n *node.Node, list []byte, cmd *Command, args [][]byte) {
-	if span.targets = append(span.targets, list); n.Rules().For(list) == nil {
+	if span.targets = append(span.targets, list); n.Rules.Book().For(list) == nil {
 		return
 	}
 	load := span.loads[string(list)]
 	switch {
-	case cmd.Lists == PushesToList:
+	case cmd.Lists == route.PushesToList:
 		for _, body := range args[2:] {
-			load = load.Plus(node.Load{Jobs: 1, Bytes: int64(len(body))})
+			load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(body))})
 		}
 	case cmd.Name == "linsert":
-		load = load.Plus(node.Load{Jobs: 1, Bytes: int64(len(args[4]))})
-	case cmd.Lists == MovesToList && !strings.HasPrefix(cmd.Name, "rename") && string(args[1]) != string(args[2]):
+		load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(args[4]))})
+	case cmd.Lists == route.MovesToList && !strings.HasPrefix(cmd.Name, "rename") && string(args[1]) != string(args[2]):
 		load.Jobs++
 	}
 	if span.loads == nil {
-		span.loads = map[string]node.Load{}
+		span.loads = map[string]store.Load{}
 	}
 	span.loads[string(list)] = load
 }
@@ -209,7 +199,7 @@ func (s *Session) hasMemoryFor(span *listSpan) bool {
 	if span.denyOOM && s.memoryFull() {
 		return false
 	}
-	return span.growth == node.Growth{} || s.Node.HasMemory(span.growth)
+	return span.growth == queueing.Growth{} || s.Node.Queues.HasMemory(span.growth)
 }
 
 // beginListSpan begins the hold. If a list cannot take its elements, no list command is executed: a program that takes an
@@ -217,8 +207,8 @@ func (s *Session) hasMemoryFor(span *listSpan) bool {
 func (s *Session) beginListSpan(span *listSpan) {
 	span.err = s.beginHold(span.lists, span.writes, span.growth)
 	for i := 0; i < len(span.targets) && span.err == nil; i++ {
-		if span.err = CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
-			span.err = s.Node.PreparePush(span.targets[i], span.growth != node.Growth{}, span.loads[string(span.targets[i])])
+		if span.err = arg.CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
+			span.err = s.Node.Queues.PreparePush(span.targets[i], span.growth != queueing.Growth{}, span.loads[string(span.targets[i])])
 		}
 	}
 }
@@ -273,7 +263,7 @@ func (s *Session) endListSpan(span *listSpan, limit int) {
 		if s.SelectDatabase(p.database); len(s.Reply.B) < limit {
 			s.run(p.cmd, p.args)
 		} else {
-			s.Reply.Error(Refusal(p.cmd.Name, errExecFull))
+			s.Reply.Error(fault.Refusal(p.cmd.Name, errExecFull))
 		}
 		from, to := p.at, end
 		if i+1 < len(span.postponed) {

@@ -8,34 +8,30 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/route"
 )
 
 // Command is a command of the catalog with its function and its statistics.
 type Command struct {
-	*catalog.Command
+	route.Traits
 	Run func(s *Session, args [][]byte)
-	// Queues returns the part of the arguments that names queues. It is nil if the catalog says where they are.
-	Queues func(args [][]byte, cfg *config.Config) ([][]byte, error)
+	// Selects returns the lists that a command with route.ReadsAllLists needs from other nodes.
+	Selects func(s *Session, args [][]byte) shards.Selection
 	// Gets returns the options of GETJOB. It is nil for other commands.
-	Gets  func(args [][]byte, cfg *config.Config) (GetJob, error)
-	Lists ListUse
-	// Reads returns what it needs to know about queues that the leader has not gathered. It is nil unless the command only reads.
-	Reads func(args [][]byte) []node.Read
-	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
-	StaysHere bool
-	// AsksNodes says that it does so too if it has the option CLUSTER; see CutCluster.
-	AsksNodes bool
-	// AtOwner says that it runs at the owners of the jobs that it names; see Session.Change.
-	AtOwner bool
+	Gets func(args [][]byte, cfg *config.Config) (GetJob, error)
+	// Timeout returns for how many milliseconds it waits at most; 0: no limit. It is nil if the command takes no timeout.
+	Timeout func(args [][]byte, cfg *config.Config) (int64, error)
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
 	Repeatable bool
-
-	isExec, isAddJob, isGetJob, isWatch bool
+	// OtherPort says that it belongs to another port, and is in this table only to say so.
+	OtherPort bool
 
 	Took broker.Histogram // empty unless Commands.Timed
 
@@ -67,24 +63,6 @@ func (c *Command) WasCalled() bool {
 	return false
 }
 
-// queuesIn returns the part of the arguments that names queues.
-func (c *Command) queuesIn(args [][]byte, cfg *config.Config) ([][]byte, error) {
-	if c.Queues != nil {
-		return c.Queues(args, cfg)
-	}
-	first, last := c.Keys.First, c.Keys.Last
-	if c.Flags&catalog.NamesQueue != 0 {
-		first, last = 1, 1
-	}
-	if last < 0 {
-		last += len(args)
-	}
-	if first == 0 || last < first {
-		return nil, nil
-	}
-	return args[first : last+1], nil
-}
-
 func (c *Command) count(stripe uint32, took time.Duration, timed bool) {
 	c.counts[stripe].calls.Add(1)
 	c.counts[stripe].nanos.Add(int64(took))
@@ -100,22 +78,24 @@ func (c *Command) validArgCount(args [][]byte) bool {
 		return n >= -c.Arity
 	}
 	if n == c.Arity+2 && c.Flags&catalog.TakesBoth != 0 {
-		return Is(args[n-2], "FULL") && Is(args[n-1], "CLUSTER") || Is(args[n-2], "CLUSTER") && Is(args[n-1], "FULL")
+		fullFirst := arg.Is(args[n-2], "FULL") && arg.Is(args[n-1], "CLUSTER")
+		clusterFirst := arg.Is(args[n-2], "CLUSTER") && arg.Is(args[n-1], "FULL")
+		return fullFirst || clusterFirst
 	}
 	if n != c.Arity+1 {
 		return n == c.Arity
 	}
-	full := c.Flags&catalog.TakesFull != 0 && Is(args[n-1], "FULL")
-	cluster := c.Flags&catalog.TakesCluster != 0 && Is(args[n-1], "CLUSTER")
-	result := c.Flags&catalog.TakesResult != 0 && Is(args[n-1], "WITHRESULT")
+	full := c.Flags&catalog.TakesFull != 0 && arg.Is(args[n-1], "FULL")
+	cluster := c.Flags&catalog.TakesCluster != 0 && arg.Is(args[n-1], "CLUSTER")
+	result := c.Flags&catalog.TakesResult != 0 && arg.Is(args[n-1], "WITHRESULT")
 	return full || cluster || result
 }
 
 // argCountError returns the error for a wrong number of arguments.
 func (c *Command) argCountError(args [][]byte) string {
-	text := Fault("ERR wrong number of arguments for '" + c.Name + "' command")
+	text := fault.Reply("ERR wrong number of arguments for '" + c.Name + "' command")
 	if c.Flags&(catalog.TakesFull|catalog.TakesCluster|catalog.TakesResult) != 0 && len(args) == c.Arity+1 {
-		text = UsageError(text, strings.ToUpper(c.Name), args, c.Arity)
+		text = arg.UsageError(text, strings.ToUpper(c.Name), args, c.Arity)
 	}
 	return string(text)
 }
@@ -141,21 +121,18 @@ type Commands struct {
 const longestName = 64
 
 // NewCommands returns the commands of the catalog, renamed by rename-command. run has the function of each command, by
-// name.
-func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, error) {
+// name. Its values belong to the result afterwards.
+func NewCommands(run map[string]*Command, renames []config.Rename) (*Commands, error) {
 	c := &Commands{byName: map[string]*Command{}}
 	original := map[string]*Command{}
 	c.original = original
 	for i := range catalog.Commands {
 		row := &catalog.Commands[i]
-		cmd := &Command{Command: row, Run: run[row.Name].Run, Queues: run[row.Name].Queues, Lists: run[row.Name].Lists}
-		cmd.StaysHere, cmd.AsksNodes, cmd.Repeatable = run[row.Name].StaysHere, run[row.Name].AsksNodes, run[row.Name].Repeatable
-		cmd.AtOwner, cmd.Gets = run[row.Name].AtOwner, run[row.Name].Gets
-		cmd.isExec, cmd.isGetJob, cmd.isWatch = row.Name == "exec", row.Name == "getjob", row.Name == "watch"
-		cmd.Reads, cmd.isAddJob = run[row.Name].Reads, row.Name == "addjob"
-		if cmd.Run == nil {
+		cmd := run[row.Name]
+		if cmd == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}
+		cmd.Traits = cmd.For(row)
 		c.all = append(c.all, cmd)
 		original[row.Name], c.byName[row.Name] = cmd, cmd
 	}
@@ -171,9 +148,9 @@ func NewCommands(run map[string]Command, renames []config.Rename) (*Commands, er
 		case to == "":
 			continue
 		case len(to) > longestName:
-			return nil, fmt.Errorf("rename-command %s %s: the new name is longer than %d bytes", r.From, r.To, longestName)
+			return nil, fmt.Errorf("rename-command %s: the new name is longer than %d bytes", r.From, longestName)
 		case c.byName[to] != nil && !c.yields(to):
-			return nil, fmt.Errorf("rename-command %s %s: there is another command of that name", r.From, r.To)
+			return nil, fmt.Errorf("rename-command %s <hidden>: there is another command of that name", r.From)
 		}
 		if c.byName[to] != nil {
 			c.hidden = append(c.hidden, to)
@@ -256,16 +233,16 @@ func (c *Commands) Find(name []byte) *Command {
 // unknown returns the error for an unknown command. If it is one of Redis, the error says what to use instead.
 // Otherwise it suggests a command with a similar name.
 func (c *Commands) unknown(name []byte) string {
-	text := Fault("ERR unknown command '" + resp.Echo(name) + "'")
+	text := fault.Reply("ERR unknown command '" + resp.Echo(name) + "'")
 	if instead := catalog.InsteadOf(string(name)); instead != "" {
 		return string(text) + ": " + instead + "; see docs/lists.md"
 	}
-	similar := Lower(name[:min(len(name), longestName)]) + "job" // ADD, GET, ACK
+	similar := arg.Lower(name[:min(len(name), longestName)]) + "job" // ADD, GET, ACK
 	if !slices.Contains(c.public, similar) {
 		similar = config.Nearest(string(name), c.public)
 	}
 	if similar != "" {
-		text = WithAdvice(text, name, "did you mean '"+strings.ToUpper(similar)+"'?")
+		text = fault.WithAdvice(text, name, "did you mean '"+strings.ToUpper(similar)+"'?")
 	}
 	return string(text)
 }

@@ -8,15 +8,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // pendingAdd is an ADDJOB that waits until enough nodes have a copy of its job, or a push of several jobs. Its reply
 // for success is already written, but this reply and all later ones are not sent yet. Commands after it are executed if
-// they may overtake it (catalog.Overtakes). A command that waits for the owners of its jobs stands in the same line.
+// they may overtake it (pipeline.go). A command that waits for the owners of its jobs stands in the same line.
 type pendingAdd struct {
-	errand   *errand // nil for an ADDJOB or a push
-	id       node.ID
+	errand   *pendingErrand // nil for an ADDJOB or a push
+	id       jobid.ID
 	push     bool         // its jobs are in their list already, so it cannot fail any more
 	left     atomic.Int32 // jobs without enough copies
 	at       int          // the position of its reply in Reply.B
@@ -25,11 +29,15 @@ type pendingAdd struct {
 	bytes    int          // the size of the jobs
 	until    int64        // when it times out, in milliseconds; 0: never
 	began    int64        // Ticks() at the start; 0 if the metrics do not need it
-	replaces bool         // the same EXEC may have removed a job, so this one stays even if the client goes
+	replaces bool         // the same EXEC or a later command may have removed a job, so this one stays even if the client goes
 	outcome  atomic.Int32
 	err      error // of addFailed
 	unique   bool  // the job has a key, so it may have been added later than the command was executed
 	wake     func()
+
+	fenced bool // a removal has overtaken it; see fence.go
+	fence  fenceLink
+	heldBy *fence // what its reply still waits for
 }
 
 // The values of pendingAdd.outcome.
@@ -52,14 +60,15 @@ func (a *pendingAdd) Added(err error) {
 			return
 		}
 		a.outcome.CompareAndSwap(addWaits, addDone)
-	case node.ErrRefused:
+	case store.ErrRefused:
 		a.outcome.CompareAndSwap(addWaits, addRefused)
-	case node.ErrRemoved:
+	case store.ErrRemoved:
 		a.outcome.CompareAndSwap(addWaits, addRemoved)
 	default:
 		a.err = err // a job with a key is the only one, so nobody else calls this
 		a.outcome.CompareAndSwap(addWaits, addFailed)
 	}
+	a.fence.take().pass()
 	a.wake()
 }
 
@@ -77,16 +86,16 @@ const (
 
 // Add adds a job and replies with its ID. If other nodes must have copies, the reply is sent only when they do. timeout
 // is the maximum wait in milliseconds; 0 means no limit. With async, the reply is sent at once.
-func (s *Session) Add(spec *node.Spec, timeout int64, async bool) {
+func (s *Session) Add(spec *store.Spec, timeout int64, async bool) {
 	a := s.takePendingAdd(1, false)
 	spec.Adder = a
-	id, waits, err := s.Node.Add(spec, async, &s.Logged)
+	id, waits, err := s.Node.Queues.Add(spec, async, &s.Logged)
 	if !waits {
 		s.sparePendingAdd = a
 	}
 	if err != nil {
 		if taken := asTaken(err); taken != nil {
-			s.Logged.Add(s.Node.Logged())
+			s.Logged.Add(s.Node.Shards.Logged())
 			WriteIDStatus(&s.Reply, &taken.ID)
 			return
 		}
@@ -118,7 +127,7 @@ func (s *Session) awaitCopies(a *pendingAdd, at int, timeout int64) {
 		a.heldFrom = s.execStart
 	}
 	if timeout > 0 {
-		a.until = s.Node.Now() + timeout
+		a.until = s.copiesDeadline(timeout)
 	}
 	if s.Commands.Timed {
 		a.began = s.Ticks()
@@ -160,33 +169,39 @@ func (s *Session) settlePendingAdds() bool {
 			continue
 		}
 		text := ""
-		switch a.outcome.Load() {
+		switch s.outcomeOf(a) {
 		case addDone:
 			if a.began != 0 {
 				s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
 			}
 			if a.unique {
-				s.Logged.Add(s.Node.Logged())
+				s.Logged.Add(s.Node.Shards.Logged())
 			}
 		case addFailed:
 			if taken := asTaken(a.err); taken != nil {
 				s.replaceID(a, &taken.ID)
 			} else {
-				text = ErrorText(a.err)
+				text = fault.Text(a.err)
 			}
 		case addRemoved:
 			text = "NOREPL job removed (expired?) before the requested replication level was achieved"
 		case addRefused:
 			text = "NOREPL no other node can hold a copy now: they have no memory or disk space left, or have paused the queue"
 		default:
+			if s.Node.Peers.LacksMajority() && s.guest == nil && !a.isInExec() {
+				s.cancel(s.pendingAdds[i : i+1])
+				text = "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
+				break
+			}
 			if s.Sickness() != nil && !s.Client.Killed.Load() {
-				s.Client.Kill() // no copy will be confirmed, and the log may be unable to take the job back
+				s.Client.Kill() // no copy will be confirmed, and the AOF may be unable to take the job back
 			}
 			if now == 0 {
-				now = s.Node.Now()
+				now = s.Node.Clock.Now()
 			}
 			if a.until != 0 && now >= a.until {
-				if a.push || a.replaces && s.clientLeft {
+				unattended := a.replaces && s.clientLeft
+				if a.push || unattended {
 					s.abandon(kept, s.pendingAdds[i:])
 					return true
 				}
@@ -210,7 +225,8 @@ func (s *Session) settlePendingAdds() bool {
 
 // timeOutBy makes the session settle its waiting replies at a time at the latest; 0: never.
 func (s *Session) timeOutBy(at int64) {
-	if at != 0 && (s.nextAddTimeout == 0 || at < s.nextAddTimeout) {
+	earliest := s.nextAddTimeout == 0 || at < s.nextAddTimeout
+	if at != 0 && earliest {
 		s.nextAddTimeout = at
 	}
 }
@@ -221,8 +237,8 @@ const giveUpRetry = 1000
 // giveUp ends an ADDJOB that has timed out. It returns the text of the error. It returns "" if the ADDJOB must wait
 // longer, or has just finished.
 func (s *Session) giveUp(a *pendingAdd) string {
-	confirmed, silent, ok, err := s.Node.GiveUp(&a.id, &s.Logged)
-	if err != nil { // the log has no space for the change
+	confirmed, silent, ok, err := s.Node.Queues.GiveUp(&a.id, &s.Logged)
+	if err != nil { // the AOF has no space for the change
 		a.until += giveUpRetry
 		return ""
 	}
@@ -230,6 +246,7 @@ func (s *Session) giveUp(a *pendingAdd) string {
 		a.until = 0 // Added is about to be called
 		return ""
 	}
+	a.fence.take().pass()
 	text := fmt.Sprintf("NOREPL Timeout reached before replicating to the requested number of nodes: copies on %d", confirmed)
 	if len(silent) > 0 {
 		text += ", no answer from " + strings.Join(silent[:min(len(silent), 8)], " ")
@@ -243,7 +260,7 @@ func (s *Session) LimitCopiesWait(ms int64) {
 	if !s.WaitsForCopies() {
 		return
 	}
-	until := s.Node.Now() + ms
+	until := s.Node.Clock.Now() + ms
 	s.clientLeft = true
 	for _, a := range s.pendingAdds {
 		if a.until == 0 || a.until > until {
@@ -266,14 +283,14 @@ func (s *Session) abandon(kept, late []*pendingAdd) {
 }
 
 // asTaken returns the error that says which job has the key already, or nil.
-func asTaken(err error) *node.Taken {
-	var taken *node.Taken
+func asTaken(err error) *store.Taken {
+	var taken *store.Taken
 	errors.As(err, &taken)
 	return taken
 }
 
 // replaceID replaces the ID in the reply of an ADDJOB, because another job has its key.
-func (s *Session) replaceID(a *pendingAdd, id *node.ID) {
+func (s *Session) replaceID(a *pendingAdd, id *jobid.ID) {
 	copy(s.Reply.B[a.at+1:], id.String())
 }
 
@@ -303,7 +320,7 @@ func (s *Session) cancel(adds []*pendingAdd) {
 			a.errand.Abandon()
 			s.forgetErrand(a.errand)
 		} else if !a.push && !a.replaces && a.outcome.Load() == addWaits {
-			_, _, _, _ = s.Node.GiveUp(&a.id, &node.LogPos{})
+			_, _, _, _ = s.Node.Queues.GiveUp(&a.id, &shards.AOFPos{})
 		}
 	}
 }

@@ -1,41 +1,30 @@
 package session
 
 import (
-	"fmt"
-	"strconv"
 	"strings"
 
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/store/keyspace"
 )
-
-// A database is a name space for queues. The queue "mail" of database 3 has the full name "db3:mail", by which all
-// commands in database 0, HTTP, the dashboard and the rights of users know it. So a queue has one name, and database 0
-// reaches all queues.
-
-// databasePrefix returns what the names of the queues of a database begin with.
-func databasePrefix(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return "db" + strconv.Itoa(n) + ":"
-}
 
 // SelectDatabase makes a database the one of this client.
 func (s *Session) SelectDatabase(n int) {
-	s.database = databasePrefix(n)
+	s.database = keyspace.Prefix(n)
 	s.Client.Database.Store(int32(n))
 }
 
 // ParseDatabase returns the database that the argument of SELECT names.
-func (s *Session) ParseDatabase(arg []byte) (int, error) {
-	n, ok := StrictInt(arg)
+func (s *Session) ParseDatabase(word []byte) (int, error) {
+	n, ok := arg.StrictInt(word)
 	switch {
 	case !ok:
-		return 0, ErrNotInteger
+		return 0, fault.ErrNotInteger
 	case n != int64(int32(n)):
-		return 0, Fault("ERR value is out of range, value must between -2147483648 and 2147483647")
+		return 0, fault.Reply("ERR value is out of range, value must between -2147483648 and 2147483647")
 	case n < 0 || n >= int64(s.Config.Get().Databases):
-		return 0, Fault("ERR DB index is out of range")
+		return 0, fault.Reply("ERR DB index is out of range")
 	}
 	return int(n), nil
 }
@@ -44,7 +33,7 @@ func (s *Session) ParseDatabase(arg []byte) (int, error) {
 func (s *Session) databaseAfter(database string, cmd *Command, args [][]byte) string {
 	if cmd.Name == "select" {
 		if n, err := s.ParseDatabase(args[1]); err == nil {
-			return databasePrefix(n)
+			return keyspace.Prefix(n)
 		}
 	}
 	return database
@@ -61,40 +50,11 @@ func (s *Session) InDatabase(full string) (name string, own bool) {
 	if s.database != "" {
 		return strings.CutPrefix(full, s.database)
 	}
-	return full, DatabaseOf(full, s.Config.Get().Databases) == 0
-}
-
-// DatabaseOf returns the database to which the full name of a queue belongs, if there are so many.
-func DatabaseOf(full string, databases int) int {
-	if !strings.HasPrefix(full, "db") {
-		return 0
-	}
-	number, _, found := strings.Cut(full[2:], ":")
-	n, err := strconv.Atoi(number)
-	if !found || err != nil || n <= 0 || n >= databases || !strings.HasPrefix(full, databasePrefix(n)) {
-		return 0
-	}
-	return n
+	return full, keyspace.DatabaseOf(full, s.Config.Get().Databases) == 0
 }
 
 // FullName returns the full name of a queue that the client has named.
-func (s *Session) FullName(name []byte) []byte { return nameIn(s.database, name) }
-
-// nameIn returns the full name of a queue in the database with that prefix.
-func nameIn(database string, name []byte) []byte {
-	if database == "" {
-		return name
-	}
-	return append([]byte(database), name...)
-}
-
-// CheckQueueName returns an error if the full name of a queue is too long.
-func CheckQueueName(name []byte, cfg *config.Config) error {
-	if len(name) > cfg.MaxQueueName {
-		return Fault(fmt.Sprintf("ERR queue name of %d bytes exceeds max-queue-name %d", len(name), cfg.MaxQueueName))
-	}
-	return nil
-}
+func (s *Session) FullName(name []byte) []byte { return keyspace.FullName(s.database, name) }
 
 // withFullNames returns the arguments of a command with the full names of queues. In MULTI, these are the names in the
 // database that the command will use in EXEC.
@@ -112,9 +72,33 @@ func fullNamesIn(database string, cmd *Command, args [][]byte, cfg *config.Confi
 		return args
 	}
 	own := append([][]byte(nil), args...)
-	queues, _ := cmd.queuesIn(own, cfg) // the command itself reports the error
+	queues, _ := cmd.QueuesIn(own, cfg) // the command itself reports the error
 	for i, name := range queues {
-		queues[i] = nameIn(database, name)
+		queues[i] = keyspace.FullName(database, name)
 	}
 	return own
 }
+
+// ListsByDatabase returns how many lists this node has in each database that has some. For a tenant, it counts only its own.
+func (s *Session) ListsByDatabase() map[int]int {
+	u, databases := s.User(), s.Config.Get().Databases
+	if !u.Tenant() {
+		return s.Node.Shards.ListsByDatabase(databases)
+	}
+	lists := map[int]int{}
+	s.Node.Shards.ListsWith(u.Prefixes(""), func(full string) bool {
+		if u.Queue(full) {
+			lists[keyspace.DatabaseOf(full, databases)]++
+		}
+		return true
+	})
+	return lists
+}
+
+// ListsInDatabase returns what ListsByDatabase says about the client's database.
+func (s *Session) ListsInDatabase() int {
+	return s.ListsByDatabase()[keyspace.DatabaseOf(s.database, s.Config.Get().Databases)]
+}
+
+// Prefixes returns what the full names of the client's queues begin with, if the names in its database begin with prefix.
+func (s *Session) Prefixes(prefix string) []string { return s.User().Prefixes(s.database + prefix) }

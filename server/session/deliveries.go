@@ -1,12 +1,14 @@
 package session
 
 import (
+	"github.com/disqo/disqo/server/forward/message"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Delivery is a job in a reply. If the reply does not arrive, the job returns to its queue.
 type Delivery struct {
-	id         node.ID
+	id         jobid.ID
 	lease      int64
 	heldToken  int64 // its token, if the job returns when the connection ends; otherwise 0
 	turn       uint8
@@ -16,14 +18,14 @@ type Delivery struct {
 }
 
 // ID returns the id of the job.
-func (d *Delivery) ID() *node.ID { return &d.id }
+func (d *Delivery) ID() *jobid.ID { return &d.id }
 
 // Return returns the job to its queue.
 func (d *Delivery) Return(n *node.Node) {
 	if d.forwarded {
-		n.GiveBack(&d.id, d.lease, d.turn)
+		n.Leader.GiveBack(&d.id, d.lease, d.turn)
 	} else {
-		n.Return(&d.id, d.lease, d.turn)
+		n.Queues.Return(&d.id, d.lease, d.turn)
 	}
 }
 
@@ -60,4 +62,15 @@ func (s *Session) Confirm(arrived uint64) {
 	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > 64 {
 		s.sent = nil
 	}
+}
+
+func (d *Delivery) append(b []byte) []byte {
+	return message.AppendNumbers(message.AppendText(b, d.id[:]), uint64(d.lease), uint64(d.turn), message.NumberOf(d.popped), d.start, d.end, uint64(d.heldToken))
+}
+
+func readDelivery(f *message.Reader) (d Delivery) {
+	copy(d.id[:], f.Text())
+	d.lease, d.turn, d.popped, d.start, d.end = int64(f.Number()), uint8(f.Number()), f.Flag(), f.Number(), f.Number()
+	d.heldToken, d.forwarded = int64(f.Number()), true
+	return d
 }

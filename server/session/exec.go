@@ -5,8 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/route"
 )
 
 // BeginBatch must be called before the commands of one read. now is the current time.
@@ -23,21 +26,24 @@ func (s *Session) Execute(args [][]byte) {
 			s.tx.abort()
 		}
 		s.Reply.Error(fault)
-	case s.tx != nil && cmd.isWatch:
+	case s.tx != nil && cmd.IsWatch:
 		s.Reply.Error("ERR WATCH inside MULTI is not allowed")
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(cmd, args)
 		s.tx.database = s.databaseAfter(s.tx.database, cmd, args)
-	case s.WaitsForCopies() && !s.mayOvertake(cmd, args):
+	case s.WaitsForCopies() && !s.mayOvertake(cmd, full, s.tx):
 		s.park(args)
 		return
-	case len(s.requests.line) == 0 && s.guest == nil && s.Node.Unled():
+	case len(s.requests.line) == 0 && s.guest == nil && s.Node.Peers.Standalone():
 		s.runHere(cmd, args, full)
 	case !s.dispatch(cmd, args, full):
 		s.park(args)
 		return
 	}
-	if s.endReply(from); len(s.requests.line) > 0 {
+	if s.endReply(from); s.tracking != nil && fault == "" {
+		s.invalidateReply(cmd, args)
+	}
+	if len(s.requests.line) > 0 {
 		s.deferReplies(from)
 		s.advance()
 	}
@@ -45,7 +51,7 @@ func (s *Session) Execute(args [][]byte) {
 
 // admit finds a command and checks whether the client may run it now. The checks have the same order as in Disque.
 // full are the arguments with the full names of queues. fault is the text of an error reply, or "".
-func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault string) {
+func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, refusal string) {
 	if cmd = s.find(args[0]); cmd == nil {
 		return nil, nil, s.refuseUnknown(args)
 	}
@@ -57,11 +63,11 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, fault strin
 	if cmd.Flags&catalog.BeforeAuth == 0 {
 		u := s.user(cfg)
 		if u == nil {
-			return cmd, nil, string(ErrNoAuth)
+			return cmd, nil, string(fault.ErrNoAuth)
 		}
 		if !u.Unlimited() {
-			if fault := s.permits(u, cmd, args); fault != "" {
-				return cmd, nil, fault
+			if refusal := s.permits(u, cmd, args); refusal != "" {
+				return cmd, nil, refusal
 			}
 		}
 	}
@@ -106,20 +112,20 @@ func (s *Session) find(name []byte) *Command {
 }
 
 // Check returns the text of the error with which Execute would refuse a command before it runs it, or "".
-func (s *Session) Check(args [][]byte) (fault string) {
-	cmd, _, fault := s.admit(args)
-	if fault == "" {
-		if _, err := cmd.queuesIn(args, s.Config.Get()); err != nil {
-			return ErrorText(err)
+func (s *Session) Check(args [][]byte) (refusal string) {
+	cmd, _, refusal := s.admit(args)
+	if refusal == "" {
+		if _, err := cmd.QueuesIn(args, s.Config.Get()); err != nil {
+			return fault.Text(err)
 		}
 	}
-	return fault
+	return refusal
 }
 
 // fullName returns the name of a command, with its subcommand if it has one: "client|list".
 func fullName(cmd *Command, args [][]byte) string {
 	if len(args) > 1 {
-		sub := Lower(args[1][:min(len(args[1]), longestName)])
+		sub := arg.Lower(args[1][:min(len(args[1]), longestName)])
 		if line, _ := catalog.UsageOf(strings.ToUpper(cmd.Name + " " + sub)); line != "" {
 			return cmd.Name + "|" + sub
 		}
@@ -129,12 +135,12 @@ func fullName(cmd *Command, args [][]byte) string {
 
 // run executes an admitted command.
 func (s *Session) run(cmd *Command, args [][]byte) {
-	checked := s.InExec && cmd.Lists != NoLists // EXEC has decided for all its list commands
+	s.Client.Command.Store(&cmd.Name)
+	checked := s.InExec && cmd.Lists != route.NoLists // EXEC has decided for all its list commands
 	if !checked && s.memoryFull() && s.needsMemory(cmd) {
-		s.Fail(errOOM)
+		s.Fail(fault.ErrOOM)
 		return
 	}
-	s.Client.Command.Store(&cmd.Name)
 	secret := cmd.Flags&catalog.Secret != 0
 	if s.Monitors.Any() && !secret && !s.quiet {
 		s.Monitors.Send(s.Client, args)
@@ -158,29 +164,33 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 }
 
 // memoryFull reports whether memory is full, although everything that may go was evicted.
-func (s *Session) memoryFull() bool { return s.Node.MemoryLevel() >= 2 && !s.Node.EvictDelivered() }
+func (s *Session) memoryFull() bool {
+	return s.Node.Shards.MemoryLevel() >= 2 && !s.Node.Shards.EvictDelivered()
+}
 
 // needsMemory reports whether a command is refused when memory is full. Unlike in Redis, moves between lists go on,
 // because consumers empty a list with them.
 func (s *Session) needsMemory(cmd *Command) bool {
-	if cmd.Lists == MovesToList {
-		return s.Node.MemoryLevel() >= 2 && !s.Node.MovesWhenFull()
+	if cmd.Lists == route.MovesToList {
+		return s.Node.Shards.MemoryLevel() >= 2 && !s.Node.Queues.MovesWhenFull()
 	}
-	return cmd.Flags&catalog.DenyOOM != 0 && (!cmd.AtOwner || s.Node.Size() == 1) // otherwise the memory of the owner counts
+	return cmd.Flags&catalog.DenyOOM != 0 && !cmd.AtOwner // otherwise the owner decides
 }
 
 // Fail replies with an error.
 func (s *Session) Fail(err error) {
-	fault := faultOf(err)
-	if _, s.hitLimit = fault.(LimitFault); s.hitLimit {
-		s.Refuse(fault)
+	refusal := fault.Of(err)
+	if _, s.hitLimit = refusal.(fault.Limit); s.hitLimit || s.history.mayHavePushed() {
+		s.Refuse(refusal)
 	} else {
-		s.Reply.Error(fault.Error())
+		s.Reply.Error(refusal.Error())
 	}
 }
 
 // Refuse replies to the current command with an error that Redis does not have; see Refusal.
-func (s *Session) Refuse(err error) { s.Reply.Error(Refusal(s.Client.LastCommand(), ErrorText(err))) }
+func (s *Session) Refuse(err error) {
+	s.Reply.Error(fault.Refusal(s.Client.LastCommand(), s.unlessPushed(fault.Text(err))))
+}
 
 // Errorf replies with an error. The text must begin with the error code.
 func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(format, a...)) }
@@ -188,14 +198,7 @@ func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(fo
 // keepIDs is the number of job IDs for which a session keeps memory between commands.
 const keepIDs = 64
 
-// ParseDelivery parses ID or ID:token. The results for the ID are those of node.ParseID. The token is 0 if there is none.
-func ParseDelivery(arg []byte) (id node.ID, token int64, ok bool, err error) {
-	if len(arg) > node.IDLen && arg[node.IDLen] == ':' {
-		if token, ok = ParseInt(arg[node.IDLen+1:]); !ok || token <= 0 {
-			return id, 0, false, node.ErrBadID
-		}
-		arg = arg[:node.IDLen]
-	}
-	id, ok, err = node.ParseID(arg)
-	return id, token, ok, err
+// sickError is the error of a node that cannot work. It has the code for which clients go to another node.
+func sickError(sick *broker.Sickness) string {
+	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/forward"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/forward/message"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/store"
 )
 
 // A follower forwards the requests of a client over a stream to a session at the leader (guest.go). It has checked the
@@ -21,6 +22,7 @@ type link struct {
 	epoch    uint64
 	setup    setup  // what the leader knows of the session
 	answered uint64 // requests
+	late     int    // requests that have timed out here; their replies come first
 	blocked  bool   // the first request waits for an element
 	holds    bool   // the client may have jobs that return when the stream ends
 	signaled bool   // and was told to stop
@@ -42,36 +44,40 @@ type setup struct {
 // place says where a command of a forwarded transaction runs. SELECT runs at both nodes.
 type place struct{ here, there bool }
 
-const errUnanswered = "ERR the leader has failed before it answered, so the command may or may not have been executed"
-
 // forward sends a request to the leader. It returns false if this node has no leader to send it to.
 func (s *Session) forward(r *request) bool {
 	l, idle := &s.link, s.requests.sent == 0
 	if !idle && s.requests.line[0].split {
 		return false
 	}
-	if r.cmd.isGetJob && !idle && s.namesPlainQueue(r) { // it may be split, and then it must be the only request
+	if r.cmd.IsGetJob && !idle && s.namesPlainQueue(r) { // it may be split, and then it must be the only request
 		return false
 	}
-	if s.guest != nil || idle && r.route == prefersLeader && s.Node.LeaderIsSilent() || !s.openStream(idle) {
+	if r.heldBack = idle && s.avoidsLeader(r); r.heldBack || s.guest != nil || !s.openStream(idle) {
+		return false
+	}
+	if l.late > 0 || !s.markPushes(r) { // a leader that is late gets no further work
 		return false
 	}
 	s.asksLeader(r)
 	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User(), s.Client.Name.Load(), s.worker}); now != l.setup {
 		l.setup = now
-		b := appendNumbers(append(l.stream.Begin(), msgSetup), uint64(s.Node.Term()), uint64(now.proto), uint64(now.database))
-		l.stream.End(s.appendIdentity(appendText(b, []byte(now.user.Patterns()))))
+		b := message.AppendNumbers(append(l.stream.Begin(), message.Setup), uint64(s.Node.Leader.Term()), uint64(now.proto), uint64(now.database))
+		l.stream.End(s.appendIdentity(message.AppendText(b, []byte(now.user.ForwardedRules()))))
+	}
+	if r.sentAt = s.Node.Clock.Now(); r.marked {
+		l.stream.End(appendMark(append(l.stream.Begin(), message.Mark), &r.pushMark, r.sentAt))
 	}
 	settled := l.seen - min(l.seen, uint64(len(s.sent)))
 	if r.tx != nil {
-		l.stream.End(s.appendExec(appendNumbers(append(l.stream.Begin(), msgExec), settled), r))
+		l.stream.End(s.appendExec(message.AppendNumbers(append(l.stream.Begin(), message.Exec), settled), r))
 	} else {
-		if r.cmd.Lists == MovesToList && r.nonce == 0 {
-			r.nonce = s.Node.Nonce()
+		if r.cmd.Lists == route.MovesToList && r.nonce == 0 {
+			r.nonce = s.Node.Self.Nonce()
 		}
-		b := appendNumbers(append(l.stream.Begin(), msgCommand), settled, uint64(max(0, s.Node.Now()-r.began)), r.nonce, numberOf(r.retried))
+		b := message.AppendNumbers(append(l.stream.Begin(), message.Command), settled, uint64(max(0, r.sentAt-r.began)), r.nonce, message.NumberOf(r.retried))
 		words := r.words
-		if r.cmd.isGetJob {
+		if r.cmd.IsGetJob {
 			words = s.leadersPart(r)
 		}
 		l.stream.End(append(b, words...))
@@ -84,7 +90,7 @@ func (s *Session) forward(r *request) bool {
 
 // openStream makes sure that the session has a stream to the present leader. idle says that no request is forwarded.
 func (s *Session) openStream(idle bool) bool {
-	l, epoch := &s.link, s.Node.Epoch()
+	l, epoch := &s.link, s.Node.Leader.Epoch()
 	if l.stream != nil && l.epoch != epoch {
 		if !idle {
 			return false
@@ -92,7 +98,7 @@ func (s *Session) openStream(idle bool) bool {
 		s.closeStream(false)
 	}
 	if l.stream == nil {
-		l.stream, l.epoch = s.Node.OpenStream(s.wake), epoch
+		l.stream, l.epoch = s.Node.Leader.OpenStream(s.wake), epoch
 	}
 	return l.stream != nil
 }
@@ -103,12 +109,16 @@ func (s *Session) appendExec(b []byte, r *request) []byte {
 	ordered, replaces := s.changesLists(r.tx), s.replacesJobs(r.tx)
 	for cmd, args := range s.commandsOf(r.tx) {
 		selects := cmd.Name == "select"
-		withRemovals := replaces && cmd.isAddJob // the commands that stay here run after those of the leader
-		belongsThere := withRemovals || s.routeInExec(r.route, ordered, cmd, args)
+		withRemovals := replaces && cmd.IsAddJob // the commands that stay here run after those of the leader
+		belongsThere := withRemovals || route.AtLeaderInExec(s.view(), r.route, ordered, &cmd.Traits, args)
 		there := selects || belongsThere && s.mayStillRun(cmd, args)
-		places, count, all = append(places, place{selects || !there, there}), count+numberOf(there), all && there && !selects
+		here := selects || !there
+		if places = append(places, place{here, there}); here && !leavesNoTrace(cmd) {
+			r.blocks = true
+		}
+		count, all = count+message.NumberOf(there), all && there && !selects
 	}
-	b = appendNumbers(appendWatches(b, r.tx.watched), count)
+	b = message.AppendNumbers(appendWatches(b, r.tx.watched), count)
 	for i, args := range r.tx.commands() {
 		if cmd := s.find(args[0]); places[i].there {
 			if b = resp.AppendArgs(b, cmd.Name, args[1:]); !places[i].here {
@@ -130,9 +140,9 @@ func (s *Session) mayStillRun(cmd *Command, args [][]byte) bool {
 
 // noteForwarded counts a command of a request as one of this node. args is nil for the request itself.
 func (s *Session) noteForwarded(r *request, cmd *Command, args [][]byte) {
-	if cmd.isGetJob {
-		s.Node.NoteFetch()
-		s.link.holds = s.link.holds || slices.ContainsFunc(s.wordsOf(r), func(word []byte) bool { return Is(word, "HELD") })
+	if cmd.IsGetJob {
+		s.Node.Leader.NoteFetch()
+		s.link.holds = s.link.holds || slices.ContainsFunc(s.wordsOf(r), func(word []byte) bool { return arg.Is(word, "HELD") })
 	}
 	if r.noted {
 		return
@@ -169,18 +179,22 @@ func (s *Session) settleRequests() bool {
 		switch {
 		case len(msg) == 0:
 			s.streamLost()
-		case msg[0] == msgBounce:
+		case msg[0] == message.Bounce:
 			s.closeStream(false)
-		case msg[0] == msgBlocked && s.requests.sent > 0:
+		case msg[0] == message.Blocked && l.late > 0:
+			s.endLateWait()
+		case msg[0] == message.Blocked && s.requests.sent > 0:
 			s.setBlocked(true)
-		case msg[0] != msgReplies || !s.receiveReplies(&fields{rest: msg[1:]}):
+		case msg[0] != message.Replies || !s.receiveReplies(&message.Reader{Rest: msg[1:]}):
 			s.streamLost()
 		}
 	}
 	if l.blocked {
 		s.watchBlocked()
 	}
-	s.advance()
+	for s.advance(); s.timeOutRequest(); {
+		s.advance()
+	}
 	s.Flush()
 	return len(s.Reply.B) > before
 }
@@ -191,7 +205,7 @@ func (s *Session) setBlocked(blocked bool) {
 		l.blocked, l.signaled = blocked, false
 		s.Client.Unblock.Store(0)
 		s.Client.Blocked.Store(blocked)
-		s.Stats.Blocked.Add(2*int64(numberOf(blocked)) - 1)
+		s.Stats.Blocked.Add(2*int64(message.NumberOf(blocked)) - 1)
 		if blocked && s.RightsLost() {
 			s.Client.Unblock.Store(broker.UnblockForbidden)
 		}
@@ -201,7 +215,8 @@ func (s *Session) setBlocked(blocked bool) {
 // watchBlocked ends a wait at the leader for the reasons that end one here.
 func (s *Session) watchBlocked() {
 	l, why := &s.link, s.Client.Unblock.Load()
-	if s.leavingEndsWait(!s.requests.line[0].cmd.isGetJob) || s.stopped && s.Client.HTTP {
+	stopsHTTP := s.stopped && s.Client.HTTP
+	if s.leavingEndsWait(!s.requests.line[0].cmd.IsGetJob) || stopsHTTP {
 		why = broker.UnblockLeaving
 	}
 	switch {
@@ -210,25 +225,33 @@ func (s *Session) watchBlocked() {
 		s.requests = requests{}
 	case why != 0 && !l.signaled:
 		l.signaled = true
-		l.stream.Signal(appendNumbers(nil, uint64(why), l.answered+1))
+		l.stream.Signal(message.AppendNumbers(nil, uint64(why), l.answered+1))
 	}
 }
 
 // receiveReplies passes replies of the leader on to the client. It returns false if they make no sense.
-func (s *Session) receiveReplies(f *fields) bool {
-	l, more := &s.link, f.flag()
-	for n := f.number(); n > 0 && !f.bad; n-- {
-		l.arriving = append(l.arriving, f.delivery())
+func (s *Session) receiveReplies(f *message.Reader) bool {
+	l, more := &s.link, f.Flag()
+	if l.late == 0 || s.requests.sent > 0 {
+		s.requests.repliedAt = s.Node.Clock.Now()
 	}
-	b := f.rest
+	for n := f.Number(); n > 0 && !f.Bad; n-- {
+		l.arriving = append(l.arriving, readDelivery(f))
+	}
+	b := f.Rest
 	if more || len(l.partial) > 0 {
 		l.partial = append(l.partial, b...)
 		s.countForwarding()
 		if b = l.partial; more {
-			return !f.bad
+			return !f.Bad
 		}
 	}
 	for size := resp.ReplySize(b); size > 0; size = resp.ReplySize(b) {
+		if l.late > 0 {
+			s.dropLateReply(size)
+			b = b[size:]
+			continue
+		}
 		if s.requests.sent == 0 {
 			return false
 		}
@@ -241,16 +264,16 @@ func (s *Session) receiveReplies(f *fields) bool {
 		b = b[size:]
 	}
 	l.partial = append([]byte(nil), b...)
-	return !f.bad
+	return !f.Bad
 }
 
 // takeReply writes the reply to a request. It returns false if the request must begin again.
 func (s *Session) takeReply(r *request, reply []byte) (replied bool) {
 	from, replied := len(s.Reply.B), true
 	switch kind, n, rest, _ := resp.CutHead(reply); {
-	case r.cmd.isWatch && kind == '$':
+	case r.cmd.IsWatch && kind == '$':
 		s.link.offset += uint64(len(reply))
-		s.addWatches((&fields{rest: rest}).watches())
+		s.addWatches(readWatches(&message.Reader{Rest: rest}))
 	case r.places != nil && kind == '*' && n >= 0:
 		s.link.offset += uint64(len(reply) - len(rest))
 		s.mergeExec(r, rest)
@@ -274,16 +297,16 @@ func (s *Session) passOn(b []byte) {
 	for ; k < len(l.arriving) && l.arriving[k].end <= l.offset; k++ {
 		d := l.arriving[k]
 		d.start, d.end = d.start+shift, d.end+shift
-		s.sent, s.pops = append(s.sent, d), s.pops+int(numberOf(d.popped))
+		s.sent, s.pops = append(s.sent, d), s.pops+int(message.NumberOf(d.popped))
 		if !d.popped {
 			if s.leaderDeliveries == nil {
-				s.leaderDeliveries = &node.Deliveries{}
+				s.leaderDeliveries = &store.Deliveries{}
 			}
 			s.leaderDeliveries.Add(&d.id, d.turn)
 		}
 		if d.heldToken != 0 {
 			s.dropHeld()
-			s.held = append(s.held, heldJob{d.id, d.heldToken, true})
+			s.held = append(s.held, heldJob{id: d.id, token: d.heldToken, atLeader: true, remote: true})
 		}
 	}
 	if l.seen += uint64(k); k == len(l.arriving) && cap(l.arriving) <= keepIDs {
@@ -314,45 +337,13 @@ func (s *Session) mergeExec(r *request, replies []byte) {
 	}
 }
 
-// streamLost is called when a stream has ended without a word. The requests that may have run are repeated if that does no
-// harm. But one that is repeated must not come after a later one that has run.
-func (s *Session) streamLost() {
-	q, sent, failed := &s.requests, s.link.stream.Sent(), 0
-	for i, r := range q.line[:q.sent] {
-		if r.end > sent {
-			break
-		}
-		if r.retried = true; !s.mayRepeat(r) && !planted.Is(planted.RepeatedPush) {
-			failed = i + 1
-		}
-	}
-	s.closeStream(false)
-	for range failed {
-		s.failRequest(Refusal(q.line[0].cmd.Name, errUnanswered))
-	}
-}
-
-// mayRepeat reports whether a request that may have run can run again.
-func (s *Session) mayRepeat(r *request) bool {
-	harmless := func(cmd *Command) bool { return cmd.Repeatable || cmd.Flags&catalog.Write == 0 }
-	if r.tx == nil {
-		return harmless(r.cmd)
-	}
-	for cmd := range s.commandsOf(r.tx) {
-		if !harmless(cmd) || cmd.Lists == MovesToList { // a move is found again only by its nonce
-			return false
-		}
-	}
-	return true
-}
-
 // closeStream ends the stream. Its requests are not forwarded any more. gone says that the client has gone.
 func (s *Session) closeStream(gone bool) {
 	l := &s.link
 	if l.stream == nil {
 		return
 	}
-	l.stream.Close(appendNumbers(nil, l.seen, numberOf(gone)))
+	l.stream.Close(message.AppendNumbers(nil, l.seen, message.NumberOf(gone)))
 	s.setBlocked(false)
 	s.takeOverHeld(gone)
 	*l, s.requests.sent, s.leaderDeliveries = link{}, 0, nil

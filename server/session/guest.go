@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/server/forward/message"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store/planted"
 )
@@ -25,6 +26,7 @@ type Guest struct {
 	origin   broker.WorkerID // who the client is
 	term     int64           // in which the client's node takes this one for the leader; 0: it has not said
 	commands uint64          // received
+	next     history         // of the next command
 	args     [][]byte
 	state    forward.State
 	last     []byte // the last word of the stream
@@ -53,7 +55,7 @@ func NewGuest(b *broker.Broker, commands *Commands, stream *forward.Stream, wake
 
 // resigned reports whether this node is not the leader any more that the client's node means.
 func (g *Guest) resigned() bool {
-	return g.term != 0 && (g.term != g.s.Node.Term() || !g.s.Node.Leads())
+	return g.term != 0 && (g.term != g.s.Node.Leader.Term() || !g.s.Node.Leader.Leads())
 }
 
 // Work executes the commands that have come, and completes those whose wait is over.
@@ -63,8 +65,8 @@ func (g *Guest) Work() {
 	if g.state, signal, g.last = g.stream.Poll(); g.state == forward.Broken || g.sending > 0 || g.bounced {
 		return
 	}
-	if f := (fields{rest: signal}); signal != nil {
-		if why := f.number(); f.number() == g.commands {
+	if f := (message.Reader{Rest: signal}); signal != nil {
+		if why := f.Number(); f.Number() == g.commands {
 			g.Client.Unblock.Store(int32(why))
 		}
 	}
@@ -78,7 +80,7 @@ func (g *Guest) Work() {
 			s.ExecuteParked()
 		} else if msg, _ := g.stream.Next(); msg == nil {
 			g.drained = true
-		} else if len(msg) == 0 || !g.execute(msg[0], &fields{rest: msg[1:]}) {
+		} else if len(msg) == 0 || !g.execute(msg[0], &message.Reader{Rest: msg[1:]}) {
 			s.Closing = true
 		}
 	}
@@ -86,26 +88,31 @@ func (g *Guest) Work() {
 }
 
 // execute handles a message. It returns false if that makes no sense.
-func (g *Guest) execute(kind byte, f *fields) (ok bool) {
+func (g *Guest) execute(kind byte, f *message.Reader) (ok bool) {
 	s := &g.s
-	if kind == msgSetup {
+	switch kind {
+	case message.Setup:
 		return g.setUp(f)
+	case message.Mark:
+		g.next = history{marked: true, pushMark: readMark(f, s.Node.Clock.Now)}
+		return !f.Bad
 	}
-	g.settle(f.number())
+	g.Client.Unblock.Store(0)
+	g.settle(f.Number())
 	g.commands++
-	switch s.history = (history{}); kind {
-	case msgCommand:
-		if waited := int64(f.number()); waited > 0 {
-			s.history.began = s.Node.Now() - waited
+	switch s.history, g.next = g.next, (history{}); kind {
+	case message.Command:
+		if waited := int64(f.Number()); waited > 0 {
+			s.history.began = s.Node.Clock.Now() - waited
 		}
-		s.history.nonce, s.history.retried = f.number(), f.flag()
-		g.args, _, ok = resp.CutCommand(f.rest, g.args[:0])
+		s.history.nonce, s.history.retried = f.Number(), f.Flag()
+		g.args, _, ok = resp.CutCommand(f.Rest, g.args[:0])
 		ok = ok && g.mayRun(g.args, false)
-	case msgExec:
+	case message.Exec:
 		ok = g.beginTransaction(f)
 		g.args = append(g.args[:0], []byte("exec"))
 	}
-	if ok = ok && !f.bad && g.term != 0; ok {
+	if ok = ok && !f.Bad && g.term != 0; ok {
 		s.Execute(g.args)
 	}
 	if cap(g.args) > keepIDs {
@@ -123,11 +130,11 @@ func (g *Guest) mayRun(args [][]byte, inExec bool) bool {
 	return !inExec || cmd.validArgCount(args) && runsInHold(cmd)
 }
 
-func (g *Guest) setUp(f *fields) bool {
-	term := int64(f.number())
+func (g *Guest) setUp(f *message.Reader) bool {
+	term := int64(f.Number())
 	ok := g.s.adoptSetup(f)
-	origin, name := f.identity()
-	if !ok || f.bad {
+	origin, name := readIdentity(f)
+	if !ok || f.Bad {
 		return false
 	}
 	g.origin = origin
@@ -140,10 +147,11 @@ func (g *Guest) setUp(f *fields) bool {
 
 // adoptSetup reads the version of RESP, the database and the rights to queues of another node's client, and makes them those of
 // the session. It returns false if they make no sense.
-func (s *Session) adoptSetup(f *fields) bool {
-	proto, database, rules := int(f.number()), int(f.number()), string(f.text())
+func (s *Session) adoptSetup(f *message.Reader) bool {
+	proto, database, rules := int(f.Number()), int(f.Number()), string(f.Text())
 	user, err := acl.Default.With(append([]string{"resetkeys"}, strings.Fields(rules)...)...)
-	if f.bad || err != nil || proto != 2 && proto != 3 {
+	badProtocol := proto != 2 && proto != 3
+	if f.Bad || err != nil || badProtocol {
 		return false
 	}
 	s.cachedUser = user
@@ -152,9 +160,9 @@ func (s *Session) adoptSetup(f *fields) bool {
 	return true
 }
 
-func (g *Guest) beginTransaction(f *fields) bool {
-	t := &transaction{watched: f.watches(), n: int(f.number()), database: g.s.database}
-	t.buf = append(t.buf, f.rest...)
+func (g *Guest) beginTransaction(f *message.Reader) bool {
+	t := &transaction{watched: readWatches(f), n: int(f.Number()), database: g.s.database}
+	t.buf = append(t.buf, f.Rest...)
 	rest, ok := t.buf, true
 	for i := 0; i < t.n && ok; i++ {
 		if g.args, rest, ok = resp.CutCommand(rest, g.args[:0]); ok {
@@ -168,30 +176,22 @@ func (g *Guest) beginTransaction(f *fields) bool {
 // upcoming implements Session.Upcoming.
 func (g *Guest) upcoming(yield func(args [][]byte) bool) {
 	g.stream.Peek(func(msg []byte) bool {
-		if len(msg) == 0 || msg[0] == msgSetup {
+		if len(msg) == 0 || msg[0] == message.Setup {
 			return false
 		}
-		f := fields{rest: msg[1:]}
-		if f.number(); msg[0] == msgExec {
-			f.watches()
+		if msg[0] == message.Mark {
+			return true
+		}
+		f := &message.Reader{Rest: msg[1:]}
+		if f.Number(); msg[0] == message.Exec {
+			readWatches(f)
 		} else {
-			f.number()
-			f.number()
+			f.Number()
+			f.Number()
 		}
-		f.number()
-		return EachCommand(f.rest, yield)
+		f.Number()
+		return resp.EachCommand(f.Rest, yield)
 	})
-}
-
-// EachCommand calls yield with the whole commands at the beginning of b. It returns false if yield has.
-func EachCommand(b []byte, yield func(args [][]byte) bool) bool {
-	var args [][]byte
-	for ok := true; ok; {
-		if args, b, ok = resp.CutCommand(b, args[:0]); ok && !yield(args) {
-			return false
-		}
-	}
-	return true
 }
 
 // settle forgets the deliveries up to a number, for which the client's node has taken responsibility.
@@ -214,7 +214,8 @@ func (g *Guest) Deadline() time.Time { return g.s.timeOf(g.Due()) }
 
 // Due is Session.Due.
 func (g *Guest) Due() int64 {
-	if !g.s.Halted() && !g.s.Owes() || g.sending > 0 || g.bounced {
+	idle := !g.s.Halted() && !g.s.Owes()
+	if idle || g.sending > 0 || g.bounced {
 		return 0
 	}
 	return g.s.Due()
@@ -238,13 +239,13 @@ func (g *Guest) Answer() (more bool) {
 	g.sending = 0
 	switch {
 	case g.bounced || g.state != forward.Open:
-	case s.waiter != nil && g.reported != g.commands:
+	case s.waiter != nil && g.reported != g.commands && !s.WaitsForCopies(): // Blocked means the first command without a reply
 		g.reported = g.commands
-		g.stream.End(append(g.stream.Begin(), msgBlocked))
-		more = s.waiter.until != 0 && s.Node.Now() >= s.waiter.until // the gathering has used up its timeout
+		g.stream.End(append(g.stream.Begin(), message.Blocked))
+		more = s.waiter.until != 0 && s.Node.Clock.Now() >= s.waiter.until // the gathering has used up its timeout
 	case s.waiter == nil && !s.WaitsForCopies() && g.resigned():
 		g.bounced = true
-		g.stream.End(append(g.stream.Begin(), msgBounce))
+		g.stream.End(append(g.stream.Begin(), message.Bounce))
 	}
 	g.stream.Flush()
 	resumes := wasFull && len(ready) > 0
@@ -261,7 +262,7 @@ func (g *Guest) sendChunk(ready []byte) {
 			break
 		}
 	}
-	b := appendNumbers(append(g.stream.Begin(), msgReplies), numberOf(end < len(ready)), uint64(len(jobs)))
+	b := message.AppendNumbers(append(g.stream.Begin(), message.Replies), message.NumberOf(end < len(ready)), uint64(len(jobs)))
 	for i := range jobs {
 		b = jobs[i].append(b)
 	}
@@ -277,7 +278,9 @@ func (g *Guest) sendChunk(ready []byte) {
 func (g *Guest) Over() bool {
 	s := &g.s
 	if g.state == forward.Closed {
-		return s.waiter != nil || g.drained && !s.Busy() || g.resigned() || s.Closing || g.Client.Killed.Load()
+		suspended := len(s.requests.line) > 0 && s.awaitsClientsNode(s.requests.line[0])
+		finished := g.drained && !s.Busy()
+		return s.waiter != nil || suspended || finished || g.resigned() || s.Closing || g.Client.Killed.Load()
 	}
 	return g.state == forward.Broken || s.Closing || g.Client.Killed.Load()
 }
@@ -285,10 +288,10 @@ func (g *Guest) Over() bool {
 // Close ends the session. Jobs that the client's node has not got return to their queues. If that is not known, so do
 // elements, whereas a consumer that got a job from GETJOB keeps its lease.
 func (g *Guest) Close() {
-	s, f := &g.s, fields{rest: g.last}
+	s, f := &g.s, message.Reader{Rest: g.last}
 	g.stream.Close(nil)
 	if g.state == forward.Closed {
-		g.settle(f.number())
+		g.settle(f.Number())
 	} else {
 		doubtful, unsent := s.sent[:g.told], s.sent[g.told:]
 		s.sent = nil
@@ -299,7 +302,7 @@ func (g *Guest) Close() {
 		}
 		s.sent = append(s.sent, unsent...)
 	}
-	if gone := f.flag(); !gone {
+	if gone := f.Flag(); !gone {
 		s.held = nil
 	}
 	s.Close(0, 0)

@@ -7,8 +7,11 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/server/node/errand"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -43,19 +46,19 @@ type Answer struct {
 	Reply []byte // one whole reply in the client's version of RESP; never an error
 }
 
-const errInquiryInHold Fault = "ERR CLUSTER cannot be used between the list commands of a MULTI; send this command before or after them"
+const errInquiryInHold fault.Reply = "ERR CLUSTER cannot be used between the list commands of a MULTI; send this command before or after them"
 
 // Inquire begins an inquiry of all nodes, this one included.
 func (s *Session) Inquire() (*Inquiry, error) {
 	q := s.InquireHere()
-	if q.nodes = append(q.nodes, s.Node.PeerIDs()...); len(q.nodes) > 1 && s.holds() {
+	if q.nodes = append(q.nodes, s.Node.Peers.IDs()...); len(q.nodes) > 1 && s.holds() {
 		return nil, errInquiryInHold
 	}
 	return q, nil
 }
 
 // InquireHere begins an inquiry of this node only.
-func (s *Session) InquireHere() *Inquiry { return &Inquiry{s: s, nodes: []string{s.Node.ID()}} }
+func (s *Session) InquireHere() *Inquiry { return &Inquiry{s: s, nodes: []string{s.Node.Self.ID()}} }
 
 // AskAll runs a part at all nodes at the same time, and returns their answers, that of this node first. It waits for up to
 // node.AskWait. If a node replies with an error, that is returned beside the answers of the others.
@@ -70,7 +73,7 @@ func (q *Inquiry) AskAll(part string, args ...[]byte) ([]Answer, error) {
 // AskEach is AskAll for some nodes, each with its own arguments. The keys are ids of nodes.
 func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answer, err error) {
 	s, self := q.s, q.nodes[0]
-	setup := appendText(appendNumbers(nil, uint64(s.Reply.Proto), uint64(s.Client.Database.Load())), []byte(s.User().Patterns()))
+	setup := message.AppendText(message.AppendNumbers(nil, uint64(s.Reply.Proto), uint64(s.Client.Database.Load())), []byte(s.User().Patterns()))
 	requests := map[string][]byte{}
 	for _, id := range q.nodes[1:] {
 		if words, asked := args[id]; asked {
@@ -78,7 +81,7 @@ func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answ
 		}
 	}
 	var own []byte
-	replies := s.Node.Ask(requests, func() {
+	replies := s.Node.Asker.Ask(requests, func() {
 		if words, asked := args[self]; asked {
 			from := len(s.Reply.B)
 			s.runPart(s.Commands.Parts[part], append([][]byte{[]byte(part)}, words...))
@@ -90,7 +93,7 @@ func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answ
 		_, asked := args[id]
 		switch reply := replies[id]; {
 		case !asked:
-		case id != self && (len(reply) == 0 || resp.ReplySize(reply) != len(reply)):
+		case id != self && !isWholeReply(reply):
 			q.leaveOut(id)
 		case reply[0] != '-':
 			answers = append(answers, Answer{id, reply})
@@ -101,15 +104,26 @@ func (q *Inquiry) AskEach(part string, args map[string][][]byte) (answers []Answ
 	return answers, err
 }
 
+// AskPeers runs a part at some peers for the broker itself, without rights to queues. It returns the replies by the ids of the
+// nodes that have answered.
+func AskPeers(b *broker.Broker, ids []string, words ...string) map[string][]byte {
+	request := resp.AppendCommand(message.AppendText(message.AppendNumbers(nil, 2, 0), nil), words...)
+	requests := make(map[string][]byte, len(ids))
+	for _, id := range ids {
+		requests[id] = request
+	}
+	return b.Node.Asker.Ask(requests, func() {})
+}
+
 // Change runs a command at the owners of some jobs, waits for them, and returns how many jobs have changed. The caller has checked the
 // user's rights. certain is false if a node that does not answer may have one of the jobs, or may have changed it.
-func (q *Inquiry) Change(op wire.Op, ids []node.ID) (changed int, certain bool, err error) {
+func (q *Inquiry) Change(op wire.Op, ids []jobid.ID) (changed int, certain bool, err error) {
 	s, onlyHere := q.s, len(q.nodes)+len(q.silent) == 1
 	order := &wire.Order{Command: wire.Command{Op: op}, TakeOver: onlyHere, Jobs: make([]wire.Target, len(ids))}
 	for i, id := range ids {
 		order.Jobs[i].ID = id
 	}
-	tally, e := s.Node.Run(order, nil, &s.Logged)
+	tally, e := s.Node.Errands.Run(order, nil, &s.Logged)
 	if e == nil {
 		return tally.Sum, true, tally.Err
 	}
@@ -121,7 +135,7 @@ func (q *Inquiry) Change(op wire.Op, ids []node.ID) (changed int, certain bool, 
 		}
 		certain = len(q.nodes) == answering && e.Unknown == 0
 	}
-	if errors.Is(e.Err, node.ErrOwnerSilent) {
+	if errors.Is(e.Err, errand.ErrOwnerSilent) {
 		e.Err = nil
 	}
 	return e.Sum, certain || q.Complete(), e.Err
@@ -140,12 +154,12 @@ func (q *Inquiry) faultAt(id string, reply []byte) error {
 	if id != q.nodes[0] {
 		text += " (at node " + id + ")"
 	}
-	return Fault(text)
+	return fault.Reply(text)
 }
 
 func (s *Session) runPart(p Part, args [][]byte) {
 	if p.NeedsMemory && s.memoryFull() {
-		s.Fail(errOOM)
+		s.Fail(fault.ErrOOM)
 		return
 	}
 	s.inPart = true
@@ -171,7 +185,7 @@ func (q *Inquiry) MarkIncomplete(from int) {
 
 // Incomplete returns the error that takes the place of a reply which is no array. done says what the other nodes have done.
 func (q *Inquiry) Incomplete(done string) error {
-	return Fault("INCOMPLETE " + done + "; " + q.noAnswer())
+	return fault.Reply("INCOMPLETE " + done + "; " + q.noAnswer())
 }
 
 // ExtendArray adds n to the number of elements of the array that begins at from and ends the replies.
@@ -182,16 +196,16 @@ func (s *Session) ExtendArray(from, n int) {
 	s.Reply.B = slices.Replace(s.Reply.B, from, len(s.Reply.B)-len(elements), head.B...)
 }
 
-// AnswerInquiry runs the part that another node asks for, and returns its reply when the log has what that confirms. It returns
+// AnswerInquiry runs the part that another node asks for, and returns its reply when the AOF has what that confirms. It returns
 // nil if this node cannot answer: it is loading, or does not know the part.
 func AnswerInquiry(b *broker.Broker, commands *Commands, client *broker.Client, request []byte) []byte {
 	var s Session
 	s.Init(b, commands, client, func() {})
-	f := &fields{rest: request}
+	f := &message.Reader{Rest: request}
 	if !s.adoptSetup(f) || s.Loading() {
 		return nil
 	}
-	args, _, ok := resp.CutCommand(f.rest, nil)
+	args, _, ok := resp.CutCommand(f.Rest, nil)
 	if !ok {
 		return nil
 	}
@@ -205,16 +219,4 @@ func AnswerInquiry(b *broker.Broker, commands *Commands, client *broker.Client, 
 	return s.Reply.B
 }
 
-// CutCluster returns the arguments of a command without the option CLUSTER, and whether they had it. The command begins with a
-// queue or a job.
-func CutCluster(args [][]byte) (rest [][]byte, found bool) {
-	for i := 2; i < len(args); i++ {
-		switch {
-		case Is(args[i], "CLUSTER"):
-			return slices.Concat(args[:i], args[i+1:]), true
-		case Is(args[i], "REASON"):
-			i++
-		}
-	}
-	return args, false
-}
+func isWholeReply(b []byte) bool { return len(b) > 0 && resp.ReplySize(b) == len(b) }

@@ -7,8 +7,13 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/errand"
+	"github.com/disqo/disqo/server/node/lookup"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -18,12 +23,12 @@ import (
 
 // HoldsOwnJob reports whether a command that works at this node only may use a job: the user may access all queues, or
 // this node knows that the job is in one of the user's.
-func (s *Session) HoldsOwnJob(id *node.ID) bool {
+func (s *Session) HoldsOwnJob(id *jobid.ID) bool {
 	u := s.User()
 	if u.Every() {
 		return true
 	}
-	queue, ok := s.Node.QueueOf(id)
+	queue, ok := s.Node.Shards.QueueOf(id)
 	return ok && u.Queue(queue)
 }
 
@@ -35,7 +40,7 @@ func (s *Session) keepOwnJobs(o *wire.Order) error {
 		o.Jobs = slices.DeleteFunc(o.Jobs, isOther)
 		return nil
 	}
-	ids := make([]node.ID, len(o.Jobs))
+	ids := make([]jobid.ID, len(o.Jobs))
 	for i := range o.Jobs {
 		ids[i] = o.Jobs[i].ID
 	}
@@ -50,8 +55,8 @@ func (s *Session) keepOwnJobs(o *wire.Order) error {
 			if err := s.deferJob(o.Command, t); err != nil {
 				return lookupFault(err)
 			}
-		case found[i].Open && o.Op != wire.OpWorking && s.Node.HasSilentPeers():
-			return node.ErrOwnerSilent
+		case found[i].Open && o.Op != wire.OpWorking && s.Node.Peers.HasSilent():
+			return errand.ErrOwnerSilent
 		case !found[i].Open && len(found[i].Queues) > 0:
 			own = append(own, t)
 		}
@@ -65,10 +70,10 @@ func (s *Session) deferJob(c wire.Command, j wire.Target) error {
 	b, u := s.Broker, s.User()
 	c.Text = bytes.Clone(c.Text)
 	refusal := s.refusal(acl.ReasonQueue, u.Name, j.ID.String())
-	return s.Node.WhenFound(&j.ID, func(queues []string) (err error) {
+	return s.Node.Lookups.WhenFound(&j.ID, func(queues []string) (err error) {
 		switch {
 		case u.Queues(queues):
-			tally, _ := b.Node.Run(&wire.Order{Command: c, TakeOver: true, Jobs: []wire.Target{j}}, nil, &node.LogPos{})
+			tally, _ := b.Node.Errands.Run(&wire.Order{Command: c, TakeOver: true, Jobs: []wire.Target{j}}, nil, &shards.AOFPos{})
 			err = tally.Err
 		case len(queues) > 0:
 			b.ACLLog.Add(refusal, time.Now(), b.Config.Get().ACLLogMaxLen)
@@ -79,7 +84,7 @@ func (s *Session) deferJob(c wire.Command, j wire.Target) error {
 
 // checkJobs asks the cluster for the queues of jobs. It returns an error if one is in a queue that the user may not
 // access. See node.FindQueues for keep.
-func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
+func (s *Session) checkJobs(ids []jobid.ID, keep bool) ([]lookup.Found, error) {
 	found, err := s.findQueues(ids, keep)
 	if err != nil {
 		return nil, lookupFault(err)
@@ -92,9 +97,9 @@ func (s *Session) checkJobs(ids []node.ID, keep bool) ([]node.Found, error) {
 	return found, nil
 }
 
-// findQueues is node.FindQueues, and also works in the hold of an EXEC.
-func (s *Session) findQueues(ids []node.ID, keep bool) ([]node.Found, error) {
-	found, err := s.Node.FindQueues(ids, keep)
+// queues.FindQueues is node.FindQueues, and also works in the hold of an EXEC.
+func (s *Session) findQueues(ids []jobid.ID, keep bool) ([]lookup.Found, error) {
+	found, err := s.Node.Lookups.FindQueues(ids, keep)
 	for i := 0; i < len(found) && s.holds(); i++ {
 		if earlier, ok := s.foundInExec[ids[i]]; ok && found[i].Open {
 			found[i] = earlier
@@ -105,12 +110,12 @@ func (s *Session) findQueues(ids []node.ID, keep bool) ([]node.Found, error) {
 
 // findJobsOfExec looks up the jobs that a transaction changes, because its hold cannot wait for other nodes.
 func (s *Session) findJobsOfExec(t *transaction) {
-	var ids []node.ID
+	var ids []jobid.ID
 	for _, args := range t.commands() {
 		ids = append(ids, changedJobs(s.find(args[0]), args)...)
 	}
-	found, _ := s.Node.FindQueues(ids, false) // the commands get the same error
-	s.foundInExec = make(map[node.ID]node.Found, len(found))
+	found, _ := s.Node.Lookups.FindQueues(ids, false) // the commands get the same error
+	s.foundInExec = make(map[jobid.ID]lookup.Found, len(found))
 	for i := range found {
 		s.foundInExec[ids[i]] = found[i]
 	}
@@ -125,9 +130,9 @@ func (s *Session) checkJobsToQueue(cmd *Command, args [][]byte) (err error) {
 }
 
 // changedJobs returns the jobs that a command changes at their owners.
-func changedJobs(cmd *Command, args [][]byte) (ids []node.ID) {
+func changedJobs(cmd *Command, args [][]byte) (ids []jobid.ID) {
 	for i := 1; i < len(args) && cmd.AtOwner; i++ {
-		id, _, valid, err := ParseDelivery(args[i])
+		id, _, valid, err := arg.ParseDelivery(args[i])
 		if err != nil {
 			break // this is an option
 		}
@@ -139,13 +144,13 @@ func changedJobs(cmd *Command, args [][]byte) (ids []node.ID) {
 }
 
 // RefuseJob logs that a job is in a queue that the user may not access, and returns the error.
-func (s *Session) RefuseJob(id *node.ID) error {
-	return Fault(s.RefuseQueue(s.User(), queueOfJob, []byte(id.String())))
+func (s *Session) RefuseJob(id *jobid.ID) error {
+	return fault.Reply(s.RefuseQueue(s.User(), queueOfJob, []byte(id.String())))
 }
 
 // mayWatch returns an error if the user may not wait for the end of one of these jobs. If that is not known yet, the
 // client may wait, and the broker checks its rights before it tells the end.
-func (s *Session) mayWatch(ids ...node.ID) (err error) {
+func (s *Session) mayWatch(ids ...jobid.ID) (err error) {
 	if !s.User().Every() {
 		_, err = s.checkJobs(ids, true)
 	}
@@ -153,9 +158,9 @@ func (s *Session) mayWatch(ids ...node.ID) (err error) {
 }
 
 // watch is node.Watch after mayWatch. It does not tell how a job of another queue has ended that has just arrived.
-func (s *Session) watch(id *node.ID) (outcome node.Outcome, ok bool) {
-	if outcome, ok = s.Node.Watch(id); outcome != node.Lives && !s.HoldsOwnJob(id) {
-		outcome = node.Gone
+func (s *Session) watch(id *jobid.ID) (outcome wire.Outcome, ok bool) {
+	if outcome, ok = s.Node.Shards.Watch(id); outcome != wire.Lives && !s.HoldsOwnJob(id) {
+		outcome = wire.Gone
 	}
 	return outcome, ok
 }
@@ -167,7 +172,7 @@ func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
 	if u.Every() {
 		return visible, nil
 	}
-	var ids []node.ID
+	var ids []jobid.ID
 	var places []int
 	for i, name := range channels {
 		if queue, ok := broker.QueueOfChannel(name); ok {
@@ -178,7 +183,7 @@ func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
 			visible[i] = !broker.OwnsChannel(name) // it may be an id with a typing error
 		}
 	}
-	found, err := s.Node.FindQueues(ids, false)
+	found, err := s.Node.Lookups.FindQueues(ids, false)
 	if err != nil {
 		return nil, lookupFault(err)
 	}
@@ -190,8 +195,8 @@ func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
 
 // lookupFault returns the reply for an error of a lookup.
 func lookupFault(err error) error {
-	if errors.Is(err, node.ErrTooManyLookups) {
-		return Fault("TRYAGAIN this node cannot check whether the job is in one of the user's queues: " +
+	if errors.Is(err, lookup.ErrTooManyLookups) {
+		return fault.Reply("TRYAGAIN this node cannot check whether the job is in one of the user's queues: " +
 			"too many such checks wait for other nodes; try again later, or at a node that holds the job")
 	}
 	return err

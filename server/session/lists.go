@@ -3,8 +3,11 @@ package session
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store"
 )
 
 // The commands for lists deliver a job and acknowledge it in one step: the client sees only the body. The
@@ -14,13 +17,13 @@ import (
 // Pop has the options of a command that takes elements from a list.
 type Pop struct {
 	Queues  [][]byte // it takes from the first one that is not empty
-	Side    node.Side
+	Side    store.Side
 	Count   int // how many elements it takes at most
 	Shape   Shape
 	Blocks  bool  // it waits if all lists are empty
 	Timeout int64 // milliseconds; 0: none
 
-	Move *node.Move // for LMOVE: what to do with the element
+	Move *store.Move // for LMOVE: what to do with the element
 
 	from string // the queue that a waiting command got its job from
 }
@@ -56,23 +59,24 @@ func (s *Session) Pop(p *Pop) {
 		s.asks(p.Queues)
 	}
 	var refusal string
-	if len(p.Queues) > 1 && (p.Blocks || s.Node.Size() > 1) { // otherwise it creates one queue at most
+	createsSeveral := len(p.Queues) > 1 && (p.Blocks || s.Node.Peers.Size() > 1)
+	if createsSeveral {
 		p.Queues, refusal = s.AdmitQueues(s.Node, p.Queues)
 	}
 	if len(p.Queues) == 0 {
-		s.RefuseList(LimitFault(refusal))
+		s.RefuseList(fault.Limit(refusal))
 		return
 	}
-	oneStep := p.Count <= node.FetchBatch
+	oneStep := p.Count <= shards.FetchBatch
 	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no hold
-	if !replied && (!oneStep || len(p.Queues) > 1) {
+	if needsHold := !oneStep || len(p.Queues) > 1; !replied && needsHold {
 		replied = true // with an error, if the hold does not begin
 		s.Atomically(p.Queues, true, func() { replied = s.popFirst(p, p.Queues) })
 	}
 	switch {
 	case replied:
 	case refusal != "":
-		s.RefuseList(LimitFault(refusal))
+		s.RefuseList(fault.Limit(refusal))
 	default:
 		s.awaitElement(p)
 	}
@@ -102,7 +106,7 @@ const elsewhereTimeout = 200
 // that does not block waits, too, but not for long, if another node has elements and no leader collects them.
 func (s *Session) awaitElement(p *Pop) {
 	waiting := *p
-	if !p.Blocks && !s.InExec && s.Node.Unled() && slices.ContainsFunc(p.Queues, s.Node.ClusterStats().QueuedElsewhere) {
+	if !p.Blocks && !s.InExec && s.Node.Peers.Standalone() && slices.ContainsFunc(p.Queues, s.Node.Stats.QueuedElsewhere) {
 		waiting.Timeout = elsewhereTimeout
 	}
 	switch waiting.Queues = nil; { // they share the memory of the arguments
@@ -111,15 +115,15 @@ func (s *Session) awaitElement(p *Pop) {
 	case s.InExec, waiting.Timeout == 0 && !p.Blocks:
 		p.none(&s.Reply)
 	case s.takesNoWaits(true):
-		s.Reply.Error(string(ErrLeaving))
+		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
 	}
 }
 
 // taking returns how a command that waits takes its elements. Their reply should not exceed limit.
-func (p *Pop) taking(limit int) node.Taking {
-	return node.Taking{Side: p.Side, More: p.Count - 1, MoreBytes: limit, Move: p.Move}
+func (p *Pop) taking(limit int) store.Taking {
+	return store.Taking{Side: p.Side, More: p.Count - 1, MoreBytes: limit, Move: p.Move}
 }
 
 // none replies that there is no element.
@@ -132,9 +136,9 @@ func (p *Pop) none(r *resp.Reply) {
 }
 
 // take writes up to count elements of a list, without a head.
-func (s *Session) take(queue []byte, side node.Side, count int) (got int, err error) {
+func (s *Session) take(queue []byte, side store.Side, count int) (got int, err error) {
 	limit, first := len(s.Reply.B)+s.ReplyLimit(), len(s.sent)
-	return s.Node.Fetch([][]byte{queue}, node.Taking{Side: side}, count, &s.Logged, func(j *node.Job) bool {
+	return s.Node.Queues.Fetch([][]byte{queue}, store.Taking{Side: side}, count, &s.Logged, func(j *store.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
 		s.AddBody(j.Body)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
@@ -144,7 +148,7 @@ func (s *Session) take(queue []byte, side node.Side, count int) (got int, err er
 	})
 }
 
-// insertHead writes what comes before the elements that were written since the position from. s.sent has them since
+// reply.InsertHead writes what comes before the elements that were written since the position from. s.sent has them since
 // first.
 func (s *Session) insertHead(p *Pop, queue string, from, first int) {
 	if p.Shape == Element {
@@ -162,7 +166,7 @@ func (s *Session) insertHead(p *Pop, queue string, from, first int) {
 
 // Move moves an element from one list to another and replies with it. If the first one is empty, blocks says whether it
 // waits for an element, at most so many milliseconds; 0: as long as it takes.
-func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
+func (s *Session) Move(m *store.Move, blocks bool, timeout int64) {
 	if blocks {
 		s.asks([][]byte{m.From})
 	}
@@ -170,7 +174,7 @@ func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
 	if m.Nonce = s.history.nonce; s.history.retried && s.replyIfMoved(m) {
 		return
 	}
-	moved, err := s.Node.Move(m, func(j *node.Job) { s.AddBody(j.Body) }, &s.Logged)
+	moved, err := s.Node.Queues.Move(m, func(j *store.Job) { s.AddBody(j.Body) }, &s.Logged)
 	switch {
 	case err != nil:
 		s.Reply.B = s.Reply.B[:from]
@@ -186,9 +190,9 @@ func (s *Session) Move(m *node.Move, blocks bool, timeout int64) {
 const movedDepth = 1 << 16
 
 // replyIfMoved replies with the element that an earlier attempt at a move has moved, if there is one.
-func (s *Session) replyIfMoved(m *node.Move) (found bool) {
+func (s *Session) replyIfMoved(m *store.Move) (found bool) {
 	s.Atomically([][]byte{m.To}, false, func() {
-		s.Node.List(m.To, m.ToSide, 0, movedDepth, func(j *node.Job) bool {
+		s.Node.Queues.List(m.To, m.ToSide, 0, movedDepth, func(j *store.Job) bool {
 			if found = j.ID.Nonce() == m.Nonce; found {
 				s.AddBody(j.Body)
 			}
@@ -198,7 +202,7 @@ func (s *Session) replyIfMoved(m *node.Move) (found bool) {
 	return found
 }
 
-// endPops acknowledges those of the arrived jobs that were popped. It returns false if the log has no space for that now.
+// endPops acknowledges those of the arrived jobs that were popped. It returns false if the AOF has no space for that now.
 func (s *Session) endPops(arrived []Delivery) bool {
 	if s.pops == 0 {
 		return true
@@ -207,10 +211,10 @@ func (s *Session) endPops(arrived []Delivery) bool {
 		s.ids = s.ids[:0]
 		for i := range part {
 			if part[i].popped {
-				s.ids = append(s.ids, node.Delivered{ID: part[i].id})
+				s.ids = append(s.ids, queueing.Delivered{ID: part[i].id})
 			}
 		}
-		if _, err := s.Node.AckAll(s.ids, &node.LogPos{}); err != nil {
+		if _, err := s.Node.Queues.AckAll(s.ids, &shards.AOFPos{}); err != nil {
 			return false
 		}
 		s.pops -= len(s.ids)
@@ -226,9 +230,12 @@ func (s *Session) Pops() int { return s.pops }
 
 // Push adds elements to a list and replies with its length. If other nodes must have copies, the reply is sent only
 // when they do, or when none can take them.
-func (s *Session) Push(p *node.Push) {
+func (s *Session) Push(p *queueing.Push) {
+	if s.history.marked {
+		p.Mark = &s.history.pushMark
+	}
 	s.AddElements(p, func() (int, error) {
-		length, waiting, err := s.Node.Push(p, &s.Logged)
+		length, waiting, err := s.Node.Queues.Push(p, &s.Logged)
 		if err == nil {
 			s.Reply.Int(int64(length))
 		}
@@ -237,17 +244,17 @@ func (s *Session) Push(p *node.Push) {
 }
 
 // CheckMemoryFor returns an error if the node has no memory for elements. EXEC has decided that for all its commands.
-func (s *Session) CheckMemoryFor(p *node.Push) error {
-	var g node.Growth
-	if s.Node.AddGrowth(&g, p.Queue, p.Bodies); !s.InExec && !s.Node.HasMemory(g) {
-		return errOOM
+func (s *Session) CheckMemoryFor(p *queueing.Push) error {
+	var g queueing.Growth
+	if s.Node.Queues.AddGrowth(&g, p.Queue, p.Bodies); !s.InExec && !s.Node.Queues.HasMemory(g) {
+		return fault.ErrOOM
 	}
 	return nil
 }
 
 // AddElements is Push for any way to add elements. add adds them, replies unless there is an error, and returns for how
 // many of them the reply must wait.
-func (s *Session) AddElements(p *node.Push, add func() (waiting int, err error)) {
+func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err error)) {
 	a, at := s.takePendingAdd(len(p.Bodies), true), len(s.Reply.B)
 	p.Adder = a
 	waiting, err := add()

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/pubsub"
 )
 
@@ -50,7 +51,7 @@ func (s *Session) subscriptionBytes() int {
 
 // errClientMemory returns the refusal of a command that needs more memory than clients have left.
 func (s *Session) errClientMemory(what, advice string) error {
-	return LimitFault(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
+	return fault.Limit(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
 		what, s.ClientMemory.Limit(), advice))
 }
 

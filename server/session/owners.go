@@ -6,12 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/errand"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A command that changes jobs runs at their owners; see node.Errand. If those are other nodes, its reply waits like that of an ADDJOB
+// A command that changes jobs runs at their owners; see errand.Errand. If those are other nodes, its reply waits like that of an ADDJOB
 // (copies.go). Meanwhile the session executes only further commands of this kind, for other jobs. So a pipeline waits once, and
 // each command sees those before it.
 
@@ -22,10 +25,10 @@ type Change struct {
 	Cluster bool     // it has the option CLUSTER, so the reply is an error if a node that may have a job does not answer
 }
 
-// errand is a Change that waits for other nodes.
-type errand struct {
-	*node.Errand
-	ids     []node.ID
+// pendingErrand is a Change that waits for other nodes.
+type pendingErrand struct {
+	*errand.Errand
+	ids     []jobid.ID
 	op      wire.Op
 	cluster bool
 }
@@ -33,7 +36,7 @@ type errand struct {
 // Change runs a command at the owners of its jobs, and replies with the number of jobs that have changed, or the lease of WORKING.
 // It checks all ids first. After an error, some jobs may have changed.
 func (s *Session) Change(c *Change) {
-	s.order = wire.Order{Command: c.Command, Jobs: s.order.Jobs[:0], TakeOver: s.inPart || s.Node.Size() == 1}
+	s.order = wire.Order{Command: c.Command, Jobs: s.order.Jobs[:0], TakeOver: s.inPart || s.Node.Peers.Size() == 1}
 	err := s.parseTargets(c.IDs, takesTokens(c.Op))
 	if err == nil && !s.User().Every() {
 		err = s.keepOwnJobs(&s.order)
@@ -43,7 +46,7 @@ func (s *Session) Change(c *Change) {
 	} else {
 		s.runOrder(&s.order, c.Cluster, 0)
 	}
-	if s.order.Text = nil; cap(s.order.Jobs) > keepIDs {
+	if s.order.Text, s.order.Body = nil, nil; cap(s.order.Jobs) > keepIDs {
 		s.order.Jobs = nil
 	}
 }
@@ -58,12 +61,12 @@ func isAboutDelivery(op wire.Op) bool {
 // parseTargets adds the jobs that some words name to s.order.
 func (s *Session) parseTargets(words [][]byte, tokens bool) error {
 	for _, word := range words {
-		id, token, valid, err := ParseDelivery(word)
+		id, token, valid, err := arg.ParseDelivery(word)
 		switch {
 		case err != nil:
 			return err
 		case token != 0 && !tokens:
-			return node.ErrBadID
+			return jobid.ErrBadID
 		case !valid: // no node can have made this id
 			continue
 		}
@@ -78,7 +81,7 @@ func (s *Session) parseTargets(words [][]byte, tokens bool) error {
 
 // onlyIn returns the latest delivery of a job by one node. If the client also got the job from the other one, which may be nil, it is not
 // known which came last, and the command must not be taken for that of a former consumer.
-func onlyIn(one, other *node.Deliveries, id *node.ID) (seq uint8, ok bool) {
+func onlyIn(one, other *store.Deliveries, id *jobid.ID) (seq uint8, ok bool) {
 	if seq, ok = one.Latest(id); ok && other != nil {
 		_, both := other.Latest(id)
 		ok = !both
@@ -88,14 +91,14 @@ func onlyIn(one, other *node.Deliveries, id *node.ID) (seq uint8, ok bool) {
 
 // runOrder is Change after the checks. done is how many jobs the command has changed already.
 func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
-	if s.replacement != nil && (o.Op == wire.OpAck || o.Op == wire.OpFastAck || o.Op == wire.OpDiscard) && !o.TakeOver {
+	if s.replacement != nil && removesJobs(o.Op) && !o.TakeOver {
 		s.removeAndLook(o, done)
 		return
 	}
-	tally, e := s.Node.Run(o, s.wake, &s.Logged)
+	tally, e := s.Node.Errands.Run(o, s.wake, &s.Logged)
 	if e == nil {
 		if o.Op == wire.OpWorking && len(o.Jobs) == 0 {
-			tally.Err = node.ErrNoJob
+			tally.Err = store.ErrNoJob
 		}
 		if o.Op == wire.OpAck && tally.Sum == len(o.Jobs) {
 			s.acked(o.Jobs)
@@ -104,9 +107,9 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 		return
 	}
 	if e.Sum += done; s.leaderDeliveries != nil && isAboutDelivery(o.Op) {
-		e.Delivered(func(id *node.ID) (uint8, bool) { return onlyIn(s.leaderDeliveries, s.Deliveries, id) })
+		e.Delivered(func(id *jobid.ID) (uint8, bool) { return onlyIn(s.leaderDeliveries, s.Deliveries, id) })
 	}
-	w := &errand{Errand: e, op: o.Op, cluster: cluster, ids: make([]node.ID, len(o.Jobs))}
+	w := &pendingErrand{Errand: e, op: o.Op, cluster: cluster, ids: make([]jobid.ID, len(o.Jobs))}
 	for i := range o.Jobs {
 		w.ids[i] = o.Jobs[i].ID
 	}
@@ -114,11 +117,11 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 		e.Finish(&s.Logged)
 	}
 	if s.holds() || !e.Step(&s.Logged) { // a step would wait for the shards that the hold has
-		s.awaitErrand(w, len(o.Text))
+		s.awaitErrand(w, len(o.Text)+len(o.Body))
 		return
 	}
-	if o.Op == wire.OpWorking && e.Unknown > 0 && s.Node.HasOutdatedPeers() { // only for nodes of version 0.3
-		retry, err := s.Node.WorkingElsewhere(&o.Jobs[0].ID, o.Jobs[0].Token)
+	if o.Op == wire.OpWorking && e.Unknown > 0 && s.Node.Peers.HasOutdated() { // only for nodes of version 0.3
+		retry, err := s.Node.Errands.WorkingElsewhere(&o.Jobs[0].ID, o.Jobs[0].Token)
 		s.replyTally(int(retry), err)
 		return
 	}
@@ -128,7 +131,7 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 // mustFinish reports whether the session must wait for an errand right now, because it could not keep later commands back.
 // In a hold it cannot: there the owners get the command after the list commands of the EXEC.
 func (s *Session) mustFinish(op wire.Op) bool {
-	asksOldNodes := op == wire.OpWorking && s.Node.HasOutdatedPeers()
+	asksOldNodes := op == wire.OpWorking && s.Node.Peers.HasOutdated()
 	return !s.holds() && (s.InExec || s.replyMode >= skipping || asksOldNodes)
 }
 
@@ -145,10 +148,10 @@ func (s *Session) finishErrands() {
 // removeAndLook is runOrder for a removal in an EXEC that also adds jobs. The owners must not remove a job before those are safe. So
 // this node takes the removal and withholds it. The owners are only asked about the jobs that it does not know, for the reply.
 func (s *Session) removeAndLook(o *wire.Order, done int) {
-	look, places := &wire.Order{Command: wire.Command{Op: wire.OpLook}}, map[node.ID]int{}
+	look, places := &wire.Order{Command: wire.Command{Op: wire.OpLook}}, map[jobid.ID]int{}
 	o.Jobs = slices.DeleteFunc(o.Jobs, s.isRemoved)
 	for _, t := range o.Jobs {
-		known, _ := s.Node.InList(&t.ID)
+		known, _ := s.Node.Leader.InList(&t.ID)
 		switch i, named := places[t.ID]; {
 		case known:
 		case !named:
@@ -158,7 +161,7 @@ func (s *Session) removeAndLook(o *wire.Order, done int) {
 		}
 	}
 	o.TakeOver = true
-	if tally, _ := s.Node.Run(o, nil, &s.Logged); tally.Err != nil {
+	if tally, _ := s.Node.Errands.Run(o, nil, &s.Logged); tally.Err != nil {
 		s.Fail(tally.Err)
 	} else {
 		s.runOrder(look, false, done+tally.Sum)
@@ -167,12 +170,12 @@ func (s *Session) removeAndLook(o *wire.Order, done int) {
 
 // isRemoved reports whether a withheld removal has ended a job that this node does not know. If that had a token, only the owner can tell.
 func (s *Session) isRemoved(t wire.Target) bool {
-	token, withheld := s.Node.WithheldAck(&t.ID)
+	token, withheld := s.Node.Shards.WithheldAck(&t.ID)
 	if token == 0 || s.holds() { // mustPostpone keeps a second command for a job out of the hold
 		return withheld && token == 0
 	}
 	look := &wire.Order{Command: wire.Command{Op: wire.OpLook}, Jobs: []wire.Target{{ID: t.ID, Token: token}}}
-	tally, e := s.Node.Run(look, s.wake, &s.Logged)
+	tally, e := s.Node.Errands.Run(look, s.wake, &s.Logged)
 	if e != nil {
 		e.Finish(&s.Logged)
 		tally = e.Tally
@@ -189,22 +192,22 @@ func (s *Session) replyTally(sum int, err error) {
 }
 
 // fault returns the error of an errand that is over, or nil.
-func (w *errand) fault() error {
-	incomplete := w.cluster && w.Unknown > 0 && (w.Err == nil || errors.Is(w.Err, node.ErrOwnerSilent))
+func (w *pendingErrand) fault() error {
+	incomplete := w.cluster && w.Unknown > 0 && (w.Err == nil || errors.Is(w.Err, errand.ErrOwnerSilent))
 	if silent := w.Silent; incomplete && len(silent()) > 0 {
-		return Fault(fmt.Sprintf("INCOMPLETE %d of %d jobs are known to be changed; no answer from %s",
+		return fault.Reply(fmt.Sprintf("INCOMPLETE %d of %d jobs are known to be changed; no answer from %s",
 			w.Sum, len(w.ids), strings.Join(slices.Sorted(slices.Values(silent())), " ")))
 	}
 	return w.Err
 }
 
 // awaitErrand reserves the place of the reply to an errand.
-func (s *Session) awaitErrand(w *errand, textBytes int) {
+func (s *Session) awaitErrand(w *pendingErrand, textBytes int) {
 	a, at := &pendingAdd{errand: w, bytes: textBytes + errandJobBytes*len(w.ids)}, len(s.Reply.B)
 	s.Reply.Int(0)
 	s.awaitCopies(a, at, 0)
 	if s.errandJobs == nil {
-		s.errandJobs = map[node.ID]struct{}{}
+		s.errandJobs = map[jobid.ID]struct{}{}
 	}
 	for _, id := range w.ids {
 		s.errandJobs[id] = struct{}{}
@@ -226,7 +229,7 @@ func (s *Session) settleErrand(a *pendingAdd) (over bool, moved int) {
 	return true, s.replaceReply(a, func() { s.replyTally(w.Sum, w.fault()) })
 }
 
-func (s *Session) forgetErrand(w *errand) {
+func (s *Session) forgetErrand(w *pendingErrand) {
 	for _, id := range w.ids {
 		delete(s.errandJobs, id)
 	}
@@ -235,18 +238,10 @@ func (s *Session) forgetErrand(w *errand) {
 	}
 }
 
-// mayOvertake reports whether a command may be executed while the replies to earlier ones wait.
-func (s *Session) mayOvertake(cmd *Command, args [][]byte) bool {
-	if cmd.Flags&catalog.Overtakes == 0 || s.errandJobs == nil {
-		return cmd.Flags&catalog.Overtakes != 0
-	}
-	return cmd.AtOwner && !s.awaitsOwnerOf(args[1:])
-}
-
 // awaitsOwnerOf reports whether an errand is under way for a job that some words name.
 func (s *Session) awaitsOwnerOf(words [][]byte) bool {
 	return s.errandJobs != nil && slices.ContainsFunc(words, func(word []byte) bool {
-		id, _, _, _ := ParseDelivery(word)
+		id, _, _, _ := arg.ParseDelivery(word)
 		_, waits := s.errandJobs[id]
 		return waits
 	})
@@ -267,9 +262,9 @@ func (s *Session) DeleteJobs(words [][]byte) {
 		if !s.HoldsOwnJob(id) {
 			continue
 		}
-		if _, listed := s.Node.InList(id); listed {
+		if _, listed := s.Node.Leader.InList(id); listed {
 			s.order.Jobs = append(s.order.Jobs, all[i])
-		} else if ok, err := s.Node.Delete(id, &s.Logged); err != nil {
+		} else if ok, err := s.Node.Queues.Delete(id, &s.Logged); err != nil {
 			s.Fail(err)
 			return
 		} else if ok {
@@ -278,4 +273,8 @@ func (s *Session) DeleteJobs(words [][]byte) {
 	}
 	s.runOrder(&s.order, false, deleted)
 	s.order.Jobs = nil
+}
+
+func removesJobs(op wire.Op) bool {
+	return op == wire.OpAck || op == wire.OpFastAck || op == wire.OpDiscard
 }

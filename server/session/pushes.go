@@ -7,26 +7,28 @@ import (
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/fault"
 )
 
-// pushes has what was pushed to the client and is not in its replies yet: lines of MONITOR, and messages of channels.
+// pushes has what was pushed to the client and is not in its replies yet: lines of MONITOR, messages of channels, and invalidations.
 type pushes struct {
 	some    atomic.Bool // b is not empty
 	overrun atomic.Bool // see Overrun
 
 	mu     sync.Mutex
+	closed bool // the connection has ended
 	b      []byte
 	memory *broker.Account // counts b; nil before the first push
 }
 
-// push gives the client something that it gets without a command for it. If too much waits already, the client gets
-// nothing more, and its connection must be closed. push does not block and is safe for concurrent use.
-func (s *Session) push(b []byte) {
+// PushFrame gives the client something that it gets without a command for it. If too much waits already, the client gets
+// nothing more, and its connection must be closed. PushFrame does not block and is safe for concurrent use.
+func (s *Session) PushFrame(b []byte) {
 	p, limit := &s.pushes, s.OutputLimit().Hard
 	p.mu.Lock()
 	first := len(p.b) == 0
 	switch {
-	case p.overrun.Load():
+	case p.closed, p.overrun.Load():
 		first = false
 	case limit > 0 && int64(len(p.b)+len(b)) > limit:
 		p.b, first = nil, true
@@ -60,6 +62,13 @@ func (p *pushes) grow(memory *broker.Account, n int) bool {
 		p.b = append(make([]byte, 0, size), p.b...)
 	}
 	return true
+}
+
+// close makes PushFrame do nothing. Another client may still redirect its invalidations here.
+func (p *pushes) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
 }
 
 // take returns what was pushed since the last call.
@@ -130,7 +139,7 @@ func (s *Session) StartMonitor() bool {
 	if s.Client.Monitor.Load() {
 		return false
 	}
-	s.Monitors.Add(s.Client, s.push)
+	s.Monitors.Add(s.Client, s.PushFrame)
 	return s.mayGetPushes(len(s.Reply.B))
 }
 
@@ -143,11 +152,11 @@ func (s *Session) mayGetPushes(from int) bool {
 	s.stopPushes()
 	s.pushes.take()
 	s.Reply.B, s.keepUntil = s.Reply.B[:from], 0
-	s.Fail(ErrRightsLost)
+	s.Fail(fault.ErrRightsLost)
 	return false
 }
 
-// stopPushes ends MONITOR and all subscriptions. Afterwards, push is not called any more.
+// stopPushes ends MONITOR and all subscriptions. Afterwards, they push nothing.
 func (s *Session) stopPushes() {
 	if s.Client.Monitor.Load() {
 		s.Monitors.Remove(s.Client)

@@ -1,6 +1,6 @@
 package session
 
-import "github.com/disqo/disqo/server/node"
+import "github.com/disqo/disqo/server/node/shards"
 
 // replyMode is the mode that the client has set with CLIENT REPLY.
 type replyMode uint8
@@ -20,9 +20,9 @@ func (s *Session) Ready() []byte {
 	return s.Reply.B
 }
 
-// WaitLogged waits until everything that the replies confirm is safe in the log. After an error, no reply may be sent.
+// WaitLogged waits until everything that the replies confirm is safe in the AOF. After an error, no reply may be sent.
 func (s *Session) WaitLogged() error {
-	if s.Logged == (node.LogPos{}) {
+	if s.Logged == (shards.AOFPos{}) {
 		return nil
 	}
 	s.Client.AwaitsLog.Store(true)

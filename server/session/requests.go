@@ -4,8 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/leader"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/survey"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/route"
 )
 
 // A command for the leader that cannot run at once becomes a request. The requests of a session stand in a line. Each is
@@ -16,32 +21,41 @@ type request struct {
 	cmd   *Command
 	words []byte       // as the client has sent them, in RESP
 	tx    *transaction // of EXEC
-	route route
+	route route.Route
 	history
-	silent bool   // CLIENT REPLY suppresses its reply
-	after  []byte // the replies to later commands that needed no leader
+	timeout int64  // that the client has set, in milliseconds; 0: none
+	silent  bool   // CLIENT REPLY suppresses its reply
+	after   []byte // the replies to later commands that needed no leader
+
+	deferred []deferredCommand
+	reach    *reach // nil until it is needed
 
 	// While it is forwarded.
+	sentAt int64   // in milliseconds
 	end    uint64  // where it ends in the stream
 	split  bool    // it is a GETJOB of which the leader gets only a part; see turns.go
 	places []place // of the commands of EXEC; nil: all run at the leader
+	blocks bool    // later commands may depend on those that run here
 
 	// While it waits here, or runs.
-	round    *node.Round
-	survey   *node.Survey
+	heldBack bool // it was not forwarded because the leader is silent
+	round    *leader.Round
+	survey   *survey.Survey
 	ahead    bool // its survey began before its turn, and that of the next request may
-	census   []string
-	counted  bool  // census is complete
-	giveUpAt int64 // on the round
-	runs     bool  // it waits for an element
-	noted    bool  // it is in the statistics
+	census   *census
+	step     gatherStep // that follows the round
+	giveUpAt int64      // on the round
+	runs     bool       // it waits for an element
+	noted    bool       // it is in the statistics
 }
 
 // history is what a command must know about earlier attempts to run it.
 type history struct {
-	began   int64  // when the client sent it, in milliseconds; 0: now
-	nonce   uint64 // of a move: marks the element, so that a second attempt finds it
-	retried bool   // an earlier attempt may have run
+	began    int64  // when the client sent it, in milliseconds; 0: now
+	nonce    uint64 // of a move: marks the element, so that a second attempt finds it
+	retried  bool   // an earlier attempt may have run
+	marked   bool   // its pushes have pushMark; see repeats.go
+	pushMark queueing.PushMark
 }
 
 // requests is the line of a session.
@@ -53,7 +67,12 @@ type requests struct {
 	spare []*request
 	args  [][]byte // reused by wordsOf
 
-	survey *node.Survey // of the request that runs; may be nil
+	repliedAt int64 // when a leader last sent replies, in milliseconds
+	lateMove  lateMove
+
+	deferredAdds []uint16 // the hash of the queue of each deferred ADDJOB, in order
+
+	survey *survey.Survey // of the request that runs; may be nil
 }
 
 const (
@@ -71,8 +90,8 @@ const (
 )
 
 const (
-	errNoLeader  Fault = "TRYAGAIN no node serves lists at the moment, so the command was not executed; CLUSTER NODES shows the state of the cluster"
-	errGathering Fault = "TRYAGAIN the leader is still collecting the jobs of this list from other nodes, so the command was not executed"
+	errNoLeader  fault.Reply = "TRYAGAIN no node serves lists at the moment, so the command was not executed; CLUSTER NODES shows the state of the cluster"
+	errGathering fault.Reply = "TRYAGAIN the leader is still collecting the jobs of this list from other nodes, so the command was not executed"
 )
 
 // Owes reports whether replies are still to come for commands that were executed.
@@ -85,7 +104,7 @@ func (s *Session) requestsBlock() bool {
 		return false
 	}
 	last := q.line[len(q.line)-1]
-	changesSession := last.cmd.isWatch || last.places != nil
+	changesSession := last.cmd.IsWatch || last.blocks
 	waitsHere := q.sent < len(q.line) && !last.ahead
 	return s.parked != nil || waitsHere || changesSession || s.link.blocked || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
 }
@@ -95,16 +114,18 @@ func (s *Session) requestsBlock() bool {
 func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 	r, waits := s.routeOf(cmd, full), len(s.requests.line) > 0
 	if s.guest != nil {
-		r = max(r, prefersLeader)
+		r = max(r, route.PrefersLeader)
 	}
 	switch {
-	case r == local && waits && cmd.Name != "multi":
+	case len(s.requests.deferredAdds) > 0 && s.awaitsDeferred(cmd, full):
 		return false
-	case r == local && s.mayNeedRules(cmd):
-		s.pushRequest(awaitsRules, cmd, args)
-	case r == local:
+	case r == route.Local && waits && cmd.Name != "multi":
+		return s.deferCommand(cmd, args, full)
+	case r == route.Local && s.mayNeedRules(cmd):
+		s.pushRequest(route.AwaitsRules, cmd, args)
+	case r == route.Local:
 		s.runHere(cmd, args, full)
-	case waits || !s.runIfGathered(r, cmd, args, full):
+	case waits || s.mayResumeMove(cmd) || !s.runIfGathered(r, cmd, args, full):
 		s.pushRequest(r, cmd, args)
 		s.surveyAhead()
 	}
@@ -112,13 +133,13 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 }
 
 // runIfGathered runs a command if this node serves the lists and has all that the command needs.
-func (s *Session) runIfGathered(r route, cmd *Command, args, full [][]byte) bool {
-	if r == asksNodes || !s.Node.Enter() {
+func (s *Session) runIfGathered(r route.Route, cmd *Command, args, full [][]byte) bool {
+	if r == route.AsksNodes || !s.Node.Leader.Enter() {
 		return false
 	}
-	defer s.Broker.Node.Leave()
-	if r == needsLeader {
-		if w := s.needsOf(r, cmd, full, s.tx); w.census || len(w.queues)+len(w.reads) > 0 {
+	defer s.Broker.Node.Leader.Leave()
+	if r == route.NeedsLeader {
+		if w := s.needsOf(r, cmd, full, s.tx); w.Census || len(w.Queues)+len(w.Reads) > 0 {
 			return false
 		}
 	}
@@ -128,37 +149,44 @@ func (s *Session) runIfGathered(r route, cmd *Command, args, full [][]byte) bool
 
 // runHere runs a command that may use lists. If it waits for an element, it can begin again at another leader.
 func (s *Session) runHere(cmd *Command, args, full [][]byte) {
-	epoch, followsLeader := uint64(0), cmd.Lists != NoLists || cmd.isExec || s.guest != nil
+	epoch, followsLeader := uint64(0), cmd.Lists != route.NoLists || cmd.IsExec || s.guest != nil
 	if followsLeader {
-		epoch = s.Node.Epoch()
-		s.Node.ExpireLists()
+		epoch = s.Node.Leader.Epoch()
+		s.Node.Queues.ExpireLists()
 	}
-	if s.run(cmd, full); s.waiter != nil {
+	if cmd.Flags&catalog.Overtakes == 0 && s.WaitsForCopies() {
+		s.runAhead(cmd, full)
+	} else {
+		s.run(cmd, full)
+	}
+	if s.waiter != nil {
 		w := s.waiter
 		w.cmd, w.epoch, w.followsLeader, w.words = cmd, epoch, followsLeader, resp.AppendArgs(w.words[:0], cmd.Name, args[1:])
 	}
 }
 
 // pushRequest puts a command at the end of the line.
-func (s *Session) pushRequest(route route, cmd *Command, args [][]byte) {
-	r := s.newRequest(route, cmd)
+func (s *Session) pushRequest(where route.Route, cmd *Command, args [][]byte) {
+	r := s.newRequest(where, cmd)
 	r.words, r.history, r.silent = resp.AppendArgs(r.words, cmd.Name, args[1:]), s.history, s.replyMode >= skipping
-	r.began = cmp.Or(r.began, s.Node.Now())
-	if cmd.isExec {
+	r.began = cmp.Or(r.began, s.Node.Clock.Now())
+	r.timeout = s.timeoutOf(cmd, args)
+	s.resumeMove(r)
+	if cmd.IsExec {
 		r.tx = s.takeTransaction()
 	}
 	s.requests.line = append(s.requests.line, r)
 	s.requests.bytes += r.size()
 }
 
-func (s *Session) newRequest(route route, cmd *Command) (r *request) {
+func (s *Session) newRequest(where route.Route, cmd *Command) (r *request) {
 	q := &s.requests
 	if k := len(q.spare) - 1; k >= 0 {
 		r, q.spare = q.spare[k], q.spare[:k]
 	} else {
 		r = &request{}
 	}
-	r.cmd, r.route = cmd, route
+	r.cmd, r.route = cmd, where
 	return r
 }
 
@@ -175,9 +203,12 @@ func (s *Session) restartWait(w *waiter) {
 		s.requests.line[0].runs = false
 		return
 	}
-	r := s.newRequest(prefersLeader, w.cmd)
+	r := s.newRequest(route.PrefersLeader, w.cmd)
 	if w.followsLeader {
-		r.route = needsLeader
+		r.route = route.NeedsLeader
+	}
+	if r.history = s.history; w.until != 0 && s.guest == nil {
+		r.timeout = w.until - w.began
 	}
 	r.words, r.began, r.silent, r.noted = append(r.words, w.words...), w.began, w.silent, true
 	s.requests.line = append(s.requests.line, r)
@@ -198,7 +229,11 @@ func (s *Session) deferReplies(from int) {
 func (s *Session) endRequest() {
 	q := &s.requests
 	r := q.line[0]
-	s.Reply.B = append(s.Reply.B, r.after...)
+	after := r.after
+	if r.deferred != nil {
+		after = s.runDeferred(r)
+	}
+	s.Reply.B = append(s.Reply.B, after...)
 	q.bytes -= r.size() + len(r.after)
 	if q.line[0], q.sent, q.until = nil, max(0, q.sent-1), 0; len(q.line) == 1 {
 		q.line = q.line[:0]
@@ -213,7 +248,11 @@ func (s *Session) endRequest() {
 
 // failRequest answers the first request with an error.
 func (s *Session) failRequest(text string) {
-	if !s.requests.line[0].silent {
+	r := s.requests.line[0]
+	if r.mayHavePushed() {
+		text = fault.Refusal(r.cmd.Name, fault.Unanswered)
+	}
+	if !r.silent {
 		s.Reply.Error(text)
 	}
 	s.endRequest()
@@ -226,19 +265,22 @@ func (s *Session) advance() {
 		switch r := q.line[q.sent]; {
 		case r.runs:
 			s.endRequest()
-		case r.route == awaitsRules:
+		case r.route == route.AwaitsRules:
 			if !s.decideRoute(r) {
 				return
 			}
-		case r.route == asksNodes && q.sent == 0 && s.Node.SurveysAsFollower():
+		case r.route == route.AsksNodes && q.sent == 0 && s.Node.Surveys.AsFollower():
 			if !s.runWhenSurveyed(r) {
 				return
 			}
-		case r.route == asksNodes:
+		case r.route == route.AsksNodes:
 			s.leaveToLeader(r)
+		case s.awaitsReplies(r):
+			q.until = 0
+			return
 		case s.forward(r):
 			q.sent, q.until, r.round, r.survey, r.ahead = q.sent+1, 0, nil, nil, false
-		case q.sent > 0, s.WaitsForCopies() && !s.mayOvertake(r.cmd, s.wordsOf(r)), !s.tryRequest(r):
+		case q.sent > 0, !s.tryRequest(r):
 			return
 		}
 	}
@@ -246,25 +288,31 @@ func (s *Session) advance() {
 
 // tryRequest runs the first request here, or gives up on it. It returns false if the request must wait.
 func (s *Session) tryRequest(r *request) bool {
-	if s.Node.Enter() {
-		defer s.Broker.Node.Leave()
+	if s.awaitsClientsNode(r) {
+		return false
+	}
+	if s.Node.Leader.Enter() {
+		defer s.Broker.Node.Leader.Leave()
 		return s.runWhenGathered(r)
 	}
 	if r.round, r.survey = nil, nil; s.guest != nil {
 		return false
 	}
-	now, sick := s.Node.Now(), s.Sickness()
-	s.requests.until = cmp.Or(s.Node.LeaderlessSince(), now) + jobsGrace
-	if r.route == needsLeader {
+	now, sick := s.Node.Clock.Now(), s.Sickness()
+	s.requests.until = cmp.Or(s.Node.Leader.VacantSince(), now) + jobsGrace
+	if r.route == route.NeedsLeader {
 		s.requests.until += s.leaderWait() - jobsGrace
 	}
 	switch over := now >= s.requests.until || s.stopped; {
-	case s.Node.Unled(), r.route == prefersLeader && sick == nil && (over || s.Node.LeaderIsSilent()):
+	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && sick == nil && s.givesUpOnLeader(over):
 		s.runRequest(r)
 	case sick != nil:
 		s.failRequest(sickError(sick))
-	case over:
+	case over, r.mayHavePushed() && s.Node.Leader.IsOutdated():
 		s.failRequest(string(errNoLeader))
+	case r.heldBack:
+		s.requests.until = now + holdBackStep
+		return false
 	default:
 		return false
 	}
@@ -276,14 +324,14 @@ func (s *Session) leaderWait() int64 { return int64(s.Config.Get().ClusterNodeTi
 
 // runWhenGathered is tryRequest at the leader.
 func (s *Session) runWhenGathered(r *request) bool {
-	if r.route == prefersLeader {
+	if r.route == route.PrefersLeader {
 		s.runRequest(r)
 		return true
 	}
 	if r.survey != nil || s.gather(r) {
 		return s.runWhenSurveyed(r)
 	}
-	now := s.Node.Now()
+	now := s.Node.Clock.Now()
 	if r.giveUpAt = cmp.Or(r.giveUpAt, now+s.leaderWait()); now < r.giveUpAt {
 		s.requests.until = r.giveUpAt
 		return false
@@ -292,38 +340,61 @@ func (s *Session) runWhenGathered(r *request) bool {
 	return true
 }
 
-// gather goes on with collecting what a request needs from the followers, and reports whether that is done.
+// gatherStep is a question to the followers that a request may need. They are asked in this order.
+type gatherStep uint8
+
+const (
+	nameFlushed  gatherStep = iota // which queues must a flush gather?
+	gatherQueues                   // hand over the queues that the request changes
+	nameOthers                     // which queues are left? It comes last, so that it names none that the request may empty
+)
+
+// gather goes on with collecting what a request needs from the followers, and reports whether that is done. Without a round, it
+// begins anew.
 func (s *Session) gather(r *request) bool {
-	for {
-		round := r.round
-		switch {
-		case round == nil:
-		case !round.Done():
-			return false
-		case round.Failed():
+	if r.round == nil {
+		r.step, r.census = nameFlushed, nil
+	} else if !r.round.Done() {
+		return false
+	}
+	for w := s.needsOfRequest(r); r.round == nil || r.round.Done(); r.step++ {
+		if r.round != nil && r.round.Failed() {
 			r.round = nil
 			s.wake()
 			return false
-		case r.counted:
-			return true
+		}
+		switch r.step {
+		case nameFlushed:
+			if w.Flushes {
+				r.round = s.Node.Leader.CensusForFlush(s.wake)
+			}
+		case gatherQueues:
+			s.beginGathering(r, w)
+		case nameOthers:
+			if !w.Census || w.Flushes { // a flush leaves nothing at other nodes
+				return true
+			}
+			s.beginCensus(r)
 		default:
-			r.census, r.counted = round.Named(), true
+			r.census.names = r.round.Named()
+			return true
 		}
-		w := s.needsOfRequest(r)
-		if w.census && !r.counted {
-			r.round = s.Node.Census(w.flushes, s.wake)
-			continue
-		}
-		for i := 0; w.flushes && i < len(r.census); i++ {
-			if _, own := s.InDatabase(r.census[i]); own || r.cmd.Name != "flushdb" {
-				w.addQueue(s.Node, []byte(r.census[i]))
+	}
+	return false
+}
+
+// beginGathering asks for the queues of a request, unless the leader has them all.
+func (s *Session) beginGathering(r *request, w route.Needs) {
+	if w.Flushes {
+		for _, name := range r.round.Named() {
+			if _, own := s.InDatabase(name); own || r.cmd.Name != "flushdb" {
+				w.AddQueue(s.Node.Leader, []byte(name))
 			}
 		}
-		if r.counted = true; len(w.queues) == 0 {
-			return true
-		}
-		w.addUpcoming(s)
-		r.round = s.Node.Gather(w.queues, s.wake)
+	}
+	if len(w.Queues) > 0 {
+		s.addUpcoming(&w)
+		r.round = s.Node.Leader.Gather(w.Queues, s.wake)
 	}
 }
 
@@ -355,12 +426,5 @@ func (s *Session) runRequest(r *request) {
 	}
 }
 
-// EachOtherList calls yield with the queues that have jobs only at other nodes, until yield returns false. It is for commands
-// that read all lists.
-func (s *Session) EachOtherList(yield func(name string) bool) {
-	for _, name := range s.census {
-		if s.Node.IsOnlyElsewhere([]byte(name)) && !yield(name) {
-			return
-		}
-	}
-}
+// givesUpOnLeader reports whether a request that only prefers the leader stops waiting for it.
+func (s *Session) givesUpOnLeader(timeIsUp bool) bool { return timeIsUp || s.Node.Leader.IsSilent() }

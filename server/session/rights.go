@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/publish"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // user returns the user of the client according to cfg, or nil if the client must log in first.
@@ -44,7 +46,7 @@ func (s *Session) User() *acl.User {
 func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault string) {
 	sub := ""
 	if len(args) > 1 && cmd.HasSubcommands() {
-		sub = Lower(args[1][:min(len(args[1]), longestName)])
+		sub = arg.Lower(args[1][:min(len(args[1]), longestName)])
 	}
 	right, name := acl.RightFor(cmd.Name, sub)
 	if !u.May(right) {
@@ -81,11 +83,11 @@ func reachesAccess(cmd *Command, sub string, args [][]byte) bool {
 		return false
 	}
 	for i := 2; sub == "set" && i < len(args); i += 2 {
-		if slices.Contains(accessDirectives, Lower(args[i])) {
+		if slices.Contains(accessDirectives, arg.Lower(args[i])) {
 			return true
 		}
 	}
-	return sub == "get" && Is(args[2], "REQUIREPASS")
+	return sub == "get" && arg.Is(args[2], "REQUIREPASS")
 }
 
 // hearsNothing reports whether a user without any queue subscribes to a pattern for the broker's channels. They carry only
@@ -96,7 +98,7 @@ func hearsNothing(u *acl.User, cmd *Command, args [][]byte) bool {
 	}
 	return slices.ContainsFunc(args[1:], func(pattern []byte) bool {
 		prefix, open := bytes.CutSuffix(pattern, []byte("*"))
-		coversOwn := strings.HasPrefix(node.JobChannel, string(prefix)) || strings.HasPrefix(node.DeadChannel, string(prefix))
+		coversOwn := strings.HasPrefix(publish.JobChannel, string(prefix)) || strings.HasPrefix(publish.DeadChannel, string(prefix))
 		meansOwn := open && coversOwn && bytes.HasPrefix(prefix, []byte("disqo")) // * also stands for the user's own channels
 		return meansOwn || broker.OwnsChannel(pattern)
 	})
@@ -127,7 +129,7 @@ func NoCommandPermission(u *acl.User, command string) string {
 // forbidden returns the first queue in the arguments that the user may not access. For commands with job IDs, it
 // returns the first job that is in such a queue, if this node knows the job; job_rights.go has the rest.
 func (s *Session) forbidden(u *acl.User, cmd *Command, args [][]byte) (object []byte, job, found bool) {
-	queues, err := cmd.queuesIn(args, s.Config.Get())
+	queues, err := cmd.QueuesIn(args, s.Config.Get())
 	if err != nil {
 		return nil, false, false // the command itself reports the error
 	}
@@ -137,13 +139,13 @@ func (s *Session) forbidden(u *acl.User, cmd *Command, args [][]byte) (object []
 		}
 	}
 	if cmd.Flags&catalog.NamesJobs != 0 {
-		for _, arg := range args[1:] {
-			id, _, valid, err := ParseDelivery(arg)
+		for _, word := range args[1:] {
+			id, _, valid, err := arg.ParseDelivery(word)
 			if err != nil {
 				break // this is an option
 			}
 			if valid && s.holdsForeignJob(u, &id) {
-				return arg, true, true
+				return word, true, true
 			}
 		}
 	}
@@ -158,8 +160,8 @@ func (s *Session) forbidden(u *acl.User, cmd *Command, args [][]byte) (object []
 }
 
 // holdsForeignJob reports whether this node knows that a job is in a queue that the user may not access.
-func (s *Session) holdsForeignJob(u *acl.User, id *node.ID) bool {
-	queue, ok := s.Node.QueueOf(id)
+func (s *Session) holdsForeignJob(u *acl.User, id *jobid.ID) bool {
+	queue, ok := s.Node.Shards.QueueOf(id)
 	return ok && !u.Queue(queue)
 }
 

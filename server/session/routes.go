@@ -4,113 +4,39 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/survey"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/route"
 )
 
-// This file decides which node runs a command. It is the only place that does.
+// This file applies package route to the session's commands and transactions.
 
-// route says where a command runs.
-type route uint8
+// view returns what routing may look at.
+func (s *Session) view() *route.View {
+	return &route.View{Leader: s.Node.Leader, Surveys: &s.Node.Surveys, Client: s, Config: s.Config.Get()}
+}
 
-const (
-	local         route = iota // at the client's node
-	asksNodes                  // at the client's node, which is a follower: it reads queues that seem to be no lists; see surveys.go
-	prefersLeader              // at the leader, or here if there is none: it is about the jobs of a list, or of a queue with limits
-	needsLeader
-	awaitsRules // not decided: the node has just started, and may not have the settings of queues yet
-)
+// IsAtLeader implements route.Client.
+func (s *Session) IsAtLeader() bool { return s.guest != nil || s.requests.sent > 0 }
 
 // routeOf returns where a command runs. args have the full names of queues.
-func (s *Session) routeOf(cmd *Command, args [][]byte) route {
-	switch {
-	case cmd.Lists != NoLists && s.readsOtherQueues(cmd, args):
-		return asksNodes
-	case cmd.Lists != NoLists:
-		return needsLeader
-	case cmd.isExec:
+func (s *Session) routeOf(cmd *Command, args [][]byte) route.Route {
+	if cmd.IsExec {
 		return s.routeOfExec(s.tx)
-	case cmd.StaysHere || !s.Node.HasLists() && !s.Node.HasFetched():
-	case cmd.AtOwner && !s.Node.LeaderIsOutdated(): // a leader of version 0.3 takes no part in errands
-	case cmd.AsksNodes && hasCluster(args):
-	case cmd.isAddJob && s.Node.Rules().For(args[1]).Ordered():
-		return needsLeader
-	case cmd.Flags&catalog.NamesQueue != 0 && s.Node.IsList(args[1]),
-		cmd.Flags&catalog.NamesJobs != 0 && s.namesJobsOfLists(args),
-		cmd.isGetJob && s.getsFromLeader(cmd, args):
-		return prefersLeader
 	}
-	return local
-}
-
-// readsOtherQueues reports whether a follower can try to answer a list command without the leader. WATCH needs one place for all
-// versions. Behind forwarded commands, the leader answers sooner.
-func (s *Session) readsOtherQueues(cmd *Command, args [][]byte) bool {
-	if cmd.Reads == nil || cmd.isWatch || s.guest != nil || s.requests.sent > 0 || s.Node.Leads() {
-		return false
-	}
-	queues, _ := cmd.queuesIn(args, s.Config.Get())
-	return !slices.ContainsFunc(queues, s.Node.IsList) && s.Node.SurveysAsFollower()
-}
-
-// mayNeedRules reports whether a command that seems local must wait for the settings of queues.
-func (s *Session) mayNeedRules(cmd *Command) bool {
-	return (cmd.isAddJob || cmd.isExec && s.tx != nil) && s.Node.AwaitsRulesUntil() != 0
-}
-
-// decideRoute goes on with the first request, whose route is awaitsRules. It returns false if the request must wait.
-func (s *Session) decideRoute(r *request) bool {
-	if s.requests.until = s.Node.AwaitsRulesUntil(); s.requests.until != 0 && !s.stopped {
-		return false
-	}
-	if r.cmd.isExec {
-		r.route = s.routeOfExec(r.tx)
-	} else {
-		r.route = s.routeOf(r.cmd, fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get()))
-	}
-	if r.route == local {
-		s.runRequest(r)
-	}
-	return true
-}
-
-func hasCluster(args [][]byte) bool {
-	_, found := CutCluster(args)
-	return found
-}
-
-// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node. Apart from SHOW, it is
-// needed only for a leader of version 0.3.
-func (s *Session) namesJobsOfLists(args [][]byte) (some bool) {
-	for _, arg := range args[1:] {
-		id, _, valid, err := ParseDelivery(arg)
-		if err != nil {
-			break // this is an option
-		}
-		known, listed := s.Node.InList(&id)
-		if known && !listed {
-			return false
-		}
-		some = some || listed || valid && s.Node.HasFetched()
-	}
-	return some
+	return route.Of(s.view(), &cmd.Traits, args)
 }
 
 // routeOfExec returns where a transaction runs, which may be nil.
-func (s *Session) routeOfExec(t *transaction) (r route) {
+func (s *Session) routeOfExec(t *transaction) (r route.Route) {
 	switch {
 	case t == nil || t.aborted:
-		return local
+		return route.Local
 	case len(t.watched)+len(s.watched) > 0:
-		return needsLeader
+		return route.NeedsLeader
 	}
 	for cmd, args := range s.commandsOf(t) {
-		own := s.routeOf(cmd, args)
-		if min(r, own) == asksNodes && max(r, own) == prefersLeader {
-			own = needsLeader // only then the leader makes a survey
-		}
-		if r = max(r, own); r == needsLeader {
+		if r = route.Join(r, s.routeOf(cmd, args)); r == route.NeedsLeader {
 			break
 		}
 	}
@@ -124,27 +50,11 @@ func (s *Session) changesLists(t *transaction) bool {
 		return true
 	}
 	for _, args := range t.commands() {
-		if cmd := s.find(args[0]); cmd.Lists != NoLists && cmd.Flags&catalog.Write != 0 {
+		if s.find(args[0]).WritesList() {
 			return true
 		}
 	}
 	return false
-}
-
-// routeInExec reports whether a command of a transaction with the route r runs at the leader. ordered is the result of changesLists.
-// Without it, a command that depends on this node's jobs stays here, because the leader does not gather them.
-func (s *Session) routeInExec(r route, ordered bool, cmd *Command, args [][]byte) bool {
-	sameAnywhere := cmd.Reads != nil || cmd.isAddJob || cmd.AsksNodes && hasCluster(args)
-	withLists := cmd.usesQueues() && (ordered || sameAnywhere)
-	if cmd.AtOwner && !s.Node.LeaderIsOutdated() { // the leader finds the owners as well, and keeps the order
-		return true
-	}
-	return r == needsLeader && withLists || s.routeOf(cmd, args) != local
-}
-
-// usesQueues reports whether a command names queues whose jobs it reads or changes.
-func (c *Command) usesQueues() bool {
-	return c.Lists != NoLists || c.isGetJob || c.Flags&catalog.NamesQueue != 0 && !c.StaysHere
 }
 
 // commandsOf returns the commands of a transaction that is about to run, with the full names of queues.
@@ -161,84 +71,32 @@ func (s *Session) commandsOf(t *transaction) iter.Seq2[*Command, [][]byte] {
 	}
 }
 
-// needs is what a node must have from the others before it runs a command. Only writes gather.
-type needs struct {
-	queues  [][]byte    // that the leader must gather
-	reads   []node.Read // that a survey must answer
-	census  bool        // the names of all queues with jobs
-	flushes bool        // and these queues
-}
-
-// add adds what a command needs at the leader, apart from what that has already. ordered is as in routeInExec.
-func (w *needs) add(s *Session, ordered bool, cmd *Command, args [][]byte) {
+// needsOf returns what is missing for a command with the route route.AsksNodes or route.NeedsLeader. t is the transaction of EXEC.
+func (s *Session) needsOf(r route.Route, cmd *Command, args [][]byte, t *transaction) (w route.Needs) {
 	switch {
-	case cmd.Lists == ScansLists:
-		w.census = w.census || string(args[1]) == "0"
-	case cmd.Lists == ReadsAllLists || cmd.Lists == DeletesAllLists:
-		w.census, w.flushes = true, w.flushes || cmd.Lists == DeletesAllLists
-	case cmd.Reads != nil:
-		queues, _ := cmd.queuesIn(args, s.Config.Get())
-		surveyed := false
-		for _, name := range queues {
-			surveyed = w.addRead(s.Node, name) || surveyed
-		}
-		if surveyed {
-			w.reads = append(w.reads, cmd.Reads(args)...)
-		}
-	case cmd.Lists != NoLists, ordered && cmd.changesQueuedJobs():
-		queues, _ := cmd.queuesIn(args, s.Config.Get())
-		for _, name := range queues {
-			w.addQueue(s.Node, name)
-		}
-	}
-}
-
-// changesQueuedJobs reports whether a command for jobs changes those that its queues have already.
-func (c *Command) changesQueuedJobs() bool {
-	return c.usesQueues() && c.Flags&catalog.Write != 0 && !c.isAddJob
-}
-
-func (w *needs) addQueue(n *node.Node, name []byte) {
-	if !n.Gathered(name) {
-		w.queues = append(w.queues, name)
-	}
-}
-
-// addRead is addQueue if a queue is a list. Otherwise it reports that a survey must read it.
-func (w *needs) addRead(n *node.Node, name []byte) (surveyed bool) {
-	list, gather := n.ReadsAsList(name)
-	if gather {
-		w.addQueue(n, name)
-	}
-	return !list
-}
-
-// needsOf returns what is missing for a command with the route asksNodes or needsLeader. t is the transaction of EXEC.
-func (s *Session) needsOf(r route, cmd *Command, args [][]byte, t *transaction) (w needs) {
-	switch {
-	case cmd.isExec:
+	case cmd.IsExec:
 		return s.needsOfExec(r, t)
-	case r == asksNodes:
-		w.reads = cmd.Reads(args)
+	case r == route.AsksNodes:
+		w.Reads = cmd.Reads(args)
 	default:
-		w.add(s, false, cmd, args)
+		w.Add(s.view(), false, &cmd.Traits, args)
 	}
 	return w
 }
 
-func (s *Session) needsOfExec(r route, t *transaction) (w needs) {
+func (s *Session) needsOfExec(r route.Route, t *transaction) (w route.Needs) {
 	ordered := s.changesLists(t)
 	for cmd, args := range s.commandsOf(t) {
-		if r != asksNodes {
-			w.add(s, ordered, cmd, args)
+		if r != route.AsksNodes {
+			w.Add(s.view(), ordered, &cmd.Traits, args)
 		} else if cmd.Reads != nil {
-			w.reads = append(w.reads, cmd.Reads(args)...)
+			w.Reads = append(w.Reads, cmd.Reads(args)...)
 		}
 	}
 	for _, watched := range [...][]watch{t.watched, s.watched} {
 		for i := range watched {
-			if w.addRead(s.Node, watched[i].list) || watched[i].version.NeedsSurvey() {
-				w.reads = append(w.reads, node.Read{Queue: string(watched[i].list)})
+			if w.AddRead(s.view(), watched[i].list) || watched[i].version.NeedsSurvey() {
+				w.Reads = append(w.Reads, survey.Read{Queue: string(watched[i].list)})
 			}
 		}
 	}
@@ -249,18 +107,18 @@ func (s *Session) needsOfExec(r route, t *transaction) (w needs) {
 const lookAhead = 512
 
 // addUpcoming adds the lists of the writes that the client has sent already.
-func (w *needs) addUpcoming(s *Session) {
+func (s *Session) addUpcoming(w *route.Needs) {
 	if s.Upcoming == nil {
 		return
 	}
 	cfg, u, left := s.Config.Get(), s.User(), lookAhead
 	s.Upcoming(func(args [][]byte) bool {
-		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != NoLists && cmd.Reads == nil && cmd.validArgCount(args) {
-			queues, _ := cmd.queuesIn(args, cfg)
+		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != route.NoLists && cmd.Reads == nil && cmd.validArgCount(args) {
+			queues, _ := cmd.QueuesIn(args, cfg)
 			for _, name := range queues {
 				name = s.FullName(name)
-				if repeated := string(name) == string(w.queues[len(w.queues)-1]); !repeated && u.Queue(string(name)) {
-					w.addQueue(s.Node, name)
+				if repeated := string(name) == string(w.Queues[len(w.Queues)-1]); !repeated && u.Queue(string(name)) {
+					w.AddQueue(s.Node.Leader, name)
 				}
 			}
 		}
@@ -272,11 +130,14 @@ func (w *needs) addUpcoming(s *Session) {
 // waitsInVain reports whether a GETJOB waits here for a queue with limits, whose jobs only the leader delivers. The limits are new,
 // or there was no leader when it began.
 func (s *Session) waitsInVain(w *waiter) bool {
-	book := s.Node.Rules()
-	if !book.HasLimits() || w.pop != nil || s.guest != nil || !s.Node.Forwards() {
+	book := s.Node.Rules.Book()
+	if !book.HasLimits() || w.pop != nil || s.guest != nil || !s.Node.Leader.Forwards() {
 		return false
 	}
 	args, _, _ := resp.CutCommand(w.words, nil)
-	queues, _ := w.cmd.queuesIn(args, s.Config.Get())
+	queues, _ := w.cmd.QueuesIn(args, s.Config.Get())
 	return slices.ContainsFunc(queues, func(name []byte) bool { return book.For(s.FullName(name)).Limited() })
 }
+
+// Reroute implements rulebook.Rerouter. The session then asks waitsInVain.
+func (w *waiter) Reroute() { w.wake() }

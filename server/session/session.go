@@ -7,8 +7,16 @@ import (
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/lookup"
+	"github.com/disqo/disqo/server/node/publish"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/replacement"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -19,12 +27,12 @@ type Session struct {
 	Client   *broker.Client
 	Commands *Commands
 
-	Reply      resp.Reply       // replies that are not sent yet
-	Logged     node.LogPos      // the log must be safe up to here before the replies are sent
-	Deliveries *node.Deliveries // the latest deliveries to this client; a command for an earlier delivery is too late
-	Closing    bool             // the connection must be closed after the replies are sent
-	InExec     bool             // EXEC is executing the commands of a transaction
-	Attributes node.Attributes  // of the job that ADDJOB is adding; they are here to avoid an allocation
+	Reply      resp.Reply        // replies that are not sent yet
+	Logged     shards.AOFPos     // the AOF must be safe up to here before the replies are sent
+	Deliveries *store.Deliveries // the latest deliveries to this client; a command for an earlier delivery is too late
+	Closing    bool              // the connection must be closed after the replies are sent
+	InExec     bool              // EXEC is executing the commands of a transaction
+	Attributes wire.Attributes   // of the job that ADDJOB is adding; they are here to avoid an allocation
 
 	// Upcoming calls yield with commands that the client has sent and that are not executed yet, until yield returns false. It
 	// may be nil.
@@ -38,31 +46,34 @@ type Session struct {
 	sentBytes uint64 // the number of reply bytes that were sent before Reply.B
 	pushes    pushes // what the client gets without a command for it
 
+	tracking *tracking // nil unless the client caches replies
+
 	cachedUser *acl.User // the user according to userCfg; nil if not logged in
 	userCfg    *config.Config
 	limits     resp.Limits
 	limitsOf   *config.Config // the configuration that limits were calculated from
 
-	waiter          *waiter           // the GETJOB that waits; nil if none does
-	spareWaiter     *waiter           // reused for the next GETJOB that waits
-	jobWait         *jobWait          // the WAITJOB that waits; nil if none does
-	replacement     *node.Replacement // of the EXEC that runs; nil: it needs none
-	execStart       int               // where the reply to that EXEC begins in Reply.B
-	clientLeft      bool              // it has closed its side of the connection
-	pendingAdds     []*pendingAdd     // the ADDJOBs that wait for copies, in order
-	sparePendingAdd *pendingAdd       // reused for the next ADDJOB
-	pendingAddBytes int               // the size of their jobs
-	nextAddTimeout  int64             // when the first of them times out; 0 if none does
-	parked          [][]byte          // a command that waits for these ADDJOBs; nil if none does
-	sleepUntil      int64             // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
-	halted          bool              // the last result of Halt, or of the same check in Settle
-	stopped         bool              // Stop was called
+	waiter          *waiter                  // the GETJOB that waits; nil if none does
+	spareWaiter     *waiter                  // reused for the next GETJOB that waits
+	jobWait         *jobWait                 // the WAITJOB that waits; nil if none does
+	replacement     *replacement.Replacement // of the EXEC that runs; nil: it needs none
+	execStart       int                      // where the reply to that EXEC begins in Reply.B
+	clientLeft      bool                     // it has closed its side of the connection
+	pendingAdds     []*pendingAdd            // the ADDJOBs that wait for copies, in order
+	sparePendingAdd *pendingAdd              // reused for the next ADDJOB
+	pendingAddBytes int                      // the size of their jobs
+	nextAddTimeout  int64                    // when the first of them times out; 0 if none does
+	fence           *fence                   // the latest one; may be nil
+	parked          [][]byte                 // a command that waits for these ADDJOBs; nil if none does
+	sleepUntil      int64                    // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
+	halted          bool                     // the last result of Halt, or of the same check in Settle
+	stopped         bool                     // Stop was called
 
 	requests     requests // commands that wait for the leader
 	link         link     // to the leader
 	guest        *Guest   // nil if the client is one of this node
 	history      history  // of the current command
-	census       []string // for the current command: queues with jobs at other nodes
+	census       *census  // for the current command; nil if it has none
 	quiet        bool     // another node or an earlier attempt has counted the current command
 	watched      []watch
 	watchedNames map[string]bool
@@ -70,36 +81,36 @@ type Session struct {
 
 	database         string // what the full names of queues in the client's database begin with; see databases.go
 	replyMode        replyMode
-	replyStart       int                    // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
-	keepUntil        int                    // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
-	tx               *transaction           // the open transaction; nil if there is none
-	hold             *node.Hold             // see atomic.go; nil until it is needed
-	foundInExec      map[node.ID]node.Found // the queues of the jobs that the current EXEC names; see findJobsOfExec
-	listRefused      bool                   // the node has refused a list command of the current EXEC
-	hitLimit         bool                   // the last error of Fail was a LimitFault
-	sent             []Delivery             // jobs in replies that may not have arrived completely
-	pops             int                    // how many of them were popped from lists
-	worker           *broker.Worker         // nil until the client asks for jobs
-	held             []heldJob              // see held.go
-	heldMost         int                    // when to look which of them are done
-	fetchedBytes     int                    // the size of the last reply to a GETJOB that found jobs
-	ids              []node.Delivered       // reused by endPops
-	order            wire.Order             // reused by Change
-	errandJobs       map[node.ID]struct{}   // the jobs of the commands that wait for their owners; nil: none does
-	inPart           bool                   // it runs a Part, which changes only the jobs of this node
-	leaderDeliveries *node.Deliveries       // as Deliveries, for the jobs that came over link; nil: none did
-	recent           [4]recentCommand       // see find
-	head             resp.Reply             // reused by insertHead
-	stripe           uint32                 // where it counts commands; see Command
-	lastTick         int64                  // the value of Ticks() when the last command ended
+	replyStart       int                       // where the reply to the current command begins in Reply.B; that of EXEC for the commands in it
+	keepUntil        int                       // what is before this position in Reply.B is sent even if CLIENT REPLY suppresses the reply
+	tx               *transaction              // the open transaction; nil if there is none
+	hold             *node.Hold                // see atomic.go; nil until it is needed
+	foundInExec      map[jobid.ID]lookup.Found // the queues of the jobs that the current EXEC names; see findJobsOfExec
+	listRefused      bool                      // the node has refused a list command of the current EXEC
+	hitLimit         bool                      // the last error of Fail was a fault.Limit
+	sent             []Delivery                // jobs in replies that may not have arrived completely
+	pops             int                       // how many of them were popped from lists
+	worker           *broker.Worker            // nil until the client asks for jobs
+	held             []heldJob                 // see held.go
+	heldMost         int                       // when to look which of them are done
+	fetchedBytes     int                       // the size of the last reply to a GETJOB that found jobs
+	ids              []queueing.Delivered      // reused by endPops
+	order            wire.Order                // reused by Change
+	errandJobs       map[jobid.ID]struct{}     // the jobs of the commands that wait for their owners; nil: none does
+	inPart           bool                      // it runs a Part, which changes only the jobs of this node
+	leaderDeliveries *store.Deliveries         // as Deliveries, for the jobs that came over link; nil: none did
+	recent           [4]recentCommand          // see find
+	head             resp.Reply                // reused by reply.InsertHead
+	stripe           uint32                    // where it counts commands; see Command
+	lastTick         int64                     // the value of Ticks() when the last command ended
 }
 
 // Init prepares a session. wake is called from any goroutine when a wait ends, or when there is something for the
 // client.
 func (s *Session) Init(b *broker.Broker, commands *Commands, client *broker.Client, wake func()) {
 	s.Broker, s.Commands, s.Client, s.wake = b, commands, client, wake
-	s.Node = b.Node
-	s.Deliveries = &node.Deliveries{}
+	s.Node, client.Pusher = b.Node, s
+	s.Deliveries = &store.Deliveries{}
 	s.stripe = commands.sessions.Add(1) % countStripes
 	s.Reply.Proto = 2
 	s.SetLogin(broker.Login{})
@@ -132,13 +143,13 @@ func (s *Session) Settle() bool {
 	if s.waiter != nil && s.settleWaiter() {
 		progress = true
 	}
-	if owed := len(s.requests.line); (owed > 0 || s.link.stream != nil) && (s.settleRequests() || len(s.requests.line) < owed) {
+	if s.usesLeader() && s.requestsAdvance() {
 		progress = true
 	}
 	if s.jobWait != nil && s.settleJobWait() {
 		progress = true
 	}
-	if s.sleepUntil != 0 && s.Node.Now() >= s.sleepUntil {
+	if s.sleepUntil != 0 && s.Node.Clock.Now() >= s.sleepUntil {
 		s.sleepUntil = 0
 	}
 	wasHalted := s.halted
@@ -161,25 +172,30 @@ func (s *Session) Due() (until int64) {
 	case s.sleepUntil != 0:
 		until = s.sleepUntil
 	case s.Owes():
-		until = s.requests.until
+		until = sooner(s.requests.until, s.requestDeadline())
 	default:
 		until = s.PausedTo()
 	}
-	if s.nextAddTimeout != 0 && (until == 0 || s.nextAddTimeout < until) {
-		until = s.nextAddTimeout
+	return sooner(until, s.nextAddTimeout)
+}
+
+// sooner returns the earlier of two times, of which 0 means never.
+func sooner(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return a + b
 	}
-	return until
+	return min(a, b)
 }
 
 func (s *Session) timeOf(until int64) (at time.Time) {
 	if until == 0 {
 		return at
 	}
-	return time.Now().Add(time.Duration(until-s.Node.Now()) * time.Millisecond)
+	return time.Now().Add(time.Duration(until-s.Node.Clock.Now()) * time.Millisecond)
 }
 
 // Sleep stops the execution of commands of this client for some milliseconds (DEBUG SLEEP).
-func (s *Session) Sleep(ms int64) { s.sleepUntil = s.Node.Now() + ms }
+func (s *Session) Sleep(ms int64) { s.sleepUntil = s.Node.Clock.Now() + ms }
 
 // Stop ends the session because the broker stops. Executed commands still get their replies. If a GETJOB waits, the
 // connection is closed without a reply, so that the consumer connects to another node or tries again. An error would
@@ -196,7 +212,7 @@ func (s *Session) Stop() {
 		return
 	}
 	if s.Client.HTTP {
-		s.replyToWaiter(s.waiter, string(ErrLeaving))
+		s.replyToWaiter(s.waiter, string(fault.ErrLeaving))
 	} else {
 		s.endWait()
 		s.requests = requests{}
@@ -240,7 +256,9 @@ func (s *Session) Close(sent, arrived uint64) {
 	}
 	s.returnHeld()
 	s.closeWorker()
+	s.StopTracking()
 	s.stopPushes()
+	s.pushes.close()
 }
 
 // Limits returns the current limits for input from the client.
@@ -251,7 +269,7 @@ func (s *Session) Limits() *resp.Limits {
 		s.limits = resp.Limits{
 			MaxArgs: cfg.MaxArguments, MaxBulk: cfg.MaxJobSize, MaxInline: int(cfg.MaxInlineSize),
 			MaxCommand:     cfg.MaxJobSize + commandExtra + int64(cfg.MaxArguments)*idArgument,
-			MessageCommand: s.Commands.publishName, MaxMessage: node.PublishMax,
+			MessageCommand: s.Commands.publishName, MaxMessage: publish.MessageMax,
 			UnauthArgs: cfg.UnauthMaxArguments, UnauthBulk: cfg.UnauthMaxBulk,
 		}
 	}
@@ -279,7 +297,7 @@ func (s *Session) RefuseInput(command string, err error) {
 		command = cmd.Name
 	}
 	defer s.deferReplies(from)
-	if s.Reply.Error(Refusal(command, text)); !skipped {
+	if s.Reply.Error(fault.Refusal(command, text)); !skipped {
 		s.Closing = true
 		return
 	}
@@ -291,6 +309,7 @@ func (s *Session) RefuseInput(command string, err error) {
 
 // Reset returns the session to its initial state (RESET).
 func (s *Session) Reset() {
+	s.StopTracking()
 	s.stopPushes()
 	s.AddPushes()
 	s.tx = nil
@@ -310,4 +329,13 @@ func (s *Session) SetProtocol(version int) {
 	}
 	s.Reply.Proto = version
 	s.Client.RESP.Store(int32(version))
+}
+
+// usesLeader reports whether the session has requests, or a stream to the leader.
+func (s *Session) usesLeader() bool { return len(s.requests.line) > 0 || s.link.stream != nil }
+
+// requestsAdvance settles the requests, and reports whether they have made progress.
+func (s *Session) requestsAdvance() bool {
+	owed := len(s.requests.line)
+	return s.settleRequests() || len(s.requests.line) < owed
 }

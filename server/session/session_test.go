@@ -14,8 +14,8 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
 )
 
 const (
@@ -67,7 +67,7 @@ func words(line string) (args [][]byte) {
 	return args
 }
 
-func (c *client) queued(queue string) int { return c.Node.QueueLen([]byte(queue)) }
+func (c *client) queued(queue string) int { return c.Node.Shards.QueueLen([]byte(queue)) }
 
 func start(d session.Delivery) uint64 {
 	at, _ := d.Span()
@@ -136,12 +136,12 @@ func TestUnsentJobsReturnToQueue(t *testing.T) {
 		require.Zero(t, s.queued("q"))
 		s.Close(c.sent(s.Jobs()), c.sent(s.Jobs()))
 		require.Equal(t, c.want, s.queued("q"), "at most once %t, %s", c.once, c.condition)
-		st, _ := s.Node.QueueStat([]byte("q"))
+		st, _ := s.Node.Shards.QueueStat([]byte("q"))
 		events := &st.Counts.Events
-		require.EqualValues(t, 2, events[node.EventDelivered], "returned jobs still count as delivered")
-		require.EqualValues(t, 2, events[node.EventLeft])
-		require.EqualValues(t, 2+c.want, events[node.EventQueued])
-		require.EqualValues(t, c.want, events[node.EventReturned])
+		require.EqualValues(t, 2, events[store.EventDelivered], "returned jobs still count as delivered")
+		require.EqualValues(t, 2, events[store.EventLeft])
+		require.EqualValues(t, 2+c.want, events[store.EventQueued])
+		require.EqualValues(t, c.want, events[store.EventReturned])
 	}
 }
 

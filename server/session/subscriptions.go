@@ -6,8 +6,9 @@ import (
 
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Subscribe subscribes to channels or patterns. There is one reply for each name, which begins with the name of the
@@ -19,7 +20,7 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 	}
 	sub := s.Client.Subscriber.Load()
 	if sub == nil {
-		sub = pubsub.NewSubscriber(s.Reply.Proto, s.push)
+		sub = pubsub.NewSubscriber(s.Reply.Proto, s.PushFrame)
 		sub.Rights = s.presentRights
 		s.Client.Subscriber.Store(sub)
 	}
@@ -42,7 +43,7 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 // awaitPeers delays the reply until a PUBLISH at another node counts the present subscribers of these names.
 func (s *Session) awaitPeers(kind pubsub.Kind, names [][]byte) {
 	if slices.ContainsFunc(names, func(name []byte) bool { return broker.CountsElsewhere(kind, string(name)) }) {
-		s.Node.AwaitSubscribers()
+		s.Node.Publisher.AwaitSubscribers()
 	}
 }
 
@@ -53,7 +54,7 @@ func (s *Session) presentRights() pubsub.Rights {
 
 // mayWatchChannels is mayWatch for the jobs whose channels are among the names.
 func (s *Session) mayWatchChannels(kind pubsub.Kind, names [][]byte) error {
-	var ids []node.ID
+	var ids []jobid.ID
 	for _, name := range names {
 		if id, ok := broker.JobOfChannel(name); ok && kind == pubsub.Channel {
 			ids = append(ids, id)
@@ -76,7 +77,7 @@ func (s *Session) subscribe(sub *pubsub.Subscriber, kind pubsub.Kind, name []byt
 	case !ok:
 		s.PubSub.Unsubscribe(sub, kind, string(name))
 		return errTooManyWatches
-	case outcome != node.Lives:
+	case outcome != wire.Lives:
 		s.PubSub.Tell(sub, broker.JobChannel(&id), s.outcomeText(&id, outcome))
 	}
 	return nil

@@ -3,46 +3,39 @@ package session
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/route"
 )
 
-// A command that reads a queue which is no list becomes a request, and waits for a node.Survey. Then it runs as usual, and
+// A command that reads a queue which is no list becomes a request, and waits for a survey.Survey. Then it runs as usual, and
 // takes the queue's length and jobs from there.
 
-const errSurveyFailed Fault = "TRYAGAIN a node has not said in time which jobs of this queue it has; CLUSTER NODES shows the state of the cluster"
-
-// Lengths is Command.Reads for a command whose arguments are queues.
-func Lengths(args [][]byte) []node.Read {
-	reads := make([]node.Read, len(args)-1)
-	for i, name := range args[1:] {
-		reads[i].Queue = string(name)
-	}
-	return reads
-}
+const errSurveyFailed fault.Reply = "TRYAGAIN a node has not said in time which jobs of this queue it has; CLUSTER NODES shows the state of the cluster"
 
 // ListLen returns the length of a queue that the current command reads.
 func (s *Session) ListLen(name []byte) int {
-	if sv := s.requests.survey; sv.Covers(s.Node, name) {
-		return sv.Len(s.Node, name)
+	if sv := s.requests.survey; s.Node.Surveys.Covers(sv, name) {
+		return s.Node.Surveys.Len(sv, name)
 	}
-	return s.Node.QueueLen(name)
+	return s.Node.Shards.QueueLen(name)
 }
 
 // Surveyed returns the result of the one read of the current command. It is nil if this node has all jobs of the queue.
-func (s *Session) Surveyed(reads func(args [][]byte) []node.Read, args [][]byte) *node.ReadResult {
-	if sv := s.requests.survey; sv.Covers(s.Node, args[1]) {
+func (s *Session) Surveyed(reads func(args [][]byte) []survey.Read, args [][]byte) *survey.ReadResult {
+	if sv := s.requests.survey; s.Node.Surveys.Covers(sv, args[1]) {
 		return sv.Found(reads(args)[0])
 	}
 	return nil
 }
 
 // beginSurvey begins the survey of a request.
-func (s *Session) beginSurvey(r *request, reads []node.Read) {
-	r.survey = s.Node.Survey(node.SurveyOptions{Reads: reads, Limit: s.ReplyLimit(), Patience: s.leaderWait(), Wake: s.wake})
+func (s *Session) beginSurvey(r *request, reads []survey.Read) {
+	r.survey = s.Node.Surveys.Begin(survey.Options{Reads: reads, Limit: s.ReplyLimit(), Patience: s.leaderWait(), Wake: s.wake})
 }
 
 // needsOfRequest is needsOf for a request.
-func (s *Session) needsOfRequest(r *request) needs {
+func (s *Session) needsOfRequest(r *request) route.Needs {
 	return s.needsOf(r.route, r.cmd, fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get()), r.tx)
 }
 
@@ -52,13 +45,13 @@ func (s *Session) surveyAhead() {
 	line := s.requests.line
 	r := line[len(line)-1]
 	afterReads := len(line) == 1 || line[len(line)-2].ahead
-	runsHere := r.route == asksNodes || r.route == needsLeader && s.Node.Leads()
-	if !afterReads || !runsHere || r.cmd.Reads == nil || r.cmd.isWatch {
+	runsHere := r.route == route.AsksNodes || r.route == route.NeedsLeader && s.Node.Leader.Leads()
+	if !afterReads || !runsHere || r.cmd.Reads == nil || r.cmd.IsWatch {
 		return
 	}
 	w := s.needsOfRequest(r)
-	if len(w.queues) == 0 && !slices.ContainsFunc(w.reads, func(read node.Read) bool { return read.Kind != node.ReadLength }) {
-		s.beginSurvey(r, w.reads)
+	if len(w.Queues) == 0 && !slices.ContainsFunc(w.Reads, func(read survey.Read) bool { return read.Kind != survey.ReadLength }) {
+		s.beginSurvey(r, w.Reads)
 		r.ahead = true
 	}
 }
@@ -67,7 +60,7 @@ func (s *Session) surveyAhead() {
 // request must wait.
 func (s *Session) runWhenSurveyed(r *request) bool {
 	if r.survey == nil {
-		reads := s.needsOfRequest(r).reads
+		reads := s.needsOfRequest(r).Reads
 		if len(reads) == 0 {
 			s.runRequest(r)
 			return true
@@ -75,15 +68,15 @@ func (s *Session) runWhenSurveyed(r *request) bool {
 		s.beginSurvey(r, reads)
 	}
 	switch r.survey.Advance() {
-	case node.SurveyWaits:
+	case survey.Waits:
 		s.requests.until = r.survey.Due()
 		return false
-	case node.SurveyDone:
+	case survey.Done:
 		r.survey.BeginCommand()
 		s.runRequest(r)
-	case node.SurveyMisplaced:
+	case survey.Elsewhere:
 		s.leaveToLeader(r)
-	case node.SurveyFailed:
+	case survey.Failed:
 		s.failRequest(string(errSurveyFailed))
 	}
 	return true
@@ -91,7 +84,7 @@ func (s *Session) runWhenSurveyed(r *request) bool {
 
 // leaveToLeader lets a request begin again at the leader. So do the surveys of later ones, which must not show an earlier state.
 func (s *Session) leaveToLeader(r *request) {
-	r.route, r.round, r.counted = needsLeader, nil, false
+	r.route, r.round = route.NeedsLeader, nil
 	for _, later := range s.requests.line[s.requests.sent:] {
 		later.survey, later.ahead = nil, false
 	}

@@ -6,7 +6,9 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/route"
 )
 
 // transaction has the commands since MULTI. EXEC executes them in order and replies with one array. Its list commands
@@ -51,9 +53,9 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 		s.Reply.Status("QUEUED")
 		return
 	}
-	if servesLists := s.Node.Unled() || s.Node.Leads(); cmd.Lists.adds() && servesLists && !s.Node.HasMemory(node.Growth{}) {
+	if servesLists := s.Node.Peers.Standalone() || s.Node.Leader.Leads(); cmd.Lists.Adds() && servesLists && !s.Node.Queues.HasMemory(queueing.Growth{}) {
 		t.abort()
-		s.Fail(errOOM)
+		s.Fail(fault.ErrOOM)
 		return
 	}
 	size := int64(len(t.buf))
@@ -62,7 +64,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	if t.n >= cfg.MultiMaxCommands || size > cfg.MultiMaxBytes {
 		t.abort()
-		s.Reply.Error(Refusal(cmd.Name, fmt.Sprintf(
+		s.Reply.Error(fault.Refusal(cmd.Name, fmt.Sprintf(
 			"ERR MULTI takes at most %d commands (multi-max-commands) and %d bytes (multi-max-bytes); nothing of it will be executed",
 			cfg.MultiMaxCommands, cfg.MultiMaxBytes)))
 		return
@@ -121,7 +123,7 @@ func Exec(s *Session, _ [][]byte) {
 	}
 	lists := s.findListSpan(t)
 	if !s.hasMemoryFor(&lists) {
-		s.Reply.Error("EXECABORT Transaction discarded because of: " + string(errOOM))
+		s.Reply.Error(s.unlessPushed("EXECABORT Transaction discarded because of: " + string(fault.ErrOOM)))
 		return
 	}
 	if lists.first >= 0 && !s.User().Every() {
@@ -130,7 +132,7 @@ func Exec(s *Session, _ [][]byte) {
 	}
 	s.InExec, s.listRefused = true, false
 	defer func() { s.InExec = false }()
-	if s.Node.Size() > 1 && s.replacesJobs(t) {
+	if s.replacement == nil && s.Node.Peers.Size() > 1 && s.replacesJobs(t) {
 		s.beginReplacement()
 		defer s.endReplacement()
 	}
@@ -161,18 +163,18 @@ func Exec(s *Session, _ [][]byte) {
 // execOne executes a command of EXEC, unless the replies have reached limit.
 func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 	if len(s.Reply.B) >= limit {
-		s.Reply.Error(Refusal(s.find(args[0]).Name, errExecFull))
+		s.Reply.Error(fault.Refusal(s.find(args[0]).Name, errExecFull))
 		return
 	}
-	cmd, full, fault := s.admit(args) // an earlier command may have changed what the client may run
-	isList := cmd != nil && cmd.Lists != NoLists
+	cmd, full, refusal := s.admit(args) // an earlier command may have changed what the client may run
+	isList := cmd != nil && cmd.Lists != route.NoLists
 	switch {
-	case fault != "":
-		s.Reply.Error(fault)
+	case refusal != "":
+		s.Reply.Error(refusal)
 	case isList && lists.err != nil:
-		s.Reply.Error(Refusal(cmd.Name, ErrorText(lists.err)))
+		s.Reply.Error(fault.Refusal(cmd.Name, s.unlessPushed(fault.Text(lists.err))))
 	case isList && s.listRefused:
-		s.Reply.Error(Refusal(cmd.Name, errAfterRefusal))
+		s.Reply.Error(fault.Refusal(cmd.Name, s.unlessPushed(errAfterRefusal)))
 	case s.holds() && s.mustPostpone(lists, cmd, args):
 		s.postpone(lists, cmd, full)
 	case lists.first >= 0:

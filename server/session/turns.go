@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store"
 )
 
 // A GETJOB at a follower may name both queues of the leader and plain ones, and takes from each in turn. So it is split. The leader
@@ -19,10 +19,10 @@ const SharesOption = "SHARES"
 
 // shareOf returns how many jobs of a plain queue this node can deliver.
 func (s *Session) shareOf(name []byte) int {
-	if s.Node.IsList(name) || s.Node.PauseState(name)&node.PauseOut != 0 {
+	if s.Node.Leader.IsList(name) || s.Node.Shards.PauseState(name)&store.PauseOut != 0 {
 		return 0
 	}
-	return s.Node.QueueLen(name)
+	return s.Node.Shards.QueueLen(name)
 }
 
 // sharesOf is shareOf for the queues of a GETJOB. A queue that is named again has further turns, but no further jobs.
@@ -46,10 +46,10 @@ func placesOf(queues [][]byte) map[string][]int {
 	return places
 }
 
-// getsFromLeader reports whether the turn of one of the leader's queues may come in a GETJOB.
-func (s *Session) getsFromLeader(cmd *Command, args [][]byte) bool {
-	get, _ := cmd.Gets(args, s.Config.Get()) // the command itself reports an error
-	first := slices.IndexFunc(get.Queues, s.Node.IsList)
+// GetsFromLeader reports whether the turn of one of the leader's queues may come in a GETJOB.
+func (s *Session) GetsFromLeader(args [][]byte) bool {
+	get, _ := s.Commands.original["getjob"].Gets(args, s.Config.Get()) // the command itself reports an error
+	first := slices.IndexFunc(get.Queues, s.Node.Leader.IsList)
 	if first <= 0 || first < get.Count {
 		return first >= 0
 	}
@@ -66,7 +66,7 @@ func (s *Session) getOf(r *request) GetJob {
 }
 
 func (s *Session) namesPlainQueue(r *request) bool {
-	return slices.ContainsFunc(s.getOf(r).Queues, func(name []byte) bool { return !s.Node.IsList(name) })
+	return slices.ContainsFunc(s.getOf(r).Queues, func(name []byte) bool { return !s.Node.Leader.IsList(name) })
 }
 
 // leadersPart returns the words of a GETJOB for the leader, and notes whether it is split.
@@ -80,7 +80,7 @@ func (s *Session) leadersPart(r *request) []byte {
 		return r.words
 	}
 	args := [][]byte{[]byte("NOHANG")}
-	if !s.Node.LeaderIsOutdated() { // a leader of version 0.3 takes as many jobs as it has
+	if !s.Node.Leader.IsOutdated() { // a leader of version 0.3 takes as many jobs as it has
 		var text []byte
 		for _, n := range shares {
 			text = append(strconv.AppendInt(text, int64(n), 10), ' ')
@@ -93,7 +93,7 @@ func (s *Session) leadersPart(r *request) []byte {
 // leadersTurns reduces a GETJOB that a follower has split to the leader's queues. fetch takes the jobs whose turn comes.
 // It returns the refusal of AdmitQueues.
 func (s *Session) leadersTurns(get *GetJob) (refusal string) {
-	admitted, refusal := s.AdmitQueues(s.Node, slices.DeleteFunc(slices.Clone(get.Queues), func(name []byte) bool { return !s.Node.IsList(name) }))
+	admitted, refusal := s.AdmitQueues(s.Node, slices.DeleteFunc(slices.Clone(get.Queues), func(name []byte) bool { return !s.Node.Leader.IsList(name) }))
 	var queues [][]byte
 	var shares []int
 	for i, name := range get.Queues {
@@ -116,7 +116,7 @@ func (s *Session) joinTurns(r *request, theirs []byte) (replied bool) {
 	s.passOn(jobs)
 
 	own := get
-	own.Queues = slices.DeleteFunc(slices.Clone(get.Queues), s.Node.IsList)
+	own.Queues = slices.DeleteFunc(slices.Clone(get.Queues), s.Node.Leader.IsList)
 	var err error
 	if own.Count -= max(0, count); own.Count > 0 {
 		own.Queues, _ = s.AdmitQueues(s.Node, own.Queues)

@@ -3,8 +3,10 @@ package session
 import (
 	"strings"
 
+	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/fault"
 )
 
 // errProxy does not begin with ERR, because it is what the client gets for its first command; see Refusal.
@@ -16,24 +18,25 @@ func isProxyHeader(args [][]byte) bool {
 	if len(args) == 1 {
 		return string(args[0]) == "\x00"
 	}
-	return string(args[0]) == "PROXY" && (Is(args[1], "TCP4") || Is(args[1], "TCP6") || Is(args[1], "UNKNOWN"))
+	knownFamily := arg.Is(args[1], "TCP4") || arg.Is(args[1], "TCP6") || arg.Is(args[1], "UNKNOWN")
+	return string(args[0]) == "PROXY" && knownFamily
 }
 
 // refuseUnknown returns the error for an unknown command. It closes a connection that speaks another protocol.
-func (s *Session) refuseUnknown(args [][]byte) (fault string) {
+func (s *Session) refuseUnknown(args [][]byte) (refusal string) {
 	switch name := args[0]; {
 	case isProxyHeader(args): // the client does not know of the header, so it would take each reply for that of its next command
 		WarnOfProxy(s.Broker, s.Client.Addr, "RESP")
 		s.Closing = true
 		return errProxy
-	case Is(name, "POST") || Is(name, "HOST:"):
+	case arg.Is(name, "POST") || arg.Is(name, "HOST:"):
 		s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it",
 			"client", s.Client.Addr)
 		s.Closing = true
 	}
 	name := string(args[0][:min(len(args[0]), longestName)])
 	s.logUnsupported(name)
-	return Refusal(name, s.Commands.unknown(args[0]))
+	return fault.Refusal(name, s.Commands.unknown(args[0]))
 }
 
 // WarnOfProxy logs that a connection is closed because it began with a header of the PROXY protocol.

@@ -7,8 +7,13 @@ import (
 	"sync/atomic"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // GetJob has the options of GETJOB.
@@ -26,10 +31,11 @@ type Extras struct {
 	Counters bool // with nacks and additional deliveries
 	Token    bool // with a token
 	Tries    bool // with the number of failed deliveries
+	Kicks    bool // with how often the job came back from the dead ones
 	Held     bool // the jobs return when the connection ends
 }
 
-func (e Extras) taking() node.Taking { return node.Taking{Token: e.Token || e.Held, Tries: e.Tries} }
+func (e Extras) taking() store.Taking { return store.Taking{Token: e.Token || e.Held, Tries: e.Tries} }
 
 // Get replies with available jobs, or waits for one.
 func (s *Session) Get(req *GetJob) {
@@ -49,11 +55,11 @@ func (s *Session) Get(req *GetJob) {
 		s.Fail(err)
 	case got > 0:
 	case refusal != "":
-		s.Fail(LimitFault(refusal))
+		s.Fail(fault.Limit(refusal))
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
 	case s.takesNoWaits(false):
-		s.Reply.Error(string(ErrLeaving))
+		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
@@ -66,7 +72,9 @@ func (s *Session) takesNoWaits(pop bool) bool {
 
 // leavingEndsWait reports whether a wait ends because the node leaves the cluster. A pop goes on waiting at the leader,
 // because programs for Redis do not know the error.
-func (s *Session) leavingEndsWait(pop bool) bool { return s.Node.Leaving() && (!pop || s.Node.Unled()) }
+func (s *Session) leavingEndsWait(pop bool) bool {
+	return s.Node.Self.Leaving() && (!pop || s.Node.Peers.Standalone())
+}
 
 // fetch replies with up to Count available jobs. It stops early if the reply becomes large.
 func (s *Session) fetch(req *GetJob) (got int, err error) {
@@ -78,7 +86,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	}
 	s.Reply.Array(req.Count)
 	head, retry := len(s.Reply.B)-from, uint32(0)
-	write := func(j *node.Job) bool {
+	write := func(j *store.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, start: s.sentBytes + uint64(len(s.Reply.B))}
 		WriteJob(&s.Reply, s.ShownName(j.Queue), j, req.Extras)
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
@@ -90,9 +98,9 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
 	}
 	if req.Shares == nil {
-		got, err = s.Node.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, write)
+		got, err = s.Node.Queues.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, write)
 	} else {
-		got, err = s.Node.FetchBeside(req.Queues, req.Shares, req.taking(), req.Count, &s.Logged, write)
+		got, err = s.Node.Queues.FetchBeside(req.Queues, req.Shares, req.taking(), req.Count, &s.Logged, write)
 	}
 	if got == 0 {
 		s.Reply.B = s.Reply.B[:from]
@@ -146,10 +154,12 @@ func (s *Session) SetArrayLen(from, head, n int) (moved uint64) {
 type waiter struct {
 	client   *broker.Client // it gets no job when it is killed or unblocked
 	guest    *Guest         // nor when its stream has ended; nil for a client of this node
+	peers    *peers.Peers   // nor without a majority
+	refused  atomic.Bool    // it has lost its place in a queue for lack of a majority
 	claimed  atomic.Bool
 	done     atomic.Bool // the reply is complete
 	wake     func()      // does not change
-	ticket   *node.Ticket
+	ticket   *queueing.Ticket
 	until    int64 // when the GETJOB times out, in milliseconds; 0 means never
 	extras   Extras
 	database string // as in Session
@@ -167,11 +177,16 @@ type waiter struct {
 	jobs     []Delivery // their positions count from the beginning of reply
 	jobToken int64
 	jobRetry uint32
-	logged   node.LogPos // the log must be safe up to here before the reply is sent
+	logged   shards.AOFPos // the AOF must be safe up to here before the reply is sent
 }
 
 // Claim implements node.Waiter.
 func (w *waiter) Claim() bool {
+	if w.peers.LacksMajority() { // the session may be too busy to end the wait in time
+		w.refused.Store(true)
+		w.wake()
+		return false
+	}
 	gone := w.client.Killed.Load() || w.guest != nil && w.guest.stream.Ended()
 	return !gone && w.client.Unblock.Load() == 0 && w.takeClaim()
 }
@@ -180,7 +195,7 @@ func (w *waiter) Claim() bool {
 func (w *waiter) takeClaim() bool { return w.claimed.CompareAndSwap(false, true) }
 
 // Deliver implements node.Waiter.
-func (w *waiter) Deliver(j *node.Job) {
+func (w *waiter) Deliver(j *store.Job) {
 	if w.moves() { // the element is safe in its new list
 		w.reply.Bulk(j.Body)
 		return
@@ -200,8 +215,8 @@ func (w *waiter) Deliver(j *node.Job) {
 // moves reports whether the waiter is an LMOVE.
 func (w *waiter) moves() bool { return w.pop != nil && w.pop.Move != nil }
 
-// Await implements node.Waiter. Only a move and the delivery of an at-most-once job must wait until they are in the log.
-func (w *waiter) Await(pos node.LogPos) {
+// Await implements node.Waiter. Only a move and the delivery of an at-most-once job must wait until they are in the AOF.
+func (w *waiter) Await(pos shards.AOFPos) {
 	if w.moves() || slices.ContainsFunc(w.jobs, func(d Delivery) bool { return d.id.AtMostOnce() }) {
 		w.logged = pos
 	}
@@ -223,9 +238,10 @@ func (w *waiter) waitUntilDone() {
 
 // reset prepares the waiter for a new wait.
 func (w *waiter) reset() {
+	w.refused.Store(false)
 	w.claimed.Store(false)
 	w.done.Store(false)
-	w.ticket, w.until, w.logged = nil, 0, node.LogPos{}
+	w.ticket, w.until, w.logged = nil, 0, shards.AOFPos{}
 	w.extras, w.pop, w.cmd, w.began = Extras{}, nil, nil, 0
 	if cap(w.words) > waiterBytes {
 		w.words = nil
@@ -244,11 +260,15 @@ const waiterBytes = 1 << 10
 
 // wait makes the session wait for a job. timeout is in milliseconds, 0 for none. set completes the waiter.
 func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
-	s.Client.Unblock.Store(0)
+	if s.guest == nil {
+		s.Client.Unblock.Store(0)
+	} else if s.Client.Unblock.Load() != 0 || s.guest.stream.Silent() { // that has happened before this wait
+		s.wake()
+	}
 	s.Client.Blocked.Store(true)
 	if s.RightsLost() {
 		s.Client.Blocked.Store(false)
-		s.Fail(ErrRightsLost)
+		s.Fail(fault.ErrRightsLost)
 		return
 	}
 	if err := s.admitWait(queues); err != nil {
@@ -258,13 +278,13 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	w := s.spareWaiter
 	if w == nil {
-		w = &waiter{wake: s.wake, client: s.Client, guest: s.guest}
+		w = &waiter{wake: s.wake, client: s.Client, guest: s.guest, peers: s.Node.Peers}
 	}
 	s.spareWaiter = nil
 	w.reset()
 	w.silent, w.reply.Proto, w.database = s.replyMode >= skipping, s.Reply.Proto, s.database
 	if w.began = s.history.began; w.began == 0 {
-		w.began = s.Node.Now()
+		w.began = s.Node.Clock.Now()
 	}
 	if set(w); timeout > 0 {
 		w.until = w.began + timeout
@@ -274,7 +294,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 		how = w.pop.taking(s.ReplyLimit())
 	}
 	how.Since = s.history.began
-	ticket, err := s.Node.Block(queues, how, w)
+	ticket, err := s.Node.Queues.Block(queues, how, w)
 	if err != nil {
 		s.releaseWait()
 		s.Client.Blocked.Store(false)
@@ -298,7 +318,7 @@ func (s *Session) Waits() bool { return s.waiter != nil || s.link.blocked }
 
 // endWait removes the waiter from its queues. It must be claimed, and its reply must be complete.
 func (s *Session) endWait() {
-	s.Node.Unblock(s.waiter.ticket)
+	s.Node.Queues.Unblock(s.waiter.ticket)
 	s.releaseWait()
 	s.spareWaiter, s.waiter = s.waiter, nil
 	s.Client.Blocked.Store(false)
@@ -308,29 +328,39 @@ func (s *Session) endWait() {
 // unblockErrors has the error for each value of Client.Unblock. Without one, the reply is that of a timeout.
 var unblockErrors = map[int32]string{
 	broker.UnblockError:     "UNBLOCKED client unblocked via CLIENT UNBLOCK",
-	broker.UnblockLeaving:   string(ErrLeaving),
-	broker.UnblockForbidden: string(ErrRightsLost),
+	broker.UnblockLeaving:   string(fault.ErrLeaving),
+	broker.UnblockForbidden: string(fault.ErrRightsLost),
 }
 
-// settleWaiter replies to the waiting GETJOB if its wait is over. The reason may be a job, a timeout, the removal of
-// the queues, or a node that leaves the cluster or cannot work.
+// settleWaiter reports whether it has ended the wait.
 func (s *Session) settleWaiter() bool {
+	if s.guest != nil {
+		return s.settleGuestWaiter()
+	}
+	return s.endWaitIfOver(s.waiter.done.Load())
+}
+
+// endWaitIfOver replies to the waiting GETJOB if its wait is over. The reason may be a job, a timeout, the removal of
+// the queues, or a node that leaves the cluster or cannot work. done is the value of waiter.done.
+func (s *Session) endWaitIfOver(done bool) bool {
 	w := s.waiter
 	switch sick, unblock := s.Sickness(), s.Client.Unblock.Load(); {
-	case w.done.Load():
+	case done:
 		s.replyToWaiter(w, "")
 	case unblock != 0 && w.takeClaim():
 		s.replyToWaiter(w, unblockErrors[unblock])
-	case w.cmd != nil && (w.followsLeader && w.epoch != s.Node.Epoch() || s.waitsInVain(w)) && w.takeClaim():
+	case w.cmd != nil && s.waitIsMisplaced(w) && w.takeClaim():
 		s.restartWait(w)
-	case w.until != 0 && s.Node.Now() >= w.until && w.takeClaim():
+	case w.until != 0 && s.Node.Clock.Now() >= w.until && w.takeClaim():
 		s.replyToWaiter(w, "")
 	case s.guest != nil:
 		return false
 	case sick != nil && w.takeClaim():
 		s.replyToWaiter(w, sickError(sick))
+	case w.refused.Load() && w.takeClaim(): // the majority is back already
+		s.replyToWaiter(w, sickError(broker.NoMajority))
 	case s.leavingEndsWait(w.pop != nil) && w.takeClaim():
-		s.replyToWaiter(w, string(ErrLeaving))
+		s.replyToWaiter(w, string(fault.ErrLeaving))
 	default:
 		return false
 	}
@@ -381,7 +411,7 @@ func (s *Session) addDelivered(w *waiter) {
 }
 
 // WriteJob writes a job in the format of GETJOB and QPEEK.
-func WriteJob(r *resp.Reply, queue string, j *node.Job, with Extras) {
+func WriteJob(r *resp.Reply, queue string, j *store.Job, with Extras) {
 	fields := 3
 	if with.Counters {
 		fields += 4
@@ -390,6 +420,9 @@ func WriteJob(r *resp.Reply, queue string, j *node.Job, with Extras) {
 		fields += 2
 	}
 	if with.Tries {
+		fields += 2
+	}
+	if with.Kicks {
 		fields += 2
 	}
 	r.Array(fields)
@@ -410,18 +443,28 @@ func WriteJob(r *resp.Reply, queue string, j *node.Job, with Extras) {
 		r.BulkString("tries")
 		r.Int(int64(j.Attributes.Tries))
 	}
+	if with.Kicks {
+		r.BulkString("kicks")
+		r.Int(int64(j.Kicks()))
+	}
 }
 
 // WriteID writes a job ID as a bulk string.
-func WriteID(r *resp.Reply, id *node.ID) {
+func WriteID(r *resp.Reply, id *jobid.ID) {
 	r.B = append(r.B, "$40\r\n"...)
 	r.B = id.AppendText(r.B)
 	r.B = append(r.B, '\r', '\n')
 }
 
 // WriteIDStatus writes a job ID as a simple string, like ADDJOB and JSCAN.
-func WriteIDStatus(r *resp.Reply, id *node.ID) {
+func WriteIDStatus(r *resp.Reply, id *jobid.ID) {
 	r.B = append(r.B, '+')
 	r.B = id.AppendText(r.B)
 	r.B = append(r.B, '\r', '\n')
+}
+
+// waitIsMisplaced reports whether a wait must begin again, because another node may serve its queues now.
+func (s *Session) waitIsMisplaced(w *waiter) bool {
+	leaderChanged := w.followsLeader && w.epoch != s.Node.Leader.Epoch()
+	return leaderChanged || s.waitsInVain(w)
 }

@@ -7,12 +7,15 @@ import (
 
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
-const errTooManyWatches Fault = "ERR clients wait for too many jobs; try again later, or at another node (at most 65536 in a shard, and only while maxmemory has space)"
+const errTooManyWatches fault.Reply = "ERR clients wait for too many jobs; try again later, or at another node (at most 65536 in a shard, and only while maxmemory has space)"
 
 // jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {
@@ -26,10 +29,10 @@ type jobWait struct {
 
 // WaitJob replies how a job ended. If it has not ended, it waits for that at most timeout milliseconds, 0: without a
 // limit. After that, the reply is null. withResult makes it an array, see ReplyOutcome.
-func (s *Session) WaitJob(id *node.ID, timeout int64, withResult bool) {
+func (s *Session) WaitJob(id *jobid.ID, timeout int64, withResult bool) {
 	w := &jobWait{user: s.User(), withResult: withResult}
 	if timeout > 0 {
-		w.until = s.Node.Now() + timeout
+		w.until = s.Node.Clock.Now() + timeout
 	}
 	if err := s.mayWatch(*id); err != nil {
 		s.Fail(err)
@@ -54,11 +57,11 @@ func (s *Session) WaitJob(id *node.ID, timeout int64, withResult bool) {
 	switch {
 	case !ok:
 		s.Fail(errTooManyWatches)
-	case outcome != node.Lives:
-		s.Logged.Add(s.Node.Logged())
+	case outcome != wire.Lives:
+		s.Logged.Add(s.Node.Shards.Logged())
 		var result []byte
-		if outcome == node.Done && withResult {
-			result = s.Node.Result(id)
+		if outcome == wire.Done && withResult {
+			result = s.Node.Shards.Result(id)
 		}
 		s.ReplyOutcome(s.outcomeText(id, outcome), result, withResult)
 	case s.InExec:
@@ -109,9 +112,9 @@ func (s *Session) replyNoOutcome(withResult bool) {
 }
 
 // outcomeText returns the message about the end of a job that this node knows.
-func (s *Session) outcomeText(id *node.ID, outcome node.Outcome) string {
+func (s *Session) outcomeText(id *jobid.ID, outcome wire.Outcome) string {
 	reason := ""
-	s.Node.Get(id, func(j *node.Job) {
+	s.Node.Shards.Get(id, func(j *store.Job) {
 		if j.Attributes != nil {
 			reason = string(j.Attributes.Reason)
 		}
@@ -124,11 +127,11 @@ func (s *Session) settleJobWait() bool {
 	w := s.jobWait
 	switch outcome := w.outcome.Load(); {
 	case outcome != nil && s.lostRightsOf(w.user):
-		s.Fail(ErrRightsLost)
+		s.Fail(fault.ErrRightsLost)
 	case outcome != nil:
-		s.Logged.Add(s.Node.Logged())
+		s.Logged.Add(s.Node.Shards.Logged())
 		s.ReplyOutcome(*outcome, w.result, w.withResult)
-	case w.until != 0 && s.Node.Now() >= w.until, s.stopped:
+	case w.until != 0 && s.Node.Clock.Now() >= w.until, s.stopped:
 		s.replyNoOutcome(w.withResult)
 	default:
 		return false

@@ -4,20 +4,21 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/server/node/survey"
 )
 
 // watch is a list that WATCH has named, with its version at that time. EXEC runs only if that has not changed.
 type watch struct {
 	list    []byte // its full name
-	version node.Version
+	version survey.Version
 }
 
 // Watch is the command WATCH.
 func Watch(s *Session, args [][]byte) {
 	watched := make([]watch, len(args)-1)
 	for i, list := range args[1:] {
-		watched[i] = watch{slices.Clone(list), s.requests.survey.Version(s.Node, list)}
+		watched[i] = watch{slices.Clone(list), s.Node.Surveys.Version(s.requests.survey, list)}
 	}
 	if s.guest != nil {
 		s.Reply.Bulk(appendWatches(nil, watched)) // the client's node keeps them
@@ -57,5 +58,23 @@ func (s *Session) unwatch() { s.watched, s.watchedNames, s.watchedBytes = nil, n
 
 // hasChanged reports whether a list has changed since WATCH.
 func (s *Session) hasChanged(watched []watch) bool {
-	return slices.ContainsFunc(watched, func(w watch) bool { return s.requests.survey.ChangedSince(s.Node, w.list, w.version) })
+	return slices.ContainsFunc(watched, func(w watch) bool { return s.Node.Surveys.ChangedSince(s.requests.survey, w.list, w.version) })
+}
+
+func appendWatches(b []byte, watched []watch) []byte {
+	b = message.AppendNumbers(b, uint64(len(watched)))
+	for i := range watched {
+		v := &watched[i].version
+		b = message.AppendNumbers(message.AppendText(b, watched[i].list), v.Source, v.Change, v.Digest)
+	}
+	return b
+}
+
+func readWatches(f *message.Reader) (watched []watch) {
+	for n := f.Number(); n > 0 && !f.Bad; n-- {
+		w := watch{list: append([]byte{}, f.Text()...), version: survey.Version{Source: f.Number()}}
+		w.version.Change, w.version.Digest = f.Number(), f.Number()
+		watched = append(watched, w)
+	}
+	return watched
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -43,15 +45,18 @@ func (s *Session) asksLeader(r *request) {
 }
 
 // asksForJobs reports whether a command is GETJOB or a blocking pop. The names of these begin with a B.
-func (c *Command) asksForJobs() bool { return c.isGetJob || c.Lists != NoLists && c.Name[0] == 'b' }
+func (c *Command) asksForJobs() bool {
+	blockingPop := c.Lists != route.NoLists && c.Name[0] == 'b'
+	return c.IsGetJob || blockingPop
+}
 
 // asksWith is asks for the queues from which a command takes jobs. args have the full names of queues.
 func (s *Session) asksWith(cmd *Command, args [][]byte) {
-	queues, err := cmd.queuesIn(args, s.Config.Get())
+	queues, err := cmd.QueuesIn(args, s.Config.Get())
 	if err != nil { // the command itself reports it
 		return
 	}
-	if cmd.Lists == MovesToList {
+	if cmd.Lists == route.MovesToList {
 		queues = queues[:1]
 	}
 	s.asks(queues)
@@ -61,7 +66,7 @@ func (s *Session) asksWith(cmd *Command, args [][]byte) {
 func (s *Session) got(jobs []Delivery, retry uint32) {
 	since := jobs[len(jobs)-1].lease - int64(retry)*1000 // cheaper than reading the clock
 	if retry == 0 {
-		since = s.Node.Now()
+		since = s.Node.Clock.Now()
 	}
 	for i := range jobs {
 		s.worker.Got(&jobs[i].id, jobs[i].turn, since)
@@ -102,15 +107,15 @@ func (s *Session) appendIdentity(b []byte) []byte {
 	if s.worker != nil {
 		id = s.worker.WorkerID
 	}
-	for _, text := range [...]string{s.Node.ID(), id.Addr, s.Client.ShownName()} {
-		b = appendText(b, []byte(text))
+	for _, text := range [...]string{s.Node.Self.ID(), id.Addr, s.Client.ShownName()} {
+		b = message.AppendText(b, []byte(text))
 	}
-	return appendNumbers(b, uint64(id.ID), uint64(id.Joined.UnixMilli()))
+	return message.AppendNumbers(b, uint64(id.ID), uint64(id.Joined.UnixMilli()))
 }
 
-// identity reads what appendIdentity has written.
-func (f *fields) identity() (id broker.WorkerID, name string) {
-	id.Node, id.Addr, name = string(f.text()), string(f.text()), string(f.text())
-	id.ID, id.Joined = int64(f.number()), time.UnixMilli(int64(f.number()))
+// readIdentity reads what appendIdentity has written.
+func readIdentity(f *message.Reader) (id broker.WorkerID, name string) {
+	id.Node, id.Addr, name = string(f.Text()), string(f.Text()), string(f.Text())
+	id.ID, id.Joined = int64(f.Number()), time.UnixMilli(int64(f.Number()))
 	return id, name
 }

@@ -3,28 +3,28 @@ package stats
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // Times in milliseconds.
 const (
 	interval    = 1000   // between two rounds
-	intervalMax = 20_000 // the same for a node with very many queues
-	repeatAfter = 10_000 // unchanged statistics are sent again after it, because messages can be lost
-	expireAfter = 30_000 // statistics that were not repeated for so long are forgotten
+	stepEvery   = 100    // between two calls of Share
+	repeatAfter = 10_000 // unchanged statistics are confirmed after it, because messages can be lost
+	expireAfter = 30_000 // statistics that were not confirmed for so long are forgotten
 
-	// settleTime is how long a collector sends nothing after nodes have joined or left. By then, all nodes have sent their
-	// statistics to the new collectors.
+	// settleTime is how long a collector sends no new totals after nodes have joined or left. By then, all nodes have sent their
+	// statistics to the new collectors. The time of two walks is added.
 	settleTime = 2500
 )
 
 const (
-	maxQueues   = 50_000 // in each table. A queue takes some 600 bytes in all of them together
-	queuesPerMs = 50     // the interval grows if a node would have to read more queues for each of its milliseconds
+	stepSize    = 5000   // queues that one call of Share reads, adds up and reviews
+	greetingMax = 50_000 // totals that Greet sends at once; the collectors send the others
 )
 
 // Node is what a Cluster needs from the node that it runs in. Its methods must not call the Cluster.
@@ -36,44 +36,60 @@ type Node interface {
 	// SetCountingPeers is called when the members have changed. Several nodes hold a dead job, and only one of the members
 	// must count it. It may wait for a client that reads statistics.
 	SetCountingPeers(peers []Member)
-	// NumQueues returns how many queues EachQueue visits.
-	NumQueues() int64
-	// EachQueue calls yield with each name that has a queue or jobs at this node.
-	EachQueue(yield func(store.QueueStat))
-	// OneQueue returns what EachQueue would yield for a name.
+	// MaxQueues returns how many queues this node may have.
+	MaxQueues() int64
+	// BeginReading begins a round of ReadChanged. Both may wait for a client that reads statistics.
+	BeginReading()
+	// ReadChanged calls yield with up to limit queues, as store.Shard.ReadStats chooses them, and reports whether there may be
+	// more. It holds no lock during yield.
+	ReadChanged(limit int, yield func([]store.QueueStat)) (more bool)
+	// OneQueue returns the statistics of a name that has a queue or jobs at this node.
 	OneQueue(name []byte) (st store.QueueStat, ok bool)
 	// Send sends a STATS message to a peer, without waiting. The payload is valid during the call.
-	Send(to store.NodeID, payload []byte)
+	Send(to nodeset.ID, payload []byte)
 }
 
 // Member is a node that takes part in the exchange.
 type Member struct {
-	ID      store.NodeID
+	ID      nodeset.ID
 	Session uint64 // of the link. A new one means that messages may be lost, or that the node has restarted
 	Leaving bool   // it is no collector
+
+	KnowsDigests bool
 }
 
 // Cluster has what one node knows about the queues of its cluster. It is safe for concurrent use, but only one goroutine
 // at a time may call Share.
 type Cluster struct {
-	node   Node
-	nextAt int64 // when the next round is due; only Share uses it
+	node  Node
+	round round // only Share and Reset use it
 
-	mu         sync.Mutex // held while queues of the node are read
-	round      uint64     // counts the rounds
+	mu         sync.Mutex
 	repeatedAt int64
 	beganAt    int64 // when the first message came
 
-	self       Member
-	peers      []Member       // in ascending order of their ids
-	collectors []store.NodeID // the members that can be collectors, in the same order
-	view       uint64         // counts the changes of the members
-	viewAt     int64          // when they changed
-	sentView   uint64         // the view in which this node last sent all its totals
+	self       *source
+	peers      []*source // in ascending order of their ids
+	collectors []*source // the members that can be collectors, in the same order
+	hasOldPeer bool      // one that knows no digests
+	view       uint32    // counts the changes of the members
+	settlesAt  int64     // from when on this node sends new totals
+	sentView   uint32    // the view in which it last sent all its totals
 
-	local     map[string]*local     // queues of this node
-	collected map[string]*collected // queues of which this node is the collector, or was
-	totals    map[string]*total     // queues of the cluster
+	table
+	version    uint64    // counts the changes that an Overview shows
+	overview   *Overview // of all queues, or nil
+	overviewOf uint64    // its version
+}
+
+// round first reads the queues that have changed at this node, and then adds up those whose parts have changed. If there are many,
+// it takes several calls of Share.
+type round struct {
+	beganAt   int64
+	ago       int64 // milliseconds since the previous one began
+	steppedAt int64 // the last call of Share
+	reading   bool
+	toSum     int // rows at the front of table.unsummed
 }
 
 // New returns a Cluster that knows no queues yet.
@@ -87,117 +103,133 @@ func New(node Node) *Cluster {
 func (c *Cluster) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.local, c.collected, c.totals = map[string]*local{}, map[string]*collected{}, map[string]*total{}
+	c.table = table{byName: map[string]*row{}, sources: map[nodeset.ID]*source{}, nobody: &source{}, quotas: map[string]bool{}}
+	c.round, c.self, c.peers, c.collectors, c.overview = round{}, nil, nil, nil, nil
+	c.version++
 }
 
 // Greet sends the latest totals to a peer with a new link. If it has just started, it has none until the collectors have settled.
-func (c *Cluster) Greet(peer store.NodeID) {
+func (c *Cluster) Greet(peer nodeset.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var totals []entry
-	for _, name := range slices.Sorted(maps.Keys(c.totals)) {
-		totals = append(totals, entry{name, true, c.totals[name].Queue})
+	out, left := &c.source(peer).out, greetingMax
+	for _, r := range c.rows {
+		if left > 0 && r != nil && r.total != nil {
+			out.add(entry{r.name, true, r.total.Queue})
+			left--
+		}
 	}
-	w := writer{send: func(payload []byte) { c.node.Send(peer, payload) }}
-	w.add(totals)
-	w.flush()
+	out.flush()
 }
 
 // Restarted forgets what a peer has said before its restart. It does not repeat the statistics of queues that it has lost.
-func (c *Cluster) Restarted(peer store.NodeID) {
+func (c *Cluster) Restarted(peer nodeset.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, col := range c.collected {
-		col.parts = slices.DeleteFunc(col.parts, func(p part) bool { return p.from == peer })
+	for _, r := range c.rows {
+		if r != nil {
+			c.dropParts(r, func(p *part) bool { return p.from.ID == peer })
+		}
 	}
 }
 
-// Share sends the other nodes what has changed in the queues, if a round is due. Call it several times a second.
+// Share sends the other nodes what has changed in the queues. Call it ten times a second.
 func (c *Cluster) Share() {
-	now := c.node.Now()
-	if now < c.nextAt {
-		return
+	now, rd := c.node.Now(), &c.round
+	stoodStill := rd.steppedAt != 0 && now-rd.steppedAt > settleTime // the peers may have left this node out meanwhile
+	rd.steppedAt = now
+	if due := !rd.reading && rd.toSum == 0 && now-rd.beganAt >= interval; due || stoodStill {
+		if self, peers := c.node.Members(); c.setMembers(now, self, peers, stoodStill) {
+			c.node.SetCountingPeers(peers)
+		}
+		c.node.BeginReading()
+		rd.beganAt, rd.ago, rd.reading = now, now-rd.beganAt, true
 	}
-	stoodStill := c.nextAt != 0 && now-c.nextAt > settleTime // the peers may have left this node out meanwhile
-	c.nextAt = now + min(max(interval, c.node.NumQueues()/queuesPerMs), intervalMax)
-	self, peers := c.node.Members()
-	changed := c.setMembers(now, self, peers, stoodStill)
-	if changed {
-		c.node.SetCountingPeers(peers)
+	more := rd.reading && c.node.ReadChanged(stepSize, func(list []store.QueueStat) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for i := range list {
+			c.readOwn(&list[i], rd.ago)
+		}
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if rd.reading {
+		rd.reading, rd.toSum = more, len(c.unsummed)
 	}
-	c.exchange(now, changed)
+	n := min(rd.toSum, stepSize)
+	rd.toSum -= n
+	c.sumChanged(now, n)
+	c.repair(now)
+	for _, p := range c.peers {
+		p.out.flush()
+	}
 }
 
 // setMembers notes which nodes take part, and reports whether that has changed. With anew, it counts as changed.
 func (c *Cluster) setMembers(now int64, self Member, peers []Member, anew bool) (changed bool) {
-	slices.SortFunc(peers, func(a, b Member) int { return compareIDs(a.ID, b.ID) })
+	slices.SortFunc(peers, compareIDs)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !anew && c.view > 0 && self == c.self && slices.Equal(peers, c.peers) {
+	samePeers := slices.EqualFunc(peers, c.peers, func(m Member, s *source) bool { return m == s.Member })
+	if !anew && c.self != nil && self == c.self.Member && samePeers {
 		return false
 	}
-	c.self, c.peers, c.collectors = self, peers, nil
+	for _, s := range c.sources {
+		s.isMember = false
+	}
+	var members []*source
 	for _, m := range append([]Member{self}, peers...) {
-		if !m.Leaving {
-			c.collectors = append(c.collectors, m.ID)
-		}
+		s := c.source(m.ID)
+		s.Member, s.isMember, members = m, true, append(members, s)
 	}
-	slices.SortFunc(c.collectors, compareIDs)
+	c.self, c.peers = members[0], members[1:]
+	c.hasOldPeer = slices.ContainsFunc(peers, func(m Member) bool { return !m.KnowsDigests })
+	c.collectors = slices.DeleteFunc(slices.Clone(members), func(s *source) bool { return s.Leaving })
+	slices.SortFunc(c.collectors, func(a, b *source) int { return compareIDs(a.Member, b.Member) })
 	c.view++
-	if anew || now-c.viewAt > 2*settleTime { // so that a flapping node does not silence the collectors
-		c.viewAt = now
+	c.version++
+	if anew || now-c.settlesAt > settleTime { // so that a flapping node does not silence the collectors
+		c.settlesAt = now + settleTime + 2*c.walkTime()
 	}
+	c.repeatForAll(now)
 	return true
 }
 
-func compareIDs(a, b store.NodeID) int { return bytes.Compare(a[:], b[:]) }
+func compareIDs(a, b Member) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 
-// exchange runs one round: each peer gets the statistics that it collects, and the totals of this collector.
-func (c *Cluster) exchange(now int64, membersChanged bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	repeat := membersChanged || now-c.repeatedAt >= repeatAfter
-	if repeat {
-		c.repeatedAt = now
-		c.expireTotals(now)
-	}
-	updates := c.readLocal(now, repeat)
-	if len(c.peers) == 0 {
-		clear(c.collected)
-		clear(c.totals)
-		return
-	}
-	for _, e := range updates[c.self.ID] {
-		c.collect(now, c.self.ID, e.name, e.Queue)
-	}
-	totals := c.newTotals(now, repeat)
-	var w writer
-	for _, p := range c.peers {
-		w.send = func(payload []byte) { c.node.Send(p.ID, payload) }
-		w.add(updates[p.ID])
-		w.add(totals)
-		w.flush()
-	}
-}
+func (c *Cluster) isSettled(now int64) bool { return now >= c.settlesAt }
 
-// Receive handles the payload of a STATS message. Totals count only if the sender is the collector of their queue, or if
-// this node has just started and has none. An error means that no node sends such a message.
-func (c *Cluster) Receive(from store.NodeID, payload []byte) error {
+// Receive handles the payload of a STATS message. An error means that no node sends such a message.
+//
+// Invariant: totals count only if the sender is the collector of their queue, or if this node has just started and has none.
+func (c *Cluster) Receive(from nodeset.ID, payload []byte) error {
 	now := c.node.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.beganAt = cmp.Or(c.beganAt, now)
+	sender := c.source(from)
+	if kind, d, ok := decodeControl(payload); ok {
+		c.receiveControl(now, sender, kind, d)
+		return nil
+	}
+	rowsMax := c.node.MaxQueues() * int64(max(2, len(c.sources)))
 	return decode(payload, func(name []byte, isTotal bool, q Queue) {
-		if !isTotal {
-			c.collect(now, from, string(name), q)
+		r := c.byName[string(name)]
+		if r == nil && int64(len(c.byName)) >= rowsMax {
+			c.fullAt = now
+			c.version++
 			return
 		}
-		cache, takesAny := &cachedCollector{}, now-c.beganAt < settleTime
-		if t := c.totals[string(name)]; t != nil {
-			cache, takesAny = &t.collector, false
+		if r == nil {
+			r = c.addRow(string(name))
 		}
-		if takesAny || c.collectorOf(string(name), cache) == from {
-			c.setTotal(now, string(name), q)
+		switch takesAny := r.total == nil && now-c.beganAt < settleTime; {
+		case !isTotal:
+			c.collect(r, part{sender, now, q})
+		case takesAny, c.collectorOf(r) == sender:
+			c.setTotal(r, part{sender, now, q})
 		}
+		c.release(r)
 	})
 }

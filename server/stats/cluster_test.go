@@ -2,7 +2,6 @@ package stats
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // lag is how long a new queue takes to appear in the totals: one round to its collector, and one from there.
@@ -22,23 +22,27 @@ type network struct {
 	nodes    []*fakeNode
 	wire     []func()
 	messages int
+	bytes    int
 	lossy    bool // all messages are lost
 }
 
 // fakeNode implements Node.
 type fakeNode struct {
 	*Cluster
-	net      *network
-	member   Member
-	queued   map[string]int // jobs by queue
-	down     bool
-	counting []Member
+	net       *network
+	member    Member
+	queued    map[string]int // jobs by queue
+	read      map[string]int // the same at the last ReadChanged
+	maxQueues int64
+	down      bool
+	counting  []Member
 }
 
 func newNetwork(t *testing.T, size int) *network {
 	net := &network{t: t, now: 1_700_000_000_000}
 	for i := range size {
-		n := &fakeNode{net: net, member: Member{ID: store.NodeID{byte(i + 1)}}, queued: map[string]int{}}
+		n := &fakeNode{net: net, member: Member{ID: nodeset.ID{byte(i + 1)}, KnowsDigests: true}, maxQueues: 1 << 20}
+		n.queued, n.read = map[string]int{}, map[string]int{}
 		n.Cluster = New(n)
 		net.nodes = append(net.nodes, n)
 	}
@@ -72,23 +76,32 @@ func (net *network) requireQueued(queue string, want int64) {
 }
 
 func (n *fakeNode) Now() int64                      { return n.net.now }
-func (n *fakeNode) NumQueues() int64                { return int64(len(n.queued)) }
+func (n *fakeNode) MaxQueues() int64                { return n.maxQueues }
+func (n *fakeNode) BeginReading()                   {}
 func (n *fakeNode) SetCountingPeers(peers []Member) { n.counting = peers }
 
 func (n *fakeNode) Members() (self Member, peers []Member) {
 	for _, o := range n.net.nodes {
 		if o != n && !o.down {
-			peers = append(peers, o.member)
+			m := o.member
+			m.KnowsDigests = m.KnowsDigests && n.member.KnowsDigests
+			peers = append(peers, m)
 		}
 	}
 	return n.member, peers
 }
 
-func (n *fakeNode) EachQueue(yield func(store.QueueStat)) {
-	for name := range n.queued {
-		st, _ := n.OneQueue([]byte(name))
-		yield(st)
+func (n *fakeNode) ReadChanged(limit int, yield func([]store.QueueStat)) (more bool) {
+	for _, names := range []map[string]int{n.queued, n.read} {
+		for name := range names {
+			if limit > 0 && n.read[name] != n.queued[name] {
+				st, _ := n.OneQueue([]byte(name))
+				yield([]store.QueueStat{st})
+				n.read[name], limit = n.queued[name], limit-1
+			}
+		}
 	}
+	return limit == 0
 }
 
 func (n *fakeNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
@@ -97,8 +110,12 @@ func (n *fakeNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
 	return st, ok
 }
 
-func (n *fakeNode) Send(to store.NodeID, payload []byte) {
+func (n *fakeNode) Send(to nodeset.ID, payload []byte) {
 	net, data := n.net, slices.Clone(payload)
+	if _, _, isControl := decodeControl(data); isControl && n.member.KnowsDigests {
+		require.True(net.t, net.nodes[to[0]-1].member.KnowsDigests)
+	}
+	net.bytes += len(data)
 	if net.messages++; !net.lossy {
 		net.wire = append(net.wire, func() { require.NoError(net.t, net.nodes[to[0]-1].Receive(n.member.ID, data)) })
 	}
@@ -133,7 +150,7 @@ func TestLeavingNodeCountsButDoesNotCollect(t *testing.T) {
 	}
 	net.run(5000)
 	net.requireQueued("q7", 1)
-	require.Empty(t, leaver.collected)
+	require.Zero(t, leaver.self.held)
 	require.False(t, leaver.QueuedElsewhere([]byte("q7")))
 	require.True(t, net.nodes[1].QueuedElsewhere([]byte("q7")))
 	require.NoError(t, net.nodes[1].Receive(leaver.member.ID, encode(entry{"q7", true, Queue{Queued: 99}})[0]))
@@ -169,7 +186,7 @@ func TestRemovedQueuesAreForgotten(t *testing.T) {
 		net.lossy = lossy
 		net.run(takes)
 		for _, n := range net.nodes {
-			require.Zero(t, len(n.local)+len(n.collected)+len(n.totals))
+			require.Zero(t, len(n.byName))
 		}
 	}
 }
@@ -182,45 +199,89 @@ func TestSingleNodeAnswersWithItsOwnQueues(t *testing.T) {
 	net.requireQueued("q", 3)
 	_, _, ok := net.nodes[0].Queue([]byte("other"))
 	require.False(t, ok)
-	all, nodes := net.nodes[0].Queues()
-	require.Nil(t, all)
-	require.Equal(t, 1, nodes)
+	all := net.nodes[0].Overview(nil)
+	require.Nil(t, all.Totals)
+	require.Equal(t, 1, all.Nodes)
 }
 
-// With many queues, messages are split and all statistics arrive.
+// With many queues, messages are split and all statistics arrive. A node of version 0.3 does not count that many.
 func TestManyQueues(t *testing.T) {
 	t.Parallel()
-	net, want := newNetwork(t, 2), map[string]Queue{}
-	for i := range 10_000 {
-		name := fmt.Sprint("a queue with a longer name, number ", i)
-		net.nodes[i%2].queued[name], want[name] = 1, Queue{Queued: 1}
+	const queues = oldQueuesMax + 2
+	net := newNetwork(t, 2)
+	for i := range queues {
+		net.nodes[i%2].queued[fmt.Sprint("q", i)] = 1
 	}
 	net.run(6000)
 	for _, n := range net.nodes {
-		all, nodes := n.Queues()
-		require.True(t, maps.Equal(want, all))
-		require.Equal(t, 2, nodes)
+		all := n.Overview(nil)
+		require.Equal(t, []any{Queue{Queued: queues}, queues, 2, false}, []any{all.Sum, all.Queues, all.Nodes, all.Incomplete})
+		require.Len(t, all.Totals, ShownMax)
+	}
+	net.nodes[1].member.KnowsDigests = false
+	net.run(interval)
+	require.True(t, net.nodes[0].Incomplete([]byte("other")))
+}
+
+func TestIdleQueuesAreRepeatedOnlyForOldNodes(t *testing.T) {
+	t.Parallel()
+	for _, allNew := range []bool{true, false} {
+		net := newNetwork(t, 3)
+		net.nodes[0].member.KnowsDigests = allNew
+		for i := range 90 {
+			net.nodes[i%3].queued[fmt.Sprint("q", i/2)] = 1
+		}
+		for _, down := range []bool{false, true, false} { // the collectors change
+			net.nodes[1].down = down
+			net.run(repeatAfter)
+		}
+		net.run(2 * expireAfter)
+		before, shown := net.bytes, net.nodes[2].Overview(nil)
+		net.run(10 * repeatAfter)
+		require.Equal(t, allNew, net.bytes-before == 10*6*controlSize)
+		require.Same(t, shown, net.nodes[2].Overview(nil))
+		for i := range 45 {
+			net.requireQueued(fmt.Sprint("q", i), 2)
+		}
 	}
 }
 
-func TestTablesAreBounded(t *testing.T) {
+func TestIncompleteTotalsSaySo(t *testing.T) {
 	t.Parallel()
 	net := newNetwork(t, 2)
-	n, peer := net.nodes[0], net.nodes[1]
-	n.member.Leaving, n.queued[strings.Repeat("q", store.LongName+1)] = true, 1
-	n.Share()
-	require.Empty(t, n.local)
-	var entries []entry
-	for i := range maxQueues + 1 {
-		name := fmt.Sprint(i)
-		n.queued[name], entries = 1, append(entries, entry{name, false, Queue{Queued: 1}}, entry{name, true, Queue{Queued: 1}})
+	n, peer, long := net.nodes[0], net.nodes[1], strings.Repeat("q", store.LongName+1)
+	n.maxQueues, peer.queued[long] = 5, 1
+	net.run(5000)
+	require.True(t, n.Incomplete([]byte(long)))
+	require.False(t, n.Incomplete([]byte("q")))
+	for i := range 20 {
+		peer.queued[fmt.Sprint(i)] = 1
 	}
-	for _, payload := range encode(entries...) {
-		require.NoError(t, n.Receive(peer.member.ID, payload))
+	net.run(2 * expireAfter)
+	require.Len(t, n.byName, 10)
+	require.True(t, n.Overview(nil).Incomplete)
+	n.maxQueues = 10
+	net.run(2 * expireAfter)
+	require.False(t, n.Overview(nil).Incomplete)
+	require.EqualValues(t, 20, n.Overview(nil).Sum.Queued)
+}
+
+func TestNoConcernHidesAnother(t *testing.T) {
+	t.Parallel()
+	c := newNetwork(t, 1).nodes[0].Cluster
+	for i := range 3 * ShownMax {
+		c.addRow(fmt.Sprint("q", i)).own = Queue{Queued: 5, Dead: 5, Oldest: 100}
 	}
-	net.now += interval
-	n.Share()
-	require.Equal(t, []int{maxQueues, maxQueues, maxQueues}, []int{len(n.local), len(n.collected), len(n.totals)})
+	c.addRow("backlog").own = Queue{Queued: 6, Oldest: 200}
+	c.addRow("dead").own = Queue{Dead: 6}
+	c.addRow("old").own = Queue{Queued: 1, Oldest: 99}
+	c.addRow("expired").own = Queue{Expired: 1}
+	c.addRow("paused").paused = true
+	c.addRow("empty").own = Queue{In: 9, Out: 9}
+	want, urgent := []string{"backlog", "dead", "old", "expired", "paused"}, c.Overview(nil).Urgent
+	require.Len(t, urgent, ShownMax)
+	require.Subset(t, urgent[:len(concerns)], want)
+	require.ElementsMatch(t, want, c.Overview(func(name string) bool { return name[0] != 'q' }).Urgent)
 }
 
 func TestAddKeepsTheOldestJob(t *testing.T) {

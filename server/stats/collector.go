@@ -1,128 +1,91 @@
 package stats
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-
-	"github.com/disqo/disqo/server/rendezvous"
-	"github.com/disqo/disqo/store"
-)
+import "slices"
 
 // The callers of the methods in this file hold Cluster.mu.
 
-// cachedCollector remembers which node is the collector of a queue.
-type cachedCollector struct {
-	id   store.NodeID
-	view uint64 // the Cluster.view for which this is true
-}
-
-// collected has what the nodes have sent to the collector of a queue.
-type collected struct {
-	collector cachedCollector
-	parts     []part
-	sent      Queue // the last totals
-}
-
-// part has the statistics of one node.
-type part struct {
-	from store.NodeID
-	at   int64
-	Queue
-}
-
-// total has the statistics of a queue in the whole cluster.
-type total struct {
-	Queue
-	collector cachedCollector
-	at        int64
-}
-
-// collectorOf returns the collector of a queue. cache remembers the result.
-func (c *Cluster) collectorOf(name string, cache *cachedCollector) store.NodeID {
-	if cache.view == c.view {
-		return cache.id
+// collect keeps the statistics that another node has of a queue.
+func (c *Cluster) collect(r *row, p part) {
+	c.dropParts(r, func(old *part) bool { return old.from == p.from })
+	if p.Queue != (Queue{}) {
+		r.parts = append(r.parts, p)
+		p.from.held += digestOf(r.name, false, &p.Queue)
+		c.sumLater(r)
 	}
-	*cache = cachedCollector{view: c.view}
-	highest := uint64(0)
-	for _, id := range c.collectors {
-		if w := rendezvous.Weight(name, id[:]); w >= highest {
-			highest, cache.id = w, id
+}
+
+func (c *Cluster) dropParts(r *row, unwanted func(*part) bool) {
+	for i := len(r.parts) - 1; i >= 0; i-- {
+		if p := &r.parts[i]; unwanted(p) {
+			p.from.held -= digestOf(r.name, false, &p.Queue)
+			r.parts = slices.Delete(r.parts, i, i+1)
+			c.sumLater(r)
 		}
 	}
-	return cache.id
 }
 
-// collect keeps the statistics that a node has of a queue.
-func (c *Cluster) collect(now int64, from store.NodeID, name string, q Queue) {
-	col := c.collected[name]
-	if col == nil {
-		if q == (Queue{}) || len(c.collected) == maxQueues {
-			return
-		}
-		col = &collected{}
-		c.collected[name] = col
-	}
-	col.parts = slices.DeleteFunc(col.parts, func(p part) bool { return p.from == from })
-	if q != (Queue{}) {
-		col.parts = append(col.parts, part{from, now, q})
+// sumLater makes the next round add up the parts of a queue.
+func (t *table) sumLater(r *row) {
+	if !r.unsummed {
+		r.unsummed, t.unsummed = true, append(t.unsummed, r)
 	}
 }
 
-// newTotals returns the totals that have changed, or all with repeat. They are sorted, because simulations must be
-// repeatable.
-func (c *Cluster) newTotals(now int64, repeat bool) (list []entry) {
-	settled := now-c.viewAt >= settleTime
-	if settled && c.sentView != c.view {
-		c.sentView, repeat = c.view, true
+// sumChanged adds up the first n queues whose parts have changed.
+func (c *Cluster) sumChanged(now int64, n int) {
+	for _, r := range c.unsummed[:n] {
+		r.unsummed = false
+		c.sum(now, r)
+		c.release(r)
 	}
-	isMember := map[store.NodeID]bool{c.self.ID: true}
-	for _, p := range c.peers {
-		isMember[p.ID] = true
+	if c.unsummed = c.unsummed[n:]; len(c.unsummed) == 0 {
+		c.unsummed = nil
 	}
-	for name, col := range c.collected {
-		col.parts = slices.DeleteFunc(col.parts, func(p part) bool { return now-p.at > expireAfter })
-		if settled && c.collectorOf(name, &col.collector) == c.self.ID {
-			sum := col.sum(isMember)
-			if repeats := repeat && sum != (Queue{}); repeats || sum != col.sent {
-				col.sent = sum
-				list = append(list, entry{name, true, sum})
-				c.setTotal(now, name, sum)
-			}
-		}
-		if len(col.parts) == 0 {
-			delete(c.collected, name)
-		}
-	}
-	slices.SortFunc(list, func(a, b entry) int { return cmp.Compare(a.name, b.name) })
-	return list
 }
 
-// sum adds up the parts of the members.
-func (col *collected) sum(isMember map[store.NodeID]bool) (sum Queue) {
-	for _, p := range col.parts {
-		if isMember[p.from] {
+// sum adds up the parts of a queue, if this node is its collector. If the total is new, it sends it to all peers and returns true.
+func (c *Cluster) sum(now int64, r *row) (sent bool) {
+	if !c.isSettled(now) || len(c.peers) == 0 || c.collectorOf(r) != c.self {
+		return false
+	}
+	sum := r.own
+	for i := range r.parts {
+		if p := &r.parts[i]; p.from.isMember {
 			sum.Add(p.Queue)
 		}
 	}
-	return sum.atLeastZero()
-}
-
-func (c *Cluster) setTotal(now int64, name string, sum Queue) {
-	t := c.totals[name]
-	switch {
-	case sum == Queue{}:
-		delete(c.totals, name)
-		return
-	case t == nil && len(c.totals) == maxQueues:
-		return
-	case t == nil:
-		t = &total{}
-		c.totals[name] = t
+	sum = sum.atLeastZero()
+	isNew := sum != Queue{}
+	if r.total != nil {
+		isNew = r.total.from != c.self || sum != r.total.Queue
 	}
-	t.Queue, t.at = sum, now
+	if isNew {
+		c.setTotal(r, part{c.self, now, sum})
+		for _, p := range c.peers {
+			p.out.add(entry{r.name, true, sum})
+		}
+	}
+	return isNew
 }
 
-func (c *Cluster) expireTotals(now int64) {
-	maps.DeleteFunc(c.totals, func(_ string, t *total) bool { return now-t.at > expireAfter })
+// setTotal sets the total of a queue. The zero Queue removes it.
+func (c *Cluster) setTotal(r *row, p part) {
+	old := r.total
+	if old != nil && old.from == p.from && old.Queue == p.Queue {
+		old.at = p.at
+		return
+	}
+	if c.noteChange(r); old != nil {
+		old.from.held -= digestOf(r.name, true, &old.Queue)
+	}
+	if p.Queue == (Queue{}) {
+		r.total = nil
+		return
+	}
+	if old == nil {
+		r.total = &part{}
+	}
+	*r.total = p
+	p.from.held += digestOf(r.name, true, &p.Queue)
+	c.noteChange(r)
 }

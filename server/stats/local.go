@@ -1,56 +1,39 @@
 package stats
 
-import (
-	"slices"
+import "github.com/disqo/disqo/store"
 
-	"github.com/disqo/disqo/store"
-)
+// The callers of the methods in this file hold Cluster.mu.
 
-// local has this node's statistics of a queue.
-type local struct {
-	Queue
-	collector cachedCollector
-	at        int64  // when they were read
-	round     uint64 // in which round that was
+// readOwn takes the statistics that this node has of a queue. The previous round was ago milliseconds earlier.
+func (c *Cluster) readOwn(st *store.QueueStat, ago int64) {
+	read, paused, r := queueOf(st), st.Pause != 0, c.byName[st.Name]
+	switch {
+	case r == nil:
+		r = c.addRow(st.Name)
+	case r.own != Queue{} && read != Queue{}:
+		read.setRates(&r.own, ago)
+	}
+	if read != r.own || paused != r.paused {
+		r.paused = paused
+		c.setOwn(r, read)
+		c.noteChange(r)
+	}
+	c.release(r)
 }
 
-// readLocal reads the statistics of this node. It returns, for each collector, what has changed, or everything with
-// repeat. The caller holds c.mu.
-func (c *Cluster) readLocal(now int64, repeat bool) map[store.NodeID][]entry {
-	updates := map[store.NodeID][]entry{}
-	c.round++
-	update := func(name string, q *local, to Queue) {
-		if repeat || to != q.Queue {
-			id := c.collectorOf(name, &q.collector)
-			updates[id] = append(updates[id], entry{name: name, Queue: to})
-		}
-		q.Queue, q.at, q.round = to, now, c.round
+// setOwn sets this node's statistics of a queue, and sends them to its collector.
+func (c *Cluster) setOwn(r *row, q Queue) {
+	if r.sentTo != nil {
+		r.sentTo.ownSent -= digestOf(r.name, false, &r.own)
 	}
-	c.node.EachQueue(func(st store.QueueStat) {
-		read, q := queueOf(&st), c.local[st.Name]
-		switch {
-		case read == Queue{}:
-			return
-		case q != nil:
-			read.setRates(&q.Queue, now-q.at)
-		case len(c.local) == maxQueues || len(st.Name) > store.LongName:
-			return
-		default:
-			q = &local{}
-			c.local[st.Name] = q
-		}
-		update(st.Name, q, read)
-	})
-	var gone []string
-	for name, q := range c.local {
-		if q.round != c.round {
-			gone = append(gone, name)
-		}
+	r.own, r.sentTo = q, nil
+	switch to := c.collectorOf(r); {
+	case len(c.peers) == 0, to == c.nobody:
+	case to == c.self:
+		c.sumLater(r)
+	default:
+		r.sentTo = to
+		to.ownSent += digestOf(r.name, false, &q)
+		to.out.add(entry{r.name, false, q})
 	}
-	slices.Sort(gone) // simulations must be repeatable
-	for _, name := range gone {
-		update(name, c.local[name], Queue{})
-		delete(c.local, name)
-	}
-	return updates
 }

@@ -13,7 +13,16 @@ import (
 //
 //	count of numbers 1 | queues: 2*length of the name, + 1 for a total | name | the numbers of Queue, signed
 //
-// Later versions may add more numbers to each queue, which are ignored.
+// Later versions may add more numbers to each queue, which are ignored. Peers that know digests also get control messages:
+//
+//	controlDigest or controlRepeat 1 | digest 8, little-endian
+
+const (
+	controlDigest = iota // the receiver should have entries with this digest from the sender
+	controlRepeat        // the sender has other entries, and needs all again
+
+	controlSize = 9
+)
 
 const (
 	maxPayload = 64<<10 - replication.FrameOverhead // bytes; the numbers of one queue may exceed it
@@ -33,7 +42,7 @@ type writer struct {
 	send    func(payload []byte)
 }
 
-func (w *writer) add(entries []entry) {
+func (w *writer) add(entries ...entry) {
 	for i := range entries {
 		e := &entries[i]
 		if len(w.payload) == 0 {
@@ -45,12 +54,28 @@ func (w *writer) add(entries []entry) {
 		}
 		w.payload = append(binary.AppendUvarint(w.payload, head), e.name...)
 		for _, n := range e.fields() {
-			w.payload = binary.AppendVarint(w.payload, min(max(*n, -maxNumber), maxNumber))
+			w.payload = binary.AppendVarint(w.payload, clamp(*n))
 		}
 		if len(w.payload) >= maxPayload-store.LongName {
 			w.flush()
 		}
 	}
+}
+
+func clamp(n int64) int64 { return min(max(n, -maxNumber), maxNumber) }
+
+// sendControl sends a control message, after what was added.
+func (w *writer) sendControl(kind byte, d digest) {
+	w.flush()
+	w.send(binary.LittleEndian.AppendUint64([]byte{kind}, uint64(d)))
+}
+
+// decodeControl reads a payload, if it is a control message.
+func decodeControl(src []byte) (kind byte, d digest, ok bool) {
+	if len(src) != controlSize || src[0] > controlRepeat {
+		return 0, 0, false
+	}
+	return src[0], digest(binary.LittleEndian.Uint64(src[1:])), true
 }
 
 // flush sends what was added.

@@ -9,7 +9,7 @@ import (
 
 func encode(entries ...entry) (payloads [][]byte) {
 	w := writer{send: func(payload []byte) { payloads = append(payloads, slices.Clone(payload)) }}
-	w.add(entries)
+	w.add(entries...)
 	w.flush()
 	return payloads
 }
@@ -46,10 +46,14 @@ func FuzzReceive(f *testing.F) {
 		f.Add(encode(e, e)[0])
 	}
 	f.Add([]byte{})
+	f.Add([]byte{controlDigest, 1, 2, 3, 4, 5, 6, 7, 8})
 	f.Add([]byte{numFields + 1, 2, 'q', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7})
 	f.Add([]byte{numFields, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1, 'q'})
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		read, err := decodeAll(payload)
+		if _, _, isControl := decodeControl(payload); isControl {
+			err = nil
+		}
 		net := newNetwork(t, 2)
 		net.run(5000)
 		require.Equal(t, err, net.nodes[0].Receive(net.nodes[1].member.ID, payload))

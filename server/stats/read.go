@@ -1,16 +1,23 @@
 package stats
 
+import (
+	"maps"
+	"slices"
+
+	"github.com/disqo/disqo/store"
+)
+
 // Queue returns the totals of a queue in the cluster, and how many nodes they include. They are a few seconds old. Without
 // totals, it returns the statistics of this node. ok is false if neither knows the queue.
 func (c *Cluster) Queue(name []byte) (q Queue, nodes int, ok bool) {
 	c.mu.Lock()
-	t, own := c.totals[string(name)], c.local[string(name)]
-	if t != nil {
+	r := c.byName[string(name)]
+	if r != nil && r.total != nil {
 		defer c.mu.Unlock()
-		return t.Queue, 1 + len(c.peers), true
+		return r.total.Queue, 1 + len(c.peers), true
 	}
-	if own != nil {
-		q, ok = own.Queue, true
+	if r != nil {
+		q, ok = r.own, r.exists()
 	}
 	c.mu.Unlock()
 	if st, known := c.node.OneQueue(name); known {
@@ -22,45 +29,46 @@ func (c *Cluster) Queue(name []byte) (q Queue, nodes int, ok bool) {
 	return q.atLeastZero(), 1, ok
 }
 
-// Queues returns the totals of all queues in the cluster by name, and how many nodes they include. It returns nil if there
-// is no other node.
-func (c *Cluster) Queues() (queues map[string]Queue, nodes int) {
+// oldQueuesMax is how many queues version 0.3 counts.
+const oldQueuesMax = 50_000
+
+// Incomplete reports whether the result of Queue may lack jobs of reachable nodes, however long the caller waits.
+func (c *Cluster) Incomplete(name []byte) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.peers) == 0 {
-		return nil, 1
-	}
-	queues = make(map[string]Queue, len(c.totals))
-	for name, q := range c.local { // a new queue has no totals yet
-		queues[name] = q.atLeastZero()
-	}
-	for name, t := range c.totals {
-		queues[name] = t.Queue
-	}
-	return queues, 1 + len(c.peers)
+	return c.omits(len(name))
+}
+
+// omits is Incomplete for a name of some length. The caller holds c.mu.
+func (c *Cluster) omits(nameLen int) bool {
+	oldPeerIsFull := c.hasOldPeer && len(c.byName) >= oldQueuesMax*9/10 // some of its totals may be on their way
+	omitted := oldPeerIsFull || c.fullAt != 0 || nameLen > store.LongName
+	return omitted && len(c.peers) > 0
 }
 
 // QueuedElsewhere reports whether other nodes had queued jobs of a queue a few seconds ago.
 func (c *Cluster) QueuedElsewhere(name []byte) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	here := int64(0)
-	if own := c.local[string(name)]; own != nil {
-		here = own.Queued
-	}
-	t := c.totals[string(name)]
-	return t != nil && t.Queued > here
+	r := c.byName[string(name)]
+	return r != nil && r.best().Queued > r.own.Queued
 }
 
-// Select returns the totals of the queues that wanted accepts. wanted must not call the Cluster.
-func (c *Cluster) Select(wanted func(name string) bool) map[string]Queue {
+// Total returns the totals of a queue, or the zero value if there are none.
+func (c *Cluster) Total(name string) Queue {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	queues := map[string]Queue{}
-	for name, t := range c.totals {
-		if wanted(name) {
-			queues[name] = t.Queue
-		}
+	if r := c.byName[name]; r != nil && r.total != nil {
+		return r.total.Queue
 	}
-	return queues
+	return Queue{}
+}
+
+// TakeQuotaChanges returns the queues that have or had jobs under a quota, and whose statistics have changed since the last call.
+func (c *Cluster) TakeQuotaChanges() []string {
+	c.mu.Lock()
+	changed := c.quotas
+	c.quotas = map[string]bool{}
+	c.mu.Unlock()
+	return slices.Sorted(maps.Keys(changed)) // simulations must be repeatable
 }

@@ -1,4 +1,3 @@
-// Package jobid has the id of a job: its layout, its text form, and the hash that finds the shard of a queue.
 package jobid
 
 import (
@@ -93,13 +92,23 @@ func (id *ID) Random() *[idRandLen]byte { return (*[idRandLen]byte)(id[idRand:])
 // Node returns the first bytes of the id of the node that made the job.
 func (id *ID) Node() *[idTTL - idNode]byte { return (*[idTTL - idNode]byte)(id[idNode:]) }
 
+// Equal reports whether two ids are the same. The hot paths use it, because == calls the runtime for so many bytes.
+func (id *ID) Equal(o *ID) bool {
+	return id.word(0) == o.word(0) && id.word(8) == o.word(8) && id.word(16) == o.word(16)
+}
+
+// IsZero reports whether the id is the zero value, which no job has.
+func (id *ID) IsZero() bool { return id.word(0)|id.word(8)|id.word(16) == 0 }
+
+func (id *ID) word(at int) uint64 { return binary.LittleEndian.Uint64(id[at:]) }
+
 // Compare orders ids.
 func Compare(a, b ID) int { return bytes.Compare(a[:], b[:]) }
 
 // Check returns an error if no node gives this id to such a job.
 func (id *ID) Check(queue []byte, atMostOnce bool) error {
 	switch {
-	case *id == ID{}:
+	case id.IsZero():
 		return errors.New("an id of zeros")
 	case id.AtMostOnce() != atMostOnce:
 		return fmt.Errorf("retry contradicts the id %s", *id)

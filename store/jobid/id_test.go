@@ -73,3 +73,16 @@ func FuzzID(f *testing.F) {
 		}
 	})
 }
+
+func TestEqualSeesEachByte(t *testing.T) {
+	t.Parallel()
+	var zero ID
+	require.True(t, zero.IsZero())
+	for i := range zero {
+		var id ID
+		id[i] = 1
+		require.True(t, id.Equal(new(id)))
+		require.False(t, id.Equal(&zero))
+		require.False(t, id.IsZero())
+	}
+}

@@ -53,20 +53,27 @@ func read16(d []byte) int32 {
 	return int32(values16[d[0]])<<12 | int32(values16[d[1]])<<8 | int32(values16[d[2]])<<4 | int32(values16[d[3]])
 }
 
-// pairs16 and pairs64 have the two digits of each number of 8 and of 12 bits.
-var pairs16, pairs64 = (*[1 << 8][2]byte)(digitPairs(digits16)), (*[1 << 12][2]byte)(digitPairs(digits64))
+// pairs16 and pairs64 have the two digits of each number of 8 and of 12 bits, the first one in the low byte.
+var pairs16, pairs64 = [1 << 8]uint16(digitPairs(digits16)), [1 << 12]uint16(digitPairs(digits64))
 
-func digitPairs(digits string) [][2]byte {
-	pairs := make([][2]byte, len(digits)*len(digits))
+func digitPairs(digits string) []uint16 {
+	pairs := make([]uint16, len(digits)*len(digits))
 	for i := range pairs {
-		pairs[i] = [2]byte{digits[i/len(digits)], digits[i%len(digits)]}
+		pairs[i] = uint16(digits[i/len(digits)]) | uint16(digits[i%len(digits)])<<8
 	}
 	return pairs
 }
 
 // write16 writes two bytes as four hexadecimal digits.
 func write16(d, b []byte) {
-	*(*[2]byte)(d), *(*[2]byte)(d[2:]) = pairs16[b[0]], pairs16[b[1]]
+	binary.LittleEndian.PutUint32(d, uint32(pairs16[b[0]])|uint32(pairs16[b[1]])<<16)
+}
+
+// write64 writes the first six of at least eight bytes as eight digits of base64.
+func write64(d, b []byte) {
+	v := binary.BigEndian.Uint64(b)
+	binary.LittleEndian.PutUint64(d,
+		uint64(pairs64[v>>52])|uint64(pairs64[v>>40&0xfff])<<16|uint64(pairs64[v>>28&0xfff])<<32|uint64(pairs64[v>>16&0xfff])<<48)
 }
 
 // AppendText appends the text form to dst.
@@ -77,10 +84,9 @@ func (id *ID) AppendText(dst []byte) []byte {
 	write16(t[2:], id[idNode:])
 	write16(t[6:], id[idNode+2:])
 	write16(t[36:], id[idTTL:])
-	for i := range idNode / 3 {
-		d, v := (*[4]byte)(t[11+4*i:]), binary.BigEndian.Uint32(id[3*i:])
-		*(*[2]byte)(d[:]), *(*[2]byte)(d[2:]) = pairs64[v>>20], pairs64[v>>8&0xfff]
-	}
+	write64(t[11:], id[0:])
+	write64(t[19:], id[6:])
+	write64(t[27:], id[12:])
 	return dst
 }
 

@@ -1,10 +1,6 @@
-// Package nodeset has sets of nodes that are small enough for each job to have one.
 package nodeset
 
-import (
-	"math/bits"
-	"slices"
-)
+import "math/bits"
 
 // ID is the id of a node.
 type ID [20]byte
@@ -22,10 +18,14 @@ type Index interface {
 	ID(number uint16) ID
 }
 
-// Set is a set of nodes by number. The zero value is empty. Its exported methods do not change it.
+// Set is a set of nodes by number. The zero value is empty. Its methods do not change it.
+//
+// Each message about a job takes dozens of operations on sets. So a set fits into two registers, and the methods leave the
+// rare high numbers to High, which keeps them short enough to be inlined.
 type Set struct {
-	low  uint64   // numbers below 64
-	high []uint16 // the others, ascending; sets share this memory, so it never changes
+	_    [0]func() // == would compare addresses
+	low  uint64    // numbers below 64
+	high *High     // the others
 }
 
 const setLow = 64
@@ -33,26 +33,26 @@ const setLow = 64
 // Of returns the set of these nodes.
 func Of(numbers ...uint16) (s Set) {
 	for _, n := range numbers {
-		s.add(n)
-	}
-	if len(s.high) > 1 {
-		s.order()
+		if n >= setLow {
+			return ofAny(numbers)
+		}
+		s.low |= 1 << n
 	}
 	return s
 }
 
-// add adds a node to a set that is being built. Call order after the last one.
-func (s *Set) add(n uint16) {
-	if n < setLow {
-		s.low |= 1 << n
-	} else {
-		s.high = append(s.high, n)
+// ofAny is Of for numbers that may be high.
+func ofAny(numbers []uint16) (s Set) {
+	var high High
+	for _, n := range numbers {
+		if n < setLow {
+			s.low |= 1 << n
+		} else {
+			high = append(high, n)
+		}
 	}
-}
-
-func (s *Set) order() {
-	slices.Sort(s.high)
-	s.high = slices.Compact(s.high)
+	s.high = newHigh(high)
+	return s
 }
 
 // Has reports whether n is in the set.
@@ -60,18 +60,15 @@ func (s Set) Has(n uint16) bool {
 	if n < setLow {
 		return s.low>>n&1 != 0
 	}
-	_, ok := slices.BinarySearch(s.high, n)
-	return ok
+	return s.high.has(n)
 }
 
 // With returns the set with n.
 func (s Set) With(n uint16) Set {
 	if n < setLow {
 		s.low |= 1 << n
-		return s
-	}
-	if i, ok := slices.BinarySearch(s.high, n); !ok {
-		s.high = slices.Insert(slices.Clone(s.high), i, n)
+	} else {
+		s.high = s.high.with(n)
 	}
 	return s
 }
@@ -80,60 +77,48 @@ func (s Set) With(n uint16) Set {
 func (s Set) Without(n uint16) Set {
 	if n < setLow {
 		s.low &^= 1 << n
-		return s
-	}
-	if i, ok := slices.BinarySearch(s.high, n); ok {
-		s.high = slices.Delete(slices.Clone(s.high), i, i+1)
+	} else {
+		s.high = s.high.without(n)
 	}
 	return s
 }
 
 // Or returns the nodes that are in s or o.
 func (s Set) Or(o Set) Set {
-	s.low |= o.low
-	switch {
-	case len(s.high) == 0:
-		s.high = o.high
-	case len(o.high) > 0:
-		s.high = slices.Concat(s.high, o.high)
-		s.order()
+	if s.low |= o.low; o.high != nil {
+		s.high = s.high.or(o.high)
 	}
 	return s
 }
 
 // Minus returns the nodes that are in s and not in o.
 func (s Set) Minus(o Set) Set {
-	s.low &^= o.low
-	if len(s.high) > 0 && len(o.high) > 0 {
-		s.high = slices.DeleteFunc(slices.Clone(s.high), o.Has)
+	if s.low &^= o.low; o.high != nil {
+		s.high = s.high.minus(o.high)
 	}
 	return s
 }
 
 // And returns the nodes that are in s and o.
-func (s Set) And(o Set) Set { return s.Minus(s.Minus(o)) }
+func (s Set) And(o Set) Set {
+	if s.low &= o.low; s.high != nil {
+		s.high = s.high.and(o.high)
+	}
+	return s
+}
 
 // Empty reports whether the set is empty.
-func (s Set) Empty() bool { return s.low == 0 && len(s.high) == 0 }
+func (s Set) Empty() bool { return s.low == 0 && s.high == nil }
 
 // Len returns the number of nodes.
-func (s Set) Len() int { return bits.OnesCount64(s.low) + len(s.high) }
+func (s Set) Len() int { return bits.OnesCount64(s.low) + len(s.high.Numbers()) }
 
 // In reports whether all nodes of s are in o.
 func (s Set) In(o Set) bool {
-	if s.low&^o.low != 0 || len(s.high) > len(o.high) {
+	if s.low&^o.low != 0 {
 		return false
 	}
-	rest := o.high
-	for _, n := range s.high {
-		for len(rest) > 0 && rest[0] < n {
-			rest = rest[1:]
-		}
-		if len(rest) == 0 || rest[0] != n {
-			return false
-		}
-	}
-	return true
+	return s.high == nil || s.high.in(o.high)
 }
 
 // Each calls yield with each node in ascending order, until yield returns false.
@@ -143,7 +128,10 @@ func (s Set) Each(yield func(uint16) bool) {
 			return
 		}
 	}
-	for _, n := range s.high {
+	if s.high == nil {
+		return
+	}
+	for _, n := range *s.high {
 		if !yield(n) {
 			return
 		}
@@ -160,8 +148,8 @@ func (s Set) At(i int) (found uint16) {
 	return found
 }
 
-// Parts returns the numbers below 64 as bits, and the others in ascending order. The caller must not change high.
-func (s Set) Parts() (low uint64, high []uint16) { return s.low, s.high }
+// Parts returns the numbers below 64 as bits, and the others.
+func (s Set) Parts() (low uint64, high *High) { return s.low, s.high }
 
 // FromParts is the reverse of Parts.
-func FromParts(low uint64, high []uint16) Set { return Set{low, high} }
+func FromParts(low uint64, high *High) Set { return Set{low: low, high: high} }

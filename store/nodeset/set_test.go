@@ -1,6 +1,7 @@
 package nodeset
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -23,6 +24,7 @@ func TestSets(t *testing.T) {
 	same := func(s Set, all map[uint16]bool) {
 		t.Helper()
 		require.Equal(t, len(all), s.Len())
+		require.Equal(t, len(all) == 0, s.Empty())
 		list := slices.Collect(s.Each)
 		require.True(t, slices.IsSorted(list))
 		for _, n := range list {
@@ -37,6 +39,18 @@ func TestSets(t *testing.T) {
 		same(x, inA)
 		same(y, inB)
 		require.Equal(t, slices.Collect(union.Each), slices.Collect(y.Or(x).Each))
+		both, onlyA := maps.Clone(inA), maps.Clone(inA)
+		maps.DeleteFunc(both, func(n uint16, _ bool) bool { return !inB[n] })
+		maps.DeleteFunc(onlyA, func(n uint16, _ bool) bool { return inB[n] })
+		with, without := x, x
+		for _, n := range b {
+			with, without = with.With(n), without.Without(n)
+		}
+		same(x.And(y), both)
+		same(x.Minus(y), onlyA)
+		same(without, onlyA)
+		require.Equal(t, union, with)
+		require.Equal(t, len(onlyA) == 0, x.In(y))
 		for n := range inB {
 			inA[n] = true
 		}

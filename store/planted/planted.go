@@ -1,6 +1,3 @@
-// Package planted has the faults that can be built into the product, to see that
-// the tests find them. It takes the build tag planted: without it no fault can be
-// chosen, and the compiler removes what asks for one.
 package planted
 
 // Bug is a fault.
@@ -9,12 +6,12 @@ type Bug uint8
 // The faults. Each is asked for where the code it spoils is.
 const (
 	None             Bug = iota
-	AckBeforeSync        // the log says durable without having synced
+	AckBeforeSync        // the AOF says durable without having synced
 	UnlinkEarly          // Drop removes files before the batch that says so is durable
 	SkipDirSync          // the directory entry of a new segment is not synced
 	IgnoreShortWrite     // a short write is taken for a whole one
-	StaleReplayStart     // the oldest segment of the log is not read
-	GotJobBeforeLog      // a message is sent though what it depends on is not in the log yet
+	StaleReplayStart     // the oldest segment of the AOF is not read
+	GotJobBeforeLog      // a message is sent though what it depends on is not in the AOF yet
 	LostWake             // a consumer that was handed a job is not woken
 	DoubleHandOff        // a consumer that has a job, or has gone, is handed another
 	ForgetWillQueue      // the holders of a job are not asked before it is queued again
@@ -22,7 +19,7 @@ const (
 	OneCopyLess          // ADDJOB is answered when one node less than promised holds the job
 	ClockInStore         // the store reads the clock of the machine
 	DroppedNack          // NACK does nothing
-	Resurrect            // what was deleted comes back with the log
+	Resurrect            // what was deleted comes back with the AOF
 	HastyDeath           // a delivery that failed is counted twice
 	UntoldDeath          // the other holders of a job that died are not told
 	LostForGood          // the copies of a lost node are not replaced
@@ -30,7 +27,7 @@ const (
 	ZoneBlind            // a node takes no notice of zones
 	AnswerInOneZone      // ADDJOB is answered when enough nodes hold the job, in whatever zones
 	NoZoneRepair         // a job that lacks a zone gets no copy there
-	NoSearch             // a node does not search for the jobs that were in its queue before a restart
+	NoLocating           // a node does not locate the jobs that were in its queue before a restart
 	SilentPause          // a node that returns does not hear that a queue is paused
 	OldToken             // a consumer acknowledges a job that another one has got since
 	OneSidedKey          // a node does not ask the others whether the key of a new job is free
@@ -65,22 +62,27 @@ const (
 	NoTakeover           // the jobs of a node that is gone wait for their RETRY
 	HastyTakeover        // also jobs that consumers have are taken over
 	UntoldDelivery       // the other holders do not hear of a delivery
+	LoneVerdict          // a node ignores what its peers report about another one
+	WorkingMinority      // a node goes on without a majority
 	NoThaw               // a node delivers its jobs after a freeze without asking
-	NoPatrol             // nobody asks about a job that seems to wait at another node
+	NoAudit              // nobody asks about a job that seems to wait at another node
 	NoLastCopy           // a node that stops with a log copies no job
 	UnsentKey            // no node passes on the keys that FOR keeps
 	TwoLeaders           // a leader stays when it meets another one
 	EagerLeader          // a new leader serves before it has gathered the lists
 	NoGather             // a follower does not offer its elements
-	RepeatedPush         // a forwarded push whose fate is unknown is sent again
+	RepeatedPush         // a forwarded push gets new ids when it is sent again
+	UnrepeatedPush       // a forwarded push fails with its leader
+	NoDeadline           // only the leader watches the timeout of a forwarded command
+	SilentConsumer       // the leader sends jobs to consumers at a silent node
 	EarlyPopAck          // the leader acknowledges a forwarded pop when it sends the reply
 	NoYield              // a follower keeps the jobs that ADDJOB has added to a list
 	Usurper              // of two leaders that meet, the later one stays
 	DroppedMove          // a holder drops the old id of a moved job without storing the new one
-	NoStrays             // a follower keeps the elements that return to its queues
+	KeptMisplaced        // a follower keeps the elements that return to its queues
 	UnseenLease          // a new leader does not count the leases of earlier ones
 	LeakedSlot           // a job keeps its slot while it backs off
-	SleepyGate           // the end of a lease wakes no consumer
+	SleepyLimiter        // the end of a lease wakes no consumer
 	FastRate             // a queue delivers at twice its rate
 	GreedyGroup          // a group keeps its turn as long as it has jobs
 	Overtaking           // a job that backs off does not block its ordered group
@@ -88,23 +90,28 @@ const (
 	UncountedTry         // a lease that runs out is not counted as a try
 	PurgeOnArrival       // a late QPURGE STATE goes by the states that jobs have when it arrives
 	PurgedCopies         // QPURGE STATE takes the copy of another node's job for an active job
+	OwnClock             // a node ignores the clocks of its peers
+	UnknownKind          // a node sends new kinds of messages to a peer of the previous version
+	StaleBody            // a holder keeps its body when NACK has replaced it
 	numBugs
 )
 
 var names = [numBugs]string{
 	"none", "ack before sync", "unlink early", "skip directory sync", "ignore short write", "stale replay start", "message before log",
 	"lost wake", "double hand-off", "forget WILLQUEUE", "no retry of SETACK", "one copy less", "clock in store", "dropped NACK", "resurrect",
-	"hasty death", "untold death", "lost for good", "forgotten need", "zone blind", "answer in one zone", "no zone repair", "no search", "silent pause",
+	"hasty death", "untold death", "lost for good", "forgotten need", "zone blind", "answer in one zone", "no zone repair", "no locating", "silent pause",
 	"old token", "one-sided key", "shared run",
 	"unlogged delivery", "ignored WORKING", "early copy", "longer TTL", "same token", "kept key", "done for deleted",
 	"unreported end", "dropped purge", "greedy purge", "early run", "keyless run", "reset schedule", "stuck schedules", "burst",
 	"unsent entry", "false copy", "no priority", "early serve", "repeated PUBLISH", "local command", "early removal", "stale expiry", "half move", "no requeue", "unsent ack",
 	"own jobs first",
-	"no takeover", "hasty takeover", "untold delivery", "no thaw", "no patrol",
+	"no takeover", "hasty takeover", "untold delivery", "lone verdict", "working minority", "no thaw", "no audit",
 	"no last copy", "unsent key",
-	"two leaders", "eager leader", "no gather", "repeated push", "early pop ack", "no yield", "usurper", "dropped move", "no strays",
-	"unseen lease", "leaked slot", "sleepy gate", "fast rate", "greedy group", "overtaking", "resend",
+	"two leaders", "eager leader", "no gather", "repeated push", "unrepeated push", "no deadline", "silent consumer",
+	"early pop ack", "no yield", "usurper", "dropped move", "kept misplaced",
+	"unseen lease", "leaked slot", "sleepy limiter", "fast rate", "greedy group", "overtaking", "resend",
 	"uncounted try", "purge on arrival", "purged copies",
+	"own clock", "unknown kind", "stale body",
 }
 
 // String returns the fault in a few words.

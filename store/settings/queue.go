@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// NumClasses is the number of classes of jobs that a purge can name. It is part of the format of the log.
+// NumClasses is the number of classes of jobs that a purge can name. It is part of the format of the AOF.
 const NumClasses = 6
 
 // Queue has the latest PAUSE bcast and QPURGE bcast of a queue. The pause and each class merge on their own.

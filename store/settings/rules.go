@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
-	"github.com/disqo/disqo/store/memory"
+	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -88,7 +88,7 @@ func (s *Schedule) Cost() int64 {
 	if s.Ended() {
 		return rowCost + 64 + memory.StringCost(len(s.Name))
 	}
-	return int64(rowCost + 450 + 2*(len(s.Name)+len(s.Text)))
+	return int64(rowCost + 480 + 2*(len(s.Name)+len(s.Text)))
 }
 
 // ParseSchedule reads what AppendRecord wrote.

@@ -3,7 +3,7 @@ package settings
 import (
 	"iter"
 
-	"github.com/disqo/disqo/store/named"
+	"github.com/disqo/disqo/store/internal/named"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -15,6 +15,7 @@ const (
 	KindQueue Kind = iota
 	KindSchedule
 	KindRules
+	KindRateUse
 	numKinds
 )
 
@@ -32,11 +33,11 @@ type Entry interface {
 	Blank() Entry
 	// LatestPurge returns the time of the entry's latest purge, in milliseconds; 0 if it has none.
 	LatestPurge() int64
-	// MapTimes returns the entry with other values for the times of its purges.
+	// MapTimes returns the entry with other values for the times that are compared with a clock, such as those of purges.
 	MapTimes(f func(ms int64) int64) Entry
 	// Messages returns what another node must receive to merge the entry.
 	Messages() []wire.Message
-	// AppendRecord appends RecordSize bytes for the log.
+	// AppendRecord appends RecordSize bytes for the AOF.
 	AppendRecord(dst []byte) []byte
 	RecordSize() int
 	// Cost returns the bytes of memory that the entry takes in the table.
@@ -46,8 +47,8 @@ type Entry interface {
 // Row is the place of an entry in the table.
 type Row struct {
 	Entry
-	Segment   uint32 // of the log: it has the entry's record, or a later segment does; 0: none
-	InLogTime bool   // while the log is read: its purges have times of the log's clock
+	Segment   uint32 // of the AOF: it has the entry's record, or a later segment does; 0: none
+	InAOFTime bool   // while the AOF is read: its purges have times of the AOF's clock
 }
 
 // rowCost is what each entry takes besides its own fields and strings, in bytes.

@@ -38,7 +38,7 @@ func (m *OrphanAck) pack() packet {
 	return packet{kind: KindSetAck, id: m.ID, stamp: m.Token, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.Keep, endKeep)}
 }
 
-// GotAck confirms that the sender has the acknowledgement in its log, or does not know the job.
+// GotAck confirms that the sender has the acknowledgement in its AOF, or does not know the job.
 type GotAck struct {
 	ID    jobid.ID
 	Known bool
@@ -73,7 +73,7 @@ type Outcome uint8
 const (
 	Lives   Outcome = iota
 	Done            // it was acknowledged
-	Died            // its tries were used up, or it was buried
+	Died            // its tries were used up, it was buried, or it was acknowledged as a failure
 	Gone            // it was deleted or moved, has expired, or no node knows it
 	Unknown         // the sender does not know the job
 )

@@ -38,8 +38,12 @@ type Command struct {
 	Delay    int64  // of NACK, in seconds; negative: as the back-off says
 	Free     bool   // NACK counts no failure
 	Group    bool   // NACK lets the group rest
+	Yield    bool   // NACK gives up the place of the job
+	Failed   bool   // ACKJOB reports a failure, and Text is its reason
 	Priority uint32 // of PROMOTE
 	Text     []byte // the reason of NACK and BURY, or the result of ACKJOB; nil: there is none
+	Body     []byte // NACK gives the job this one; nil: it keeps its body
+	TTL      uint32 // NACK lets the job live at least so many seconds from now
 }
 
 // Target is a job that a command names, and says which delivery the client means.
@@ -82,7 +86,7 @@ type Receipt struct {
 	Number     uint32 // of the latest announcement
 	Serves     bool   // it is the leader, and the job belongs there
 	Expects    bool   // it takes the job to be at a node that answers
-	Unfit      bool   // it leaves the cluster, or is short of memory
+	Unfit      bool   // it leaves the cluster, is short of memory, or lacks the latest body
 }
 
 // Receipts is the answer to an Order.
@@ -93,16 +97,16 @@ type Receipts struct {
 }
 
 // Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
-// id 24 | token 8 | seq 1 | flags 1.
+// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body, with length 4.
 func (m *Order) Append(dst []byte) []byte {
-	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil))
+	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield))
 	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for i := range m.Jobs {
 		t := &m.Jobs[i]
 		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed))
 	}
-	return dst
+	return appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body)
 }
 
 // Append appends the encoding: 2 | round 8 | error, with length 4 | jobs 4, each with role 1 | flags 1 | value 4 | generation 4 | number 4.
@@ -139,7 +143,7 @@ const maxDelay = 1<<32 - 1
 func (r *reader) order() *Order {
 	m, hasText := &Order{Round: r.uint64()}, false
 	m.Op = Op(r.uint8())
-	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText)
+	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield)
 	m.Delay, m.Priority = int64(r.uint64()), r.uint32()
 	if text := r.bytes(r.uint32()); hasText {
 		m.Text = append([]byte{}, text...)
@@ -148,6 +152,12 @@ func (r *reader) order() *Order {
 		t := Target{ID: r.id(), Token: int64(r.uint64()), Seq: r.uint8()}
 		r.unpackFlags(&t.HasSeq, &t.Lapsed)
 		m.Jobs = append(m.Jobs, t)
+	}
+	var hasBody bool
+	m.TTL = r.uint32()
+	r.unpackFlags(&hasBody)
+	if body := r.bytes(r.uint32()); hasBody {
+		m.Body = append([]byte{}, body...)
 	}
 	if m.Op >= numOps || m.Delay > maxDelay || len(m.Text) > MaxResult {
 		r.fail(errors.New("an unknown operation, or a value beyond its limit"))

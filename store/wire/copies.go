@@ -89,7 +89,7 @@ type YourJob struct {
 	Handover uint8 // how often the sender has handed this job over; the answer repeats it
 	Stopping bool
 
-	// QueuedAt is a time since which the job is queued, by the sender's clock; 0: not known. It takes the place of Job.DelayLeft, which
+	// QueuedAt is a time since which the job is queued, in the cluster's time; 0: not known. It takes the place of Job.DelayLeft, which
 	// version 0.3 ignores here.
 	QueuedAt int64
 }
@@ -109,7 +109,7 @@ func (p *packet) yourJob() *YourJob {
 	return m
 }
 
-// GotJob confirms that the sender has the job in its log.
+// GotJob confirms that the sender has the job in its AOF.
 type GotJob struct {
 	ID       jobid.ID
 	Handover uint8 // of the YourJob that this answers; 0 for ReplJob
@@ -185,7 +185,7 @@ type Dropped struct {
 	ID            jobid.ID
 	Holders       nodeset.Set // the nodes that the sender has left the job to, if it had a copy
 	Asked         bool        // this answers a question, so a copy may still be on its way to the sender
-	LogIncomplete bool        // the sender has lost jobs in a restart, and may have delivered this one before
+	AOFIncomplete bool        // the sender has lost jobs in a restart, and may have delivered this one before
 }
 
 const (
@@ -194,7 +194,7 @@ const (
 )
 
 func (m *Dropped) pack() packet {
-	flags := bit(m.Asked, droppedAsked) | bit(m.LogIncomplete, droppedLogIncomplete)
+	flags := bit(m.Asked, droppedAsked) | bit(m.AOFIncomplete, droppedLogIncomplete)
 	return packet{kind: KindDropped, id: m.ID, holders: m.Holders, flags: flags}
 }
 

@@ -6,6 +6,8 @@
 //	kind.go      the numbers and names of the kinds
 //	copies.go    messages that create, check and drop copies of a job
 //	location.go  messages about which node has a job, and about its attributes
+//	revisions.go messages about the body and TTL that NACK gives a job
+//	yield.go     the place that NACK YIELD gives a job
 //	acks.go      messages that end a job, or report its end
 //	queues.go    messages about a queue or a schedule
 //	keys.go      messages about the key of a unique job

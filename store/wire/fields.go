@@ -53,12 +53,18 @@ type Attributes struct {
 	BackingOff               bool   // the job waits after a failed delivery
 	WaitsElsewhere           bool   // it does so at another node
 	RestsGroup               bool   // and its group waits with it
+	LeaseCounted             bool   // only in records: a consumer has the job, but Tries includes that delivery already
 	Reason                   []byte // what the consumer said about the last failure
 	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
 
 	// The extension.
 	Keep   uint32 // seconds for which the job is kept after it has ended
 	DiedAt int64  // of a dead job: milliseconds since the epoch; 0: not known
+
+	// Revision is that of the body at the node that has these attributes; see Revised. The AOF has it in a note.
+	Revision uint64
+
+	Yield Yield // the AOF has it in a note
 
 	// Group is the key of the job's group. It never changes, so only messages and records with the whole job have it.
 	Group []byte
@@ -84,6 +90,7 @@ const (
 	encodedBackingOff     = 1 << 0
 	encodedWaitsElsewhere = 1 << 1
 	encodedRestsGroup     = 1 << 2
+	encodedLeaseCounted   = 1 << 3 // version 0.3 ignores it
 )
 
 // AppendAttributes appends the encoding of attributes.
@@ -94,7 +101,8 @@ func AppendAttributes(dst []byte, a *Attributes) []byte {
 	for _, n := range [...]uint16{a.MaxTries, a.Tries, a.PriorityChanges} {
 		dst = le.AppendUint16(dst, n)
 	}
-	dst = append(dst, bit(a.BackingOff, encodedBackingOff)|bit(a.WaitsElsewhere, encodedWaitsElsewhere)|bit(a.RestsGroup, encodedRestsGroup))
+	dst = append(dst, bit(a.BackingOff, encodedBackingOff)|bit(a.WaitsElsewhere, encodedWaitsElsewhere)|bit(a.RestsGroup, encodedRestsGroup)|
+		bit(a.LeaseCounted, encodedLeaseCounted))
 	if a.WithoutReason {
 		return le.AppendUint16(dst, noReason)
 	}
@@ -115,6 +123,7 @@ func CutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
 		*n = le.Uint16(src[16+2*i:])
 	}
 	a.BackingOff, a.WaitsElsewhere, a.RestsGroup = src[22]&encodedBackingOff != 0, src[22]&encodedWaitsElsewhere != 0, src[22]&encodedRestsGroup != 0
+	a.LeaseCounted = src[22]&encodedLeaseCounted != 0
 	n := int(le.Uint16(src[23:]))
 	src = src[AttributesSize:]
 	switch {

@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// Fate says why a job has ended. The numbers are part of the protocol and of the log.
+// Fate says why a job has ended. The numbers are part of the protocol and of the AOF.
 type Fate uint8
 
 // The fates.
@@ -18,38 +18,58 @@ const (
 	Acknowledged Fate = iota
 	Deleted
 	Expired
+	Failed // acknowledged as a failure; it has an encoding of its own
 	numFates
 )
 
 // String returns the name of a fate for clients.
-func (f Fate) String() string { return [numFates]string{"done", "deleted", "expired"}[f] }
+func (f Fate) String() string { return [numFates]string{"done", "deleted", "expired", "failed"}[f] }
+
+// ByConsumer reports whether ACKJOB has ended the job.
+func (f Fate) ByConsumer() bool { return f == Acknowledged || f == Failed }
 
 // MaxResult is the maximum length of the result of ACKJOB, in bytes.
 const MaxResult = 1 << 20
 
-// End says how and when a job has ended. Only jobs with KEEP or with a result have one.
+// End says how and when a job has ended. Only jobs with KEEP, a result or the fate Failed have one.
 type End struct {
 	Fate   Fate
 	At     int64  // milliseconds since the epoch, by the clock of the node where it ended
 	Left   int64  // milliseconds for which the job is still kept; 0: not known
-	Result []byte // nil: there is none
+	Result []byte // nil: there is none. With the fate Failed, it is the reason
 }
 
 // Precedes reports whether e counts instead of other, if a job has ended in two ways. All nodes decide alike.
 func (e *End) Precedes(other *End) bool {
-	if e.Fate == other.Fate && (e.Result == nil) != (other.Result == nil) {
-		return e.Result != nil
+	return cmp.Or(cmp.Compare(e.rank(), other.rank()), cmp.Compare(e.At, other.At), bytes.Compare(e.Result, other.Result)) < 0
+}
+
+// rank orders the ways to end. A failure precedes a plain acknowledgement, which may be what version 0.3 has made of it.
+func (e *End) rank() int {
+	switch {
+	case e.Fate == Failed:
+		return -1
+	case e.Result != nil:
+		return -2
 	}
-	return cmp.Or(cmp.Compare(e.Fate, other.Fate), cmp.Compare(e.At, other.At), bytes.Compare(e.Result, other.Result)) < 0
+	return int(e.Fate)
 }
 
 // The encoding of an end. It follows the text of a packet, so the text of a packet with an end begins
 // with endText. In FINISHED, the key of the group follows.
 //
 //	fate 1 | has a result 1 | at 8 | left 8 | result length 4 | result
+//
+// Version 0.3 rejects the fate Failed, but ignores further bytes. So a failure is an acknowledgement without a result, and then:
+//
+//	Failed 1 | reason length 4 | reason
 const endText = "-"
 
 func (e *End) append(dst []byte) []byte {
+	if e.Fate == Failed {
+		plain := End{At: e.At, Left: e.Left}
+		return appendSized(append(plain.append(dst), byte(Failed)), e.Result)
+	}
 	dst = le.AppendUint64(le.AppendUint64(append(dst, byte(e.Fate), bit(e.Result != nil, 1)), uint64(e.At)), uint64(e.Left))
 	return append(le.AppendUint32(dst, uint32(len(e.Result))), e.Result...)
 }
@@ -61,7 +81,11 @@ func (r *reader) end() *End {
 	if hasResult && e.Result == nil {
 		e.Result = []byte{}
 	}
-	if e.Fate >= numFates || len(e.Result) > MaxResult {
+	known, limit := e.Fate < Failed, MaxResult
+	if len(r.rest) > 0 && Fate(r.rest[0]) == Failed {
+		e.Fate, e.Result, limit = Fate(r.uint8()), r.bytes(r.uint32()), MaxReason
+	}
+	if !known || len(e.Result) > limit {
 		r.fail(fmt.Errorf("the fate %d with a result of %d bytes", e.Fate, len(e.Result)))
 	}
 	return e
@@ -74,7 +98,7 @@ func (p *packet) mayEnd() bool {
 
 var errNoEnd = errors.New("it does not say how the job ended")
 
-// Finished asks the receiver to keep a job that has ended. It has no answer. The log has the same encoding.
+// Finished asks the receiver to keep a job that has ended. It has no answer. The AOF has the same encoding.
 type Finished struct {
 	ID         jobid.ID
 	Job        Job // without deadlines

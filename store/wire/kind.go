@@ -54,6 +54,9 @@ const (
 	KindSurvey   // see Survey
 	KindCommand  // see Order
 	KindReturned // see Returned
+	KindClock    // see Clock
+	KindRevision // see Revised
+	KindRateUse
 	endOfKinds
 )
 
@@ -117,6 +120,9 @@ var kinds = [endOfKinds]struct {
 	KindSurvey:      {"SURVEY", 0},
 	KindCommand:     {"COMMAND", 0},
 	KindReturned:    {"RETURNED", 0},
+	KindClock:       {"CLOCK", 0},
+	KindRateUse:     {"RATEUSE", partTime | partName},
+	KindRevision:    {"REVISION", partOtherID},
 }
 
 // Known reports whether this version knows the kind.

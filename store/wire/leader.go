@@ -32,6 +32,9 @@ type Lead struct {
 	Followers uint16     // of a leader
 	Fitness   Fitness
 	Searching bool // it has not found its peers yet
+	Slow      bool // it has stalled again and again, so another node should lead
+	Contacts  Contacts
+	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": none
 
 	// These two depend on the receiver.
 	Serves bool // the sender leads, has the receiver's elements, and takes its commands
@@ -43,13 +46,22 @@ const (
 	_             // version 0.3 sets it while it has an outdated peer, and follows nobody then
 	leadServes
 	leadAsks
+	leadSlow
+	leadReports // contacts and voters follow
 )
 
-// Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1.
+// Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1 | length 4 | contacts |
+// length 4 | voters. Version 0.3 ends after the flags.
 func (m *Lead) Append(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
-	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks)
-	return append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
+	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks) | bit(m.Slow, leadSlow)
+	flags |= bit(m.Contacts != "" || m.Voters != "", leadReports)
+	dst = append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
+	if flags&leadReports == 0 {
+		return dst
+	}
+	dst = append(le.AppendUint32(dst, uint32(len(m.Contacts))), m.Contacts...)
+	return append(le.AppendUint32(dst, uint32(len(m.Voters))), m.Voters...)
 }
 
 // DecodeLead reads what Lead.Append wrote. Errors wrap ErrCorrupt.
@@ -59,6 +71,9 @@ func DecodeLead(src []byte) (m Lead, err error) {
 	m.Followers, m.Fitness = r.uint16(), min(Fitness(r.uint8()), fitnesses-1)
 	flags := r.uint8()
 	m.Searching, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadServes != 0, flags&leadAsks != 0
+	if m.Slow = flags&leadSlow != 0; flags&leadReports != 0 {
+		m.Contacts, m.Voters = Contacts(r.bytes(r.uint32())), string(r.bytes(r.uint32()))
+	}
 	if r.err != nil {
 		return m, Corrupt("%s: %s", KindLead, r.err)
 	}
@@ -70,15 +85,15 @@ type Step uint8
 
 // The steps up to AskCopies are questions of the leader. A follower ends its answer to each with Answered.
 const (
-	AskQueues Step = 1 + iota // hand over the jobs of the queues in Names, now and for a time
-	AskNames                  // name your queues that have jobs
-	AskAll                    // offer all your elements
-	AskStrays                 // offer the elements that you do not know to be here
-	AskAgain                  // the same, and name all finished elements
-	AskCopies                 // answer when you have sent what is wanted
-	Want                      // send copies of the elements in IDs
-	Offer                     // this node holds the elements in IDs, and leaves them to the leader
-	Named                     // the queues in Names have jobs here
+	AskQueues    Step = 1 + iota // hand over the jobs of the queues in Names, now and for a time
+	AskNames                     // name your queues that have jobs
+	AskAll                       // offer all your elements
+	AskMisplaced                 // offer the elements that you do not know to be here
+	AskAgain                     // the same, and name all finished elements
+	AskCopies                    // answer when you have sent what is wanted
+	Want                         // send copies of the elements in IDs
+	Offer                        // this node holds the elements in IDs, and leaves them to the leader
+	Named                        // the queues in Names have jobs here
 	Answered
 	Counted // Names has the change counts of each shard, for WATCH
 	steps

@@ -16,7 +16,7 @@ var (
 
 func TestLeadAndGatherArriveAsSent(t *testing.T) {
 	t.Parallel()
-	for _, want := range []Lead{someLead, {Asks: true}} {
+	for _, want := range []Lead{someLead, {Asks: true}, {Slow: true, Contacts: NewContacts(map[nodeset.ID]Contact{{1}: ContactQuiet}), Voters: "v"}} {
 		got, err := DecodeLead(append(want.Append(nil), "of a later version"...))
 		require.NoError(t, err)
 		require.Equal(t, want, got)
@@ -50,4 +50,14 @@ func FuzzDecodeGather(f *testing.F) {
 			require.Equal(t, m, again)
 		}
 	})
+}
+
+func TestContacts(t *testing.T) {
+	t.Parallel()
+	want := map[nodeset.ID]Contact{{1}: ContactLost, {2}: ContactLinked, {3}: ContactHeard, {4}: ContactAbsent}
+	for i := range byte(6) {
+		got, ok := NewContacts(want).With(nodeset.ID{i})
+		require.Equal(t, want[nodeset.ID{i}], got)
+		require.Equal(t, i >= 1 && i <= 4, ok)
+	}
 }

@@ -73,22 +73,22 @@ type WillQueue struct {
 	ID          jobid.ID
 	Number      uint32 // of the latest announcement that the sender knows
 	Attributes  *Attributes
-	Search      bool // the sender has restarted: also answer Absent
-	LogComplete bool // with Search: the sender has lost no job, so also answer Dropped
+	Locate      bool // the sender has restarted: also answer Absent
+	AOFComplete bool // with Locate: the sender has lost no job, so also answer Dropped
 	Takeover    bool // the sender cannot reach the node that had the job: say so if you can
-	Patrol      bool // the sender only checks that the job is still there: also answer Absent
+	Audit       bool // the sender only checks that the job is still there: also answer Absent
 }
 
 const (
 	willQueueTakeover    = 1 << 0
-	willQueuePatrol      = 1 << 1
-	willQueueSearch      = 1 << 5
+	willQueueAudit       = 1 << 1
+	willQueueLocate      = 1 << 5
 	willQueueLogComplete = 1 << 6
 )
 
 func (m *WillQueue) pack() packet {
-	flags := bit(m.Search, willQueueSearch) | bit(m.LogComplete, willQueueLogComplete) |
-		bit(m.Takeover, willQueueTakeover) | bit(m.Patrol, willQueuePatrol)
+	flags := bit(m.Locate, willQueueLocate) | bit(m.AOFComplete, willQueueLogComplete) |
+		bit(m.Takeover, willQueueTakeover) | bit(m.Audit, willQueueAudit)
 	return packet{kind: KindWillQueue, id: m.ID, number: m.Number, attributes: m.Attributes, flags: flags}
 }
 
@@ -101,7 +101,7 @@ func (m *Delayed) pack() packet {
 	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersDelayed}
 }
 
-// Absent answers a search or a patrol: the sender holds a copy, but knows of no node that has the job queued or leased.
+// Absent answers a WillQueue with Locate or Audit: the sender holds a copy, but knows of no node that has the job queued or leased.
 type Absent struct {
 	ID      jobid.ID
 	Number  uint32

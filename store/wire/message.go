@@ -23,12 +23,12 @@ func Wrap(m Message) Envelope {
 	return p.envelope(m)
 }
 
-func (p *packet) envelope(m Message) Envelope {
-	e := Envelope{Message: m, Kind: p.kind, Hash: p.id.Hash(), ID: p.id}
+func (p *packet) envelope(m Message) (e Envelope) {
+	e.Message, e.Kind, e.Hash, e.ID = m, p.kind, p.id.Hash(), p.id
 	if !p.aboutJob() {
 		e.Hash, e.ID = jobid.Hash16(p.name), jobid.ID{}
 	}
-	if p.carriesToken() {
+	if p.stamp != 0 && p.carriesToken() {
 		e.Token = p.stamp
 	}
 	return e
@@ -36,7 +36,7 @@ func (p *packet) envelope(m Message) Envelope {
 
 func (p *packet) aboutJob() bool {
 	switch p.kind {
-	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule, KindList, KindRules:
+	case KindNeedJobs, KindNeedEarlier, KindPause, KindPurge, KindSchedule, KindList, KindRules, KindRateUse:
 		return false
 	}
 	return true
@@ -44,7 +44,7 @@ func (p *packet) aboutJob() bool {
 
 // carriesToken reports whether the packet may have the latest token of its job. An acknowledged job has none.
 func (p *packet) carriesToken() bool {
-	return p.aboutJob() && p.kind != KindSetAck && p.kind != KindFinished && p.id != jobid.ID{}
+	return p.aboutJob() && p.kind != KindSetAck && p.kind != KindFinished && !p.id.IsZero()
 }
 
 // Sender has what the encoding needs to know from the node that sends a message.
@@ -109,7 +109,7 @@ func (p *packet) unpack(r *Reused) Message {
 		}
 		return &Holders{ID: p.id, Holders: p.holders}
 	case KindDropped:
-		return &Dropped{ID: p.id, Holders: p.holders, Asked: p.has(droppedAsked), LogIncomplete: p.has(droppedLogIncomplete)}
+		return &Dropped{ID: p.id, Holders: p.holders, Asked: p.has(droppedAsked), AOFIncomplete: p.has(droppedLogIncomplete)}
 	case KindSurplus:
 		return &Surplus{ID: p.id, Holders: p.holders}
 	case KindMoved:
@@ -123,8 +123,8 @@ func (p *packet) unpack(r *Reused) Message {
 		}
 	case KindWillQueue:
 		return &WillQueue{
-			ID: p.id, Number: p.number, Attributes: p.attributes, Search: p.has(willQueueSearch), LogComplete: p.has(willQueueLogComplete),
-			Takeover: p.has(willQueueTakeover), Patrol: p.has(willQueuePatrol),
+			ID: p.id, Number: p.number, Attributes: p.attributes, Locate: p.has(willQueueLocate), AOFComplete: p.has(willQueueLogComplete),
+			Takeover: p.has(willQueueTakeover), Audit: p.has(willQueueAudit),
 		}
 	case KindAbsent:
 		return &Absent{ID: p.id, Number: p.number, Holders: p.holders}
@@ -134,6 +134,8 @@ func (p *packet) unpack(r *Reused) Message {
 		return new(p.update())
 	case KindGotUpdate:
 		return &GotUpdate{Update: p.update(), Known: p.has(updateKnown)}
+	case KindRevision:
+		return p.revised()
 	case KindLookup:
 		return &Lookup{ID: p.id, Round: p.serial}
 	case KindFound:
@@ -168,6 +170,8 @@ func (p *packet) unpack(r *Reused) Message {
 		return &Purge{Queue: p.name, Classes: uint8(p.amount), Until: p.time, Fresh: p.has(purgeFresh)}
 	case KindSchedule:
 		return &Schedule{Name: p.name, Text: p.text, At: p.time, LastRun: p.stamp, Runs: p.number}
+	case KindRateUse:
+		return &RateUse{Queue: p.name, At: p.time, Next: p.stamp, Until: p.textLeft}
 	case KindRules:
 		return &Rules{Name: p.name, Text: p.text, At: p.time}
 	case KindClaim:

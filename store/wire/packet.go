@@ -19,7 +19,7 @@ import (
 //	name         amount 4 | length 2 | name
 //	job          created 8 | TTL left 8 | delay left 8 | delay 4 | retry 4 | repl 2 | queue length 2 | body length 4 | queue | body
 //	attributes   see AppendAttributes
-//	other id     id 24, and in CLAIMED a third one; after attributes, their extension (AppendExtension) and zeros
+//	other id     id 24, and in CLAIMED a third one; after attributes, their extension (AppendExtension) | see setYield | revision 8
 //	             stamp 8, if it is not 0 or a text follows
 //	             text left 8 | a set of nodes that is ignored | length 2 | text, if there is one
 //	             an End, if there is one
@@ -70,9 +70,11 @@ func (p *packet) has(flag uint8) bool { return p.flags&flag != 0 }
 
 func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	parts := p.parts | kinds[p.kind].parts | bit(p.attributes != nil, partAttributes)
-	if p.attributes != nil && p.attributes.Extended() {
-		parts |= partOtherID
-		AppendExtension(p.otherID[:0], p.attributes)
+	if a := p.attributes; a != nil && a.needOtherID() {
+		parts |= partOtherID | bit(a.Yield != 0, partName)
+		AppendExtension(p.otherID[:0], a)
+		p.setRevision(a.Revision)
+		p.setYield(a.Yield)
 	}
 	if p.end != nil {
 		p.text = endText + p.text
@@ -119,6 +121,9 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	return dst
 }
 
+// needOtherID reports whether attributes have fields that a packet keeps in its other id.
+func (a *Attributes) needOtherID() bool { return a.Extended() || a.Revision != 0 || a.Yield != 0 }
+
 func (j *Job) append(dst []byte) []byte {
 	for _, t := range [...]int64{j.Created, j.TTLLeft, j.DelayLeft} {
 		dst = le.AppendUint64(dst, uint64(t))
@@ -130,9 +135,11 @@ func (j *Job) append(dst []byte) []byte {
 
 // read fills a packet that has only its kind.
 func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
-	r := reader{rest: src}
-	parts := r.uint8()
-	p.flags, p.serial, p.id = r.uint8(), r.uint8(), r.id()
+	if len(src) < idTo {
+		return errShort
+	}
+	parts, r := src[0], reader{rest: src[idTo:]}
+	p.flags, p.serial, p.id = src[1], src[2], jobid.ID(src[idFrom:])
 	if missing := kinds[p.kind].parts &^ parts; missing != 0 {
 		return fmt.Errorf("the parts %#x are missing", missing)
 	}
@@ -163,6 +170,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 	if parts&partOtherID != 0 {
 		if p.otherID = r.id(); p.attributes != nil {
 			r.fail(p.attributes.ReadExtension(p.otherID[:]))
+			p.attributes.Revision, p.attributes.Yield = p.revision(), p.yield()
 		}
 	}
 	if p.kind == KindClaimed {
@@ -181,7 +189,8 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 	if p.kind == KindFinished && p.end == nil {
 		r.fail(errNoEnd)
 	}
-	if p.needsKey() && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name)) {
+	badKey := p.needsKey() && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name))
+	if badKey {
 		r.fail(errors.New("it has no key, or a job of another queue"))
 	}
 	return r.err

@@ -74,6 +74,16 @@ type Rules struct {
 
 func (m *Rules) pack() packet { return packet{kind: KindRules, name: m.Name, text: m.Text, time: m.At} }
 
+// RateUse says how much of a queue's RATE and BURST is used; see settings.RateUse.
+type RateUse struct {
+	Queue           []byte
+	At, Next, Until int64
+}
+
+func (m *RateUse) pack() packet { // a packet has its third time only with a text
+	return packet{kind: KindRateUse, name: m.Queue, time: m.At, stamp: m.Next, textLeft: m.Until, text: "-"}
+}
+
 // Resend asks the receiver to send again what it sends over a new link, because the sender had no space for some of it.
 type Resend struct{}
 

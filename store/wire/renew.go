@@ -18,7 +18,7 @@ type Renewed struct {
 	ID      jobid.ID
 	Request uint32
 	Retry   uint32 // the reply to WORKING
-	NoJob   bool   // the sender holds no live copy, or has no space in its log
+	NoJob   bool   // the sender holds no live copy, or has no space in its AOF
 	TooLate bool   // half of the job's TTL is over
 }
 

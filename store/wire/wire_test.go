@@ -46,11 +46,11 @@ func examples() []Message {
 	return []Message{
 		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: queued, Handover: 27, Stopping: true, QueuedAt: 19}, &GotJob{ID: id, Handover: 27},
 		&Refused{ID: id, Handover: 27, HoldsCopy: true}, &Holders{ID: id, Holders: holders}, &CheckCopy{ID: id},
-		&DoubtCopies{ID: id, Nodes: holders}, &Dropped{ID: id, Holders: holders, LogIncomplete: true}, &Dropped{ID: id, Asked: true},
+		&DoubtCopies{ID: id, Nodes: holders}, &Dropped{ID: id, Holders: holders, AOFIncomplete: true}, &Dropped{ID: id, Asked: true},
 		&Surplus{ID: id, Holders: holders}, &Moved{ID: id, OldID: other, Job: job, Holders: holders},
 		&Queued{Location: location, ByClient: true}, &Leased{Location: lease, Holders: holders},
 		&Leased{Location: location, Holders: holders, ByClient: true, BackingOff: true},
-		&WillQueue{ID: id, Number: 25, Attributes: attributes, Search: true}, &WillQueue{ID: id, LogComplete: true},
+		&WillQueue{ID: id, Number: 25, Attributes: attributes, Locate: true}, &WillQueue{ID: id, AOFComplete: true},
 		&Absent{ID: id, Number: 25, Holders: holders}, &Enqueue{ID: id, Number: 25, DelayLeft: 19, Attributes: attributes},
 		&news, &GotUpdate{Update: news, Known: true}, &GotUpdate{Update: Update{ID: id}},
 		&SetAck{ID: id, Holders: holders, Deleted: true}, &SetAck{ID: id, Holders: holders, FreeKey: true},
@@ -62,12 +62,14 @@ func examples() []Message {
 		&Schedule{Name: queue, At: 33}, &Resend{},
 		&Claim{ID: id, Round: 36, Queue: queue, Key: "key", Owner: other}, &Claimed{ID: id, Round: 36, Owner: other, Kept: true, Quiet: true},
 		&Claimed{ID: id, Ended: third, Freed: true}, &Claimed{ID: id, Busy: true},
+		&Revised{ID: id, Revision: 1 << 60, Job: job, Told: holders}, &HasRevision{ID: id, Revision: 1 << 60, Asks: true},
+		&WillQueue{ID: id, Attributes: &Attributes{WithoutReason: true, Revision: 1 << 60}},
 		&Lookup{ID: id, Round: 36}, &Found{ID: id, Round: 36, Known: true, Queue: queue},
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},
 		&NeedEarlier{Queue: queue, Count: 29, Priority: 10, Created: 39, Round: 40},
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}}, &Queued{Location: lease, Vouched: true},
-		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Patrol: true}, &Delayed{ID: id},
+		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Audit: true}, &Delayed{ID: id},
 		&Renew{ID: id, Request: 39, Token: 40}, &Renewed{ID: id, Request: 39, Retry: 21, NoJob: true}, &Renewed{ID: id, TooLate: true},
 		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
 		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
@@ -82,13 +84,14 @@ func examples() []Message {
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Group: []byte("group"), Reason: []byte("why"), WaitsElsewhere: true, RestsGroup: true}, Key: "key"}},
 		&Finished{ID: id, Job: job, Attributes: &Attributes{Keep: 45, Reason: []byte("why"), Group: []byte("group")}, Holders: holders, End: End{At: 47, Left: 48}},
 		&Refused{ID: id, QueuedAt: 19},
+		&RateUse{Queue: queue, At: 49, Next: 50, Until: 51},
 	}
 }
 
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
 	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true, KindSubscribers: true, KindAsk: true,
-		KindSurvey: true, KindCommand: true, KindReturned: true}
+		KindSurvey: true, KindCommand: true, KindReturned: true, KindClock: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})

@@ -59,12 +59,10 @@ func checkWaits(t *testing.T, c *servertest.Client, m monitor) {
 		require.NotContains(t, about(id), `"DELAY"`, "the job's own back-off holds")
 	}
 
-	id = c.Job("b", "late", "PRIORITY", "7")
-	successor := m.next(`"ADDJOB" "b" "late"(.*"DELAY".*)`)
-	for _, option := range []string{`"DELAY" "172800"`, `"TTL" "259200"`, `"PRIORITY" "7"`} {
-		require.Contains(t, successor, option)
+	postponed := about(c.Job("b", "late"))
+	for _, word := range []string{`"NACK"`, `"DELAY" "172800"`, `"FREE"`, `"TTL" "259200"`} {
+		require.Contains(t, postponed, word)
 	}
-	require.Contains(t, about(id), "ACKJOB")
 
 	require.Contains(t, about(c.Job("b", "late", "TTL", "3600")), "BURY", "a short TTL is a deadline")
 }

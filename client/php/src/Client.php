@@ -33,6 +33,7 @@ final class Client
     private readonly Nodes $nodes;
     private readonly Log $log;
     private readonly Settings $queueSettings;
+    private bool $warnedOfOldNode = false;
 
     /**
      * @param list<string> $nodes host:port of one node or more
@@ -111,6 +112,7 @@ final class Client
         int|float|null $uniqueFor = null,
         int|float|null $keep = null,
         ?string $group = null,
+        bool $followUp = false,
     ): string {
         $options = array_slice(func_get_args(), 2);
         return $this->addMany($queue, [$body], ...$options)[0];
@@ -143,6 +145,7 @@ final class Client
      * @param int|float|null $keep how long the broker keeps a job after its end, with its outcome, for wait()
      * @param ?string $group a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a queue
      *     take turns, keep their order, or have limits
+     * @param bool $followUp the jobs continue work that was accepted earlier, so no quota refuses them
      * @return list<string>
      */
     public function addMany(
@@ -164,6 +167,7 @@ final class Client
         int|float|null $uniqueFor = null,
         int|float|null $keep = null,
         ?string $group = null,
+        bool $followUp = false,
     ): array {
         if ($ttl === null && $delay > 0) {
             $ttl = min($delay + ($this->queueSettings($queue)['ttl'] ?? self::USUAL_TTL), self::LONGEST_TTL);
@@ -184,10 +188,30 @@ final class Client
         } elseif ($uniqueFor !== null) {
             throw new InvalidArgumentException('uniqueFor needs a key: unique');
         }
-        $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
-        $limit = $timeout + self::ANSWER_TIME;
-        $add = fn (Node $node): array => $node->batch(array_map($job, $bodies), $limit);
-        return $bodies === [] ? [] : $this->run($add, $repeat || $unique !== null);
+        $add = function (array $options) use ($queue, $bodies, $timeout, $repeat, $unique): array {
+            $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
+            $send = fn (Node $node): array => $node->batch(array_map($job, $bodies), $timeout + self::ANSWER_TIME);
+            return $bodies === [] ? [] : $this->run($send, $repeat || $unique !== null);
+        };
+        try {
+            return $add($followUp ? [...$options, 'FOLLOWUP'] : $options);
+        } catch (Refused $e) {
+            if (!$followUp || !$e->isOldNode()) {
+                throw $e;
+            }
+            $this->warnOfOldNode();
+            return $add($options);
+        }
+    }
+
+    /** Logs what an old node costs, once. */
+    public function warnOfOldNode(): void
+    {
+        if (!$this->warnedOfOldNode) {
+            $this->warnedOfOldNode = true;
+            $this->log->warning('a node is of version 0.3 or older. Until it is upgraded, a retry may be a new job, '
+                . 'quotas can refuse follow-ups, and a job that has failed for good counts as done', []);
+        }
     }
 
     /**

@@ -22,6 +22,9 @@ final class Consumer
     /** The delivery of a finished job whose ACKJOB no node took. It is repeated before the next job is fetched. */
     private ?string $unacknowledged = null;
 
+    /** @var array<string, float> the last delivery that is no longer renewed, and when its lease ends, by Clock */
+    private array $leaseEnd = [];
+
     /** @param bool $held whether jobs return to their queue as soon as this process is gone */
     public function __construct(
         private readonly Client $client,
@@ -43,7 +46,7 @@ final class Consumer
         $this->lease->prepare();
         $this->repeatAcknowledgement();
         $time = $wait > 0 ? ['TIMEOUT', max(1, (int) ($wait * 1000))] : ['NOHANG'];
-        $words = ['GETJOB', 'WITHTRIES', ...$time, 'WITHCOUNTERS', 'WITHTOKEN'];
+        $words = ['GETJOB', 'WITHTRIES', ...$time, 'WITHCOUNTERS', 'WITHTOKEN', 'WITHKICKS'];
         array_push($words, ...($this->held ? ['HELD'] : []), ...['FROM'], ...$queues);
         $reply = $this->client->fetch($words, $wait + Client::ANSWER_TIME, $this->held);
         if (!$reply) {
@@ -52,7 +55,8 @@ final class Consumer
         [$queue, $id, $body] = $reply[0];
         $counters = Client::fields(array_slice($reply[0], 3));
         $tries = $counters['tries'] ?? $counters['nacks']; // a node of version 0.2 does not count tries
-        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease, $this->client);
+        $kicks = $counters['kicks'] ?? 0;
+        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease, $this->client, $kicks);
         $this->lease->hold($job->delivery(), $tries);
         return $job;
     }
@@ -69,6 +73,34 @@ final class Consumer
         $this->finish($job, 'ACKJOB', ...$option);
     }
 
+    /** Ends a job as failed. If no node takes that, it is acknowledged all the same, so that it does not run again. */
+    public function fail(Job $job, string $reason): void
+    {
+        if (!$this->offer($job, 'ACKJOB', 'FAILED', Failure::reason($reason)[1])) {
+            $this->finish($job, 'ACKJOB');
+        }
+    }
+
+    /**
+     * Like finish(), for a command that has an alternative. Returns false if the broker does not take it, for example
+     * because a node is too old.
+     */
+    public function offer(Job $job, string $command, string|int ...$options): bool
+    {
+        try {
+            $this->send($job, $command, $options, waitsForMemory: false);
+            return true;
+        } catch (DisqoException $e) {
+            if ($e instanceof Refused && $e->isOldNode()) {
+                $this->client->warnOfOldNode();
+            } else {
+                $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
+                $this->log->warning('the broker did not take the end of a job; trying a simpler form', $context);
+            }
+            return false;
+        }
+    }
+
     /**
      * Sends the command that ends a job to one node after another until one answers, or the lease is over. A result
      * that no node takes is left out, so that the job does not run again because of it. So is a first option GROUP
@@ -78,47 +110,60 @@ final class Consumer
      */
     public function finish(Job $job, string $command, string|int ...$options): void
     {
-        $end = Clock::now() + $this->lease->release($job->delivery());
-        for ($pause = self::FIRST_PAUSE;; $pause = self::longer($pause)) {
-            try {
-                $this->client->tell($command, $job->delivery(), $options);
-                return;
-            } catch (DisqoException $e) {
-                $final = $e instanceof Refused && !$e->isTransient();
-                $last = $final || Clock::now() + $pause > $end;
-                $full = $e instanceof Refused && $e->class() === 'OOM';
-                if ($command === 'ACKJOB' && $options !== [] && ($last || $full)) {
-                    $this->dropResult($job, $e);
-                    $options = [];
-                    continue;
-                }
-                if ($final && ($options[0] ?? null) === 'GROUP') {
-                    $context = ['error' => $e->getMessage()] + $job->context();
-                    $this->log->error('a job is postponed without its group', $context);
-                    array_shift($options);
-                    continue;
-                }
-                if ($last) {
-                    $this->unacknowledged = $command === 'ACKJOB' && !$final ? $job->delivery() : null;
-                    $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
-                    $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
-                    return;
-                }
+        $hasResult = $command === 'ACKJOB' && $options !== [];
+        try {
+            $this->send($job, $command, $options, waitsForMemory: !$hasResult);
+        } catch (DisqoException $e) {
+            $final = $e instanceof Refused && !$e->isTransient();
+            $context = ['error' => $e->getMessage()] + $job->context();
+            if ($hasResult) {
+                $this->dropResult($job, $e);
+                $this->finish($job, $command);
+            } elseif ($final && ($options[0] ?? null) === 'GROUP') {
+                $this->log->error('a job is postponed without its group', $context);
+                $this->finish($job, $command, ...array_slice($options, 1));
+            } else {
+                $this->unacknowledged = $command === 'ACKJOB' && !$final ? $job->delivery() : null;
+                $context = ['command' => $command] + $context;
+                $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
             }
-            Clock::sleep($pause);
         }
     }
 
     /**
-     * Replaces a job by a new one, for what NACK cannot do: extend the TTL, or move the job to the end of its queue.
+     * Replaces a job by a new one.
      * The new job is added first, so a crash in between causes a duplicate. It throws if the job is not replaced.
      *
      * @param array<string, mixed> $options of Client::add()
      */
     public function replace(Job $job, string $body, array $options): void
     {
-        $this->client->add($job->queue, $body, ...$options, repeat: true);
+        $this->client->add($job->queue, $body, ...['repeat' => true, 'followUp' => true] + $options);
         $this->finish($job, 'ACKJOB');
+    }
+
+    /**
+     * Repeats a command until a node takes it. It throws if the broker refuses it for good, or the lease is over.
+     *
+     * @param list<string|int> $options
+     */
+    private function send(Job $job, string $command, array $options, bool $waitsForMemory): void
+    {
+        $left = $this->lease->release($job->delivery());
+        $end = $this->leaseEnd[$job->delivery()] ?? Clock::now() + $left;
+        $this->leaseEnd = [$job->delivery() => $end];
+        for ($pause = self::FIRST_PAUSE;; $pause = self::longer($pause)) {
+            try {
+                $this->client->tell($command, $job->delivery(), $options);
+                return;
+            } catch (DisqoException $e) {
+                $mayPass = !$e instanceof Refused || ($e->class() === 'OOM' ? $waitsForMemory : $e->isTransient());
+                if (!$mayPass || Clock::now() + $pause > $end) {
+                    throw $e;
+                }
+            }
+            Clock::sleep($pause);
+        }
     }
 
     private static function encode(mixed $result): string

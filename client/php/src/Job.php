@@ -12,6 +12,7 @@ final class Job
     /**
      * @param int $tries earlier deliveries that failed or whose lease ran out; the loss of a node does not count
      * @param int $token grows with each delivery of the job, so a database can refuse what a late worker writes
+     * @param int $kicks how often KICK has brought the job back; 0 at a node of version 0.3
      */
     public function __construct(
         public readonly string $id,
@@ -21,6 +22,7 @@ final class Job
         public readonly int $token,
         private readonly Lease $lease,
         private readonly ?Client $client = null,
+        public readonly int $kicks = 0,
     ) {
     }
 

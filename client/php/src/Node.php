@@ -12,8 +12,8 @@ use WeakMap;
 /** A node of the cluster, and the connection to it. */
 final class Node
 {
-    /** Seconds until a node that does not know WITHTRIES is asked again: it may have been upgraded. */
-    private const TRIES_AGAIN = 10.0;
+    /** Seconds until a node that does not know an option of GETJOB is asked again: it may have been upgraded. */
+    private const ASK_AGAIN = 10.0;
 
     /** Seconds until the name of a worker's connection is checked again: phpredis reconnects without telling. */
     private const NAME_AGAIN = 1.0;
@@ -27,8 +27,8 @@ final class Node
     /** When the node is asked for the other ones again, in seconds of Clock. 0: it failed or was never used. */
     public float $listAt = 0.0;
 
-    /** Leave out WITHTRIES before this time, in seconds of Clock. */
-    private float $withoutTriesUntil = 0.0;
+    /** @var array<string, float> options of GETJOB that are left out, and until when, in seconds of Clock */
+    private array $unknown = [];
 
     private ?Redis $redis = null;
 
@@ -60,7 +60,8 @@ final class Node
     }
 
     /**
-     * Runs a GETJOB. If its first option is WITHTRIES, it leaves that out for a node of version 0.2.
+     * Runs a GETJOB. If its first option is WITHTRIES, it leaves out what an old node does not know: WITHKICKS in
+     * version 0.3, and also WITHTRIES in 0.2.
      *
      * @param list<string|int> $words
      */
@@ -70,17 +71,19 @@ final class Node
         if (($words[1] ?? null) !== 'WITHTRIES') {
             return $this->call($words, $limit);
         }
-        if (Clock::now() >= $this->withoutTriesUntil) {
+        $this->unknown = array_filter($this->unknown, fn (float $until): bool => Clock::now() < $until);
+        $queues = array_splice($words, (int) array_search('FROM', $words, true));
+        while (true) {
             try {
-                return $this->call($words, $limit);
+                return $this->call([...array_diff($words, array_keys($this->unknown)), ...$queues], $limit);
             } catch (Refused $e) {
-                if (!str_starts_with($e->getMessage(), "ERR syntax error: 'WITHTRIES'")) {
+                $named = preg_match("/^ERR syntax error: '(WITHTRIES|WITHKICKS)'/", $e->getMessage(), $option) === 1;
+                if (!$named || isset($this->unknown[$option[1]])) {
                     throw $e;
                 }
-                $this->withoutTriesUntil = Clock::now() + self::TRIES_AGAIN;
+                $this->unknown[$option[1]] = Clock::now() + self::ASK_AGAIN;
             }
         }
-        return $this->call([$words[0], ...array_slice($words, 2)], $limit);
     }
 
     /**
@@ -153,7 +156,7 @@ final class Node
         $port = (int) substr($this->address, $colon + 1);
         $context = $this->tls === null ? [] : ['stream' => $this->tls];
         $limit = $this->connectTimeout;
-        $this->withoutTriesUntil = 0.0;
+        $this->unknown = [];
         $redis = new Redis();
         try {
             @$redis->connect($this->tls === null ? $host : "tls://$host", $port, $limit, null, 0, $limit, $context);

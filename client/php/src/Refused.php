@@ -13,6 +13,12 @@ final class Refused extends DisqoException
         return explode(' ', $this->getMessage(), 2)[0];
     }
 
+    /** Whether a node of the cluster is too old for an option of the command. It may take the option for an id. */
+    public function isOldNode(): bool
+    {
+        return preg_match('/^(OLDNODE|BADID|ERR syntax error)/', $this->getMessage()) === 1;
+    }
+
     /** Whether the node is only short of something, so that the same command may work later or at another node. */
     public function isTransient(): bool
     {

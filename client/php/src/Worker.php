@@ -140,6 +140,7 @@ final class Worker
             $error === null => $this->consumer->complete($job),
             $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
             $error instanceof Postpone => $this->postpone($job, $error->seconds, $error->group),
+            $error instanceof Retry => $this->retry($job, $error),
             default => $this->fail($job, $error),
         };
         if ($this->done !== null) {
@@ -161,8 +162,8 @@ final class Worker
     }
 
     /**
-     * No command extends a TTL, so a job that would expire meanwhile is replaced, unless its TTL is a deadline. With
-     * $group, the whole group waits, unless the job is replaced.
+     * A job that would expire meanwhile gets a new TTL, unless its TTL is a deadline. With $group, the whole group
+     * waits. If the broker cannot extend the TTL, a new job replaces this one, and its group does not wait.
      */
     private function postpone(Job $job, int $seconds, bool $group): void
     {
@@ -170,26 +171,47 @@ final class Worker
         $shown = $seconds === 0 ? null : $this->client->show($job->id);
         $expires = $shown !== null && $shown['ttl'] <= $seconds + $shown['retry'];
         $hasDeadline = hexdec(substr($job->id, -4)) * 60 < Client::USUAL_TTL; // the id ends with the TTL in minutes
+        $options = [...($group ? ['GROUP'] : []), 'DELAY', $seconds, 'FREE'];
         if ($expires && !$hasDeadline) {
-            $this->replace($job, $shown, $seconds);
+            $ttl = $seconds + ($this->client->queueSettings($job->queue)['ttl'] ?? Client::USUAL_TTL);
+            if (!$this->consumer->offer($job, 'NACK', 'TTL', min($ttl, Client::LONGEST_TTL), ...$options)) {
+                $this->replace($job, $shown, new Retry($seconds, free: true));
+            }
         } elseif ($expires && $shown['ttl'] <= $seconds) {
             $this->fail($job, new Bury('postponed beyond its TTL'));
         } else {
-            $this->consumer->finish($job, 'NACK', ...($group ? ['GROUP'] : []), ...['DELAY', $seconds, 'FREE']);
+            $this->consumer->finish($job, 'NACK', ...$options);
+        }
+    }
+
+    /** If the broker cannot change the job as asked, a new job replaces it. */
+    private function retry(Job $job, Retry $retry): void
+    {
+        if ($this->consumer->offer($job, 'NACK', ...$retry->options())) {
+            return;
+        }
+        $shown = $this->client->show($job->id);
+        $wasLastTry = !$retry->free && ($shown['max-tries'] ?? 0) === $job->tries + 1;
+        if ($shown === null || $wasLastTry) {
+            $this->fail($job, $retry);
+        } else {
+            $this->replace($job, $shown, $retry);
         }
     }
 
     /** @param array<string, mixed> $shown the fields of the job */
-    private function replace(Job $job, array $shown, int $delay): void
+    private function replace(Job $job, array $shown, Retry $retry): void
     {
+        $tries = $job->tries + ($retry->free ? 0 : 1);
         try {
-            $this->consumer->replace($job, $job->body, [
-                'delay' => $delay,
+            $this->consumer->replace($job, $retry->body ?? $job->body, [
+                'delay' => max(0, $retry->seconds ?? $shown['backoff-base']),
+                'ttl' => $retry->ttl,
                 'retry' => $shown['retry'],
                 'replicate' => $shown['repl'],
                 'sync' => min($shown['repl'], 2), // as by default, so that one lost node is no obstacle
                 'priority' => $shown['priority'] === self::USUAL_PRIORITY ? null : $shown['priority'],
-                'maxTries' => $shown['max-tries'] > 0 ? max(1, $shown['max-tries'] - $job->tries) : null,
+                'maxTries' => $shown['max-tries'] > 0 ? max(1, $shown['max-tries'] - $tries) : null,
                 'backoff' => $shown['backoff-base'] > 0 ? [$shown['backoff-base'], $shown['backoff-max']] : null,
                 'keep' => ($shown['keep'] ?? 0) ?: null,
                 'group' => $shown['group'] ?? null,
@@ -204,6 +226,8 @@ final class Worker
         $reason = $error->getMessage() ?: $error::class;
         if ($error instanceof Bury) {
             $this->consumer->finish($job, 'BURY', ...Failure::reason($reason));
+        } elseif ($error instanceof Fail) {
+            $this->consumer->fail($job, $reason);
         } else {
             $this->consumer->finish($job, 'NACK', ...Failure::options($this->client, $job->id, $job->tries, $reason));
         }

@@ -147,8 +147,7 @@ return [
         $id = $queue->pushRaw($payload('a', ['retryUntil' => time() + 5000]));
         Check::same(true, $broker->show($id, 'ttl') > 5000);
         $queue->pop()->release(9000);
-        [, [$successor]] = $broker->do('JSCAN', 'BUSYLOOP', 'QUEUE', 'default', 'STATE', 'active');
-        Check::same([9000, true], [$broker->show($successor, 'delay'), $broker->show($successor, 'ttl') > 9000]);
+        Check::same([1, true], [$broker->show($id, 'backing-off'), $broker->show($id, 'ttl') > 9000]);
     },
 
     'a job is released even if its queue takes no new ones' => function () use ($connect, $payload): void {

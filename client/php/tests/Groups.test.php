@@ -11,6 +11,7 @@ use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
 use Disqo\Tests\Process;
 use Disqo\Tests\Record;
+use Disqo\Tests\Scripted;
 use Disqo\Tests\Step;
 use Disqo\Worker;
 use Psr\Log\NullLogger;
@@ -61,13 +62,23 @@ return [
         }
     },
 
-    'a successor keeps the group' => function () use ($with, $doOne): void {
-        $broker = $with('FAIR');
-        $client = new Client([$broker->address]);
-        $first = $client->add('default', 'x', group: 'ann');
-        $doOne($client, 'default', fn () => throw new Postpone(2 * Client::USUAL_TTL));
-        [$successor] = $broker->do('JSCAN', 0, 'BUSYLOOP', 'STATE', 'active')[1];
-        Check::same([false, 'ann'], [$successor === $first, $broker->show($successor, 'group')]);
+    'beside an old node, a successor has the group and the options of its job' => function () use ($doOne): void {
+        $shown = '+queue +q +ttl :9 +retry :7 +repl :1 +priority :5 +max-tries :3 +backoff-base :2 +backoff-max :4 '
+            . '+keep :600 +group +ann';
+        $node = new Scripted([
+            '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+D-05a0\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:1",
+            '/^SHOW/' => strtr("*20 $shown", [' ' => "\r\n"]),
+            '/^NACK/' => '-OLDNODE upgrade it',
+            '/^(MULTI|ADDJOB)/' => '+OK',
+            '/^EXEC/' => "*1\r\n+id",
+            '/^ACKJOB/' => ':1',
+        ]);
+        $doOne(new Client([$node->address], log: new NullLogger()), 'q', fn () => throw new Postpone(100));
+        Check::same([
+            'ADDJOB q x 5000 GROUP ann DELAY 100 RETRY 7 TTL 86500 PRIORITY 5 MAXTRIES 2 BACKOFF 2 4 REPLICATE 1 '
+                . 'SYNC 1 KEEP 600 FOLLOWUP',
+            'ACKJOB D-05a0:7',
+        ], array_values(preg_grep('/^(ADD|ACK)JOB/', $node->commands->lines())));
     },
 
     'an outage is not taken for a queue without settings' => function () use ($with): void {
@@ -104,13 +115,11 @@ return [
     },
 
     'Laravel follows the defaults of the queue' => function () use ($with, $connect): void {
-        $broker = $with('TTL', 600, 'RETRY', 7, 'MAXTRIES', 2, 'BACKOFF', 30, 60);
+        $broker = $with('TTL', 600, 'RETRY', 7, 'MAXTRIES', 2);
         $queue = $connect($broker);
         $id = $queue->push('a');
         Check::same([7, 2], [$broker->show($id, 'retry'), $broker->show($id, 'max-tries')]);
         Check::same(true, $broker->show($id, 'ttl') <= 600);
-        $queue->pop()->release(0);
-        Check::same(1, $broker->show($id, 'backing-off'));
         $id = $connect($broker, ['retry_after' => 20])->push(new Step('', 'with tries'));
         Check::same([20, 0], [$broker->show($id, 'retry'), $broker->show($id, 'max-tries')]);
     },

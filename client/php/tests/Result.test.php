@@ -10,7 +10,6 @@ use Disqo\Consumer;
 use Disqo\Job;
 use Disqo\Log;
 use Disqo\Outcome;
-use Disqo\Postpone;
 use Disqo\Refused;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
@@ -92,14 +91,6 @@ return [
         Check::same(true, str_contains($error->getMessage(), 'version 0.2'));
         $broker->stop();
         Check::throws(Unreachable::class, fn () => (new Client([$broker->address], log: new Lines()))->wait($id, 0.01));
-    },
-
-    'a successor is kept too' => function () use ($work): void {
-        [$broker] = Broker::cluster(1);
-        $client = new Client([$broker->address]);
-        $client->add('q', 'x', keep: 600);
-        $work($client, fn () => throw new Postpone(30 * 86400));
-        Check::same(600, $broker->show($broker->do('JSCAN', 'BUSYLOOP', 'STATE', 'active')[1][0], 'keep'));
     },
 
     'waiting outlasts its node' => function () use ($fields): void {

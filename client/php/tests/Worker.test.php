@@ -106,17 +106,13 @@ return [
     'a postponed job does not expire unnoticed' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
-        $client->add('long', 'postpone 200000', priority: 7, maxTries: 3, backoff: [2, 4]);
+        $long = $client->add('long', 'postpone 200000');
         $deadline = $client->add('q', 'postpone 100', ttl: 60);
         $last = $client->add('q', 'postpone 100');
         $worker = $start($broker, $record, 'long,q');
         Check::until('the last job waits', fn (): bool => $broker->show($last, 'backing-off') === 1);
         Check::same('postponed beyond its TTL', $broker->show($deadline, 'reason'));
-        [, [$successor]] = $broker->do('JSCAN', 'BUSYLOOP', 'QUEUE', 'long', 'STATE', 'active');
-        $fields = ['body' => 'postpone 200000', 'delay' => 200000, 'priority' => 7, 'max-tries' => 3, 'backoff-max' => 4];
-        foreach ($fields as $field => $value) {
-            Check::same($value, $broker->show($successor, $field));
-        }
+        Check::same(true, $broker->show($long, 'ttl') > 280000);
     },
 
     'a job keeps its lease after half of its TTL' => function (): void {

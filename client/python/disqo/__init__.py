@@ -10,9 +10,9 @@ from .client import Client
 from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused,
                      Unanswered, Unreachable, WaitTimeout)
 from .results import Outcome
-from .worker import Bury, Job, Postpone, Worker
+from .worker import Bury, Fail, Job, Postpone, Worker
 
 __all__ = [
-    "AddError", "Bury", "Client", "DisqoError", "Job", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone",
-    "QueueFull", "QueuePaused", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
+    "AddError", "Bury", "Client", "DisqoError", "Fail", "Job", "NotEnoughCopies", "OutOfMemory", "Outcome",
+    "Postpone", "QueueFull", "QueuePaused", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
 ]

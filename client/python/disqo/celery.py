@@ -4,6 +4,7 @@ It is a transport of kombu. Tasks, results and replies are jobs. Messages to all
 commands and events) go through channels of PUBLISH and SUBSCRIBE.
 """
 
+import contextlib
 import functools
 import logging
 import math
@@ -12,7 +13,7 @@ import socket
 import time
 import weakref
 from fnmatch import fnmatchcase
-from typing import Any, Dict, List, Optional, Sequence, Union
+from typing import Any, Dict, Iterator, List, Optional, Sequence, Union
 from urllib.parse import urlsplit
 from uuid import uuid4
 
@@ -21,17 +22,17 @@ from kombu.transport import virtual
 from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
-from . import celery_retries, celery_tasks, celery_worker
+from . import celery_attempts, celery_calls, celery_chords, celery_retries, celery_tasks, celery_worker
 from .client import SECONDS_MAX, Client
 from .consume import Fetcher, Subscription
-from .errors import DisqoError
+from .errors import DisqoError, code
 from .held import Held
 from .inbox import Inbox
 from .leases import Leases
-from .message import decode, is_reply, options, priority
+from .message import USUAL_PRIORITY, decode, is_reply, options, priority
 from .node import ANSWER_TIME
 from .nodes import DEFAULT_PORT
-from .options import of_client, warn_of_ignored, warn_once
+from .options import of_client, warn_of_ignored
 from .routing import Routing
 from .turns import Turns
 from .worker import Job, jobs_of
@@ -112,36 +113,45 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 return self._put_fanout(exchange, message, routing_key)
             return super().basic_publish(message, exchange, routing_key, key=key, **kwargs)
         except redis.ResponseError as e:
-            raise celery_retries.refusal(e) from e
+            error = celery_retries.refusal(e)
+            # kombu's retry policy applies to a full queue too.
+            if not isinstance(error, self.connection.recoverable_connection_errors) or celery_calls.is_last_publish():
+                celery_chords.abandon(self._client, message)
+            raise error from e
         except Exception:
             properties[_KEY] = key
             raise
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        if not celery_retries.withhold(self, queue, message, functools.partial(self._add_retry, queue, message, key)):
-            self._add(queue, message, key)
+        if not celery_retries.hand_over(queue, message):
+            followup = celery_calls.continues_work() or celery_tasks.is_retry(message)
+            celery_chords.note(message, self._add(queue, message, key, followup))
 
-    def _add_retry(self, queue: str, message: Dict[str, Any], key: str) -> None:
-        """Add the retry of a task. Celery would drop it if an ORDERED queue refused its delay."""
+    def _add(self, queue: str, message: Dict[str, Any], key: str, followup: bool) -> str:
+        """Add the job of a message, and return its id.
+
+        An ORDERED queue refuses delays and priorities. Accepted work does without: its worker waits for the eta.
+        """
         try:
-            self._add(queue, message, key)
+            return self._addjob(queue, message, key, followup, in_order=False)
         except redis.ResponseError as e:
-            if "ORDERED" not in str(e):
+            if not followup or "is ORDERED" not in str(e):
                 raise
-            warn_once(f"a retry of {message['headers']['task']} goes to the end of its group in the queue {queue}")
-            self._add(queue, message, key, delayed=False)
+        return self._addjob(queue, message, key, followup, in_order=True)
 
-    def _add(self, queue: str, message: Dict[str, Any], key: str, delayed: bool = True) -> None:
+    def _addjob(self, queue: str, message: Dict[str, Any], key: str, followup: bool, in_order: bool) -> str:
         settings = {} if is_reply(message) else self._client.settings(self._prefix + queue)
         # RETRY 0 would lose the prefetched tasks of a worker that stops.
         retry = self.retry if self._retry_is_given else settings.get("retry") or self.retry
         ttl = settings.get("ttl", SECONDS_MAX)
-        words = options(message, retry, self._priority(message), key, self.keep, ttl, delayed)
-        reply = self._client.pipeline(
-            [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)],
+        level = USUAL_PRIORITY if in_order else self._priority(message)
+        words = options(message, retry, level, key, self.keep, ttl, delayed=not in_order)
+        reply = self._client._add_jobs(
+            [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)], followup,
             limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=bool(self.retry_on_timeout))[0]
         if isinstance(reply, Exception):
             raise reply
+        return str(reply.decode())
 
     def _put_fanout(self, exchange: str, message: Any, routing_key: str, **kwargs: Any) -> None:
         try:
@@ -164,7 +174,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
         while True:
-            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held, tries=True))
+            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held, tries=True, kicks=True))
             if not jobs:
                 raise queues.Empty
             # A program that polls sets its own pace. rpc:// requeues a result each time that it looks at it.
@@ -179,13 +189,13 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         try:
             message = decode(job.body)
             self.Message(message, channel=self)
+            message["properties"] = {**celery_retries.unmarked(message["properties"]), "delivery_tag": job.delivery}
+            message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
+            if celery_tasks.is_task(message):
+                celery_attempts.update(self._client, job, message)
         except Exception as e:  # whatever kombu makes of it, every consumer would fail in the same way
             self.qos.bury(job.delivery, f"{type(e).__name__}: {e}")
             return None
-        message["properties"]["delivery_tag"] = job.delivery
-        message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
-        if celery_tasks.is_task(message):
-            celery_retries.prepare(message, queue, job.tries, self._client.settings(job.queue))
         return message
 
     def basic_get(self, queue: str, no_ack: bool = False, **kwargs: Any) -> Any:
@@ -194,6 +204,20 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if message is not None and no_ack:
             self.qos.ack(message.delivery_tag)
         return message
+
+    def queue_declare(self, queue: Optional[str] = None, passive: bool = False, **kwargs: Any) -> Any:
+        """Declare a queue. Workers do not use its size, so only a passive declaration needs the right to read that."""
+        queue = queue or f"amq.gen-{uuid4()}"
+        if passive:
+            return super().queue_declare(queue, passive=True, **kwargs)
+        with _unless_forbidden():
+            return super().queue_declare(queue, **kwargs)
+        return virtual.base.queue_declare_ok_t(queue, 0, 0)
+
+    def after_reply_message_received(self, queue: str) -> None:
+        """Delete the remaining replies to a control command. Without the right to do so, they expire."""
+        with _unless_forbidden():
+            super().after_reply_message_received(queue)
 
     def _size(self, queue: str) -> int:
         return int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
@@ -254,7 +278,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if not names:
             return
         count = count if self._turns.allow_batch() else 1
-        for job in jobs_of(self._client.getjob(names, count, self._fetch_time, self.held, tries=True)):
+        for job in jobs_of(self._client.getjob(names, count, self._fetch_time, self.held, tries=True, kicks=True)):
             queue = job.queue[len(self._prefix):]
             message = self._hold(job, queue, job.tries)
             if message and queue in self._active_queues:
@@ -366,6 +390,16 @@ class TLSTransport(Transport):
     """The same with TLS, for disqos://."""
 
     tls = True
+
+
+@contextlib.contextmanager
+def _unless_forbidden() -> Iterator[None]:
+    """Skip the rest of a block if the user may not run one of its commands."""
+    try:
+        yield
+    except redis.ResponseError as e:
+        if code(e) != "NOPERM":
+            raise
 
 
 _clients: "weakref.WeakValueDictionary[str, Client]" = weakref.WeakValueDictionary()

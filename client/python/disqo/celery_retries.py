@@ -1,33 +1,29 @@
-"""Lets a task keep its job until its end, retries included, if the settings of its queue need that.
+"""Takes a retry from the process that runs a task to the worker's main process, which has the lease of its job.
 
-By default Celery acknowledges a task before it runs, and a retry is a new message. The first defeats
-ORDERED, ACTIVE and BREAKER. The second loses the order, or the task itself if a quota refuses it.
-
-So on such queues the worker's main process acknowledges at the end, and answers a retry with NACK.
-The process that runs the task withholds the message of the retry. If the job cannot stand in for
-that message, this process adds it and acknowledges the job itself, so that the NACK changes nothing.
+Celery publishes a retry while the task runs. The job can take the new body only when the task has ended. In between,
+the message waits in a file, in shared memory if possible. The pool's own pipe would not do: nothing arrives through it
+if the task's error cannot be pickled, or if its process is killed after retry().
 """
 
-import hashlib
-import logging
-import math
-from typing import Any, Callable, Dict
+import contextlib
+import functools
+import os
+import tempfile
+from typing import Any, Dict, NamedTuple, Optional
+from uuid import UUID, uuid4
 
 from kombu.exceptions import OperationalError
+from kombu.utils.json import dumps, loads
 
-from . import celery_tasks
-from .client import SECONDS_MAX
+from . import celery_calls, celery_chords, celery_tasks
 from .errors import QueueFull, code
-from .message import seconds_until
+from .failures import describe
+from .options import warn_once
 
-log = logging.getLogger("disqo")
-
-_SETTINGS = {"ordered", "active", "groupactive", "breaker", "maxjobs", "maxbytes", "groupmaxjobs"}
-_REFUSAL_PAUSE = 5  # seconds that a task waits if the broker has refused its retry
-
-# Properties of a delivered message, which Celery passes to the process that runs the task.
-_QUEUE = "disqo_kept_in"  # the queue, if the task keeps its job
-_ARGUMENTS = "disqo_arguments"  # their digest
+# The property of a task that keeps its job: its queue, and the name of the file for its retry. Celery passes
+# properties to the process that runs the task.
+_KEPT = "disqo_kept"
+_SHARED_MEMORY = "/dev/shm"
 
 
 class Refused(OperationalError):  # type: ignore[misc]
@@ -43,99 +39,52 @@ def refusal(reply: Exception) -> Refused:
     return Full(str(reply)) if code(reply) == "MAXLEN" else Refused(str(reply))
 
 
-def prepare(message: Dict[str, Any], queue: str, tries: int, settings: Dict[str, Any]) -> None:
-    """Mark a delivered task that keeps its job. NACK cannot change a body, so the broker counts its retries."""
-    headers = message["headers"]
-    retries = headers.get("retries") or 0
-    if _SETTINGS.isdisjoint(settings) or not isinstance(retries, int):
-        message["properties"].pop(_QUEUE, None)
-    else:
-        message["properties"][_QUEUE] = queue
-        headers["retries"] = retries + tries
+class Attempt(NamedTuple):
+    """The next attempt of a task."""
+
+    message: Dict[str, Any]
+    error: Optional[str]  # None if the task only waits
+    bounded: bool  # whether it may block an ORDERED group while it waits
 
 
-def on_received(request: Any, **_: Any) -> None:
-    """Take over the acknowledgement of a marked task. It runs in the main process of a worker."""
-    properties = request.message.properties
-    if _QUEUE not in properties:
-        return
-    properties[_ARGUMENTS] = _digest(request.args, request.kwargs)
-    on_accepted, on_success, on_failure = request.on_accepted, request.on_success, request.on_failure
-    on_timeout, acks_early = request.on_timeout, not request.task.acks_late
-
-    def accepted(*args: Any, **kwargs: Any) -> None:
-        before, request.acknowledged = request.acknowledged, True
-        try:
-            on_accepted(*args, **kwargs)
-        finally:
-            request.acknowledged = before
-
-    def ended(handle: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-        try:
-            return handle(*args, **kwargs)
-        finally:
-            if acks_early:
-                request.acknowledge()
-
-    def failed(info: Any, *args: Any, **kwargs: Any) -> Any:
-        _keep_job(request.message, info)
-        return ended(on_failure, info, *args, **kwargs)
-
-    if acks_early:
-        request.on_accepted = accepted
-    request.on_failure = failed
-    request.on_success = lambda *args, **kwargs: ended(on_success, *args, **kwargs)
-    request.on_timeout = lambda soft, timeout: on_timeout(soft, timeout) if soft else ended(on_timeout, soft, timeout)
+def expect(properties: Dict[str, Any], queue: str) -> None:
+    """Let a delivered task hand over its retry, if that goes to the same queue."""
+    properties[_KEPT] = [queue, uuid4().hex]
 
 
-def _keep_job(message: Any, info: Any) -> None:
-    """End the delivery of a task that has raised an error, if its work would be lost by an acknowledgement."""
-    from celery.exceptions import Reject, Retry
-
-    held, tag, error = message.channel.qos, message.delivery_tag, info.exception
-    if type(error).__name__ == "ExceptionWithTraceback":  # since billiard 4
-        error = error.exc
-    if isinstance(error, Retry):
-        seconds = error.when if isinstance(error.when, (int, float)) else seconds_until(error.when)
-        held.retry(tag, min(max(0, math.ceil(seconds)), SECONDS_MAX), str(error))
-    elif isinstance(error, Reject) and isinstance(error.reason, Refused):
-        log.error("job %s comes again, because its retry was refused: %s", tag, error.reason)
-        held.retry(tag, _REFUSAL_PAUSE, f"its retry was refused: {error.reason}")
-    elif isinstance(error, Refused) and info.internal:
-        held.bury(tag, f"the task is done, but the next one was refused: {error}")
+def unmarked(properties: Dict[str, Any]) -> Dict[str, Any]:
+    """Return the properties without what expect has added, which is valid for only one delivery."""
+    return {name: value for name, value in properties.items() if name != _KEPT}
 
 
-def withhold(channel: Any, queue: str, message: Dict[str, Any], add: Callable[[], None]) -> bool:
-    """Take care of a message if it is the retry of the running task. add makes a job of it."""
-    if not celery_tasks.is_retry(message):
+def hand_over(queue: str, message: Dict[str, Any]) -> bool:
+    """Leave a message to the main process if it can become the body of the running task's job."""
+    kept = celery_tasks.running().properties.get(_KEPT) if celery_tasks.is_retry(message) else None
+    if not kept or kept[0] != queue:
         return False
-    from celery.signals import task_postrun
-
-    request = celery_tasks.running()
-    if _ARGUMENTS not in request.properties:
-        add()
-        return True
-    task_postrun.connect(_on_postrun)
-    same = request.properties[_QUEUE] == queue and request.properties[_ARGUMENTS] == _digest_of(channel, message)
-    if same and celery_tasks.retry_throws():
-        request.disqo_unless_retried = add  # the task may catch the exception
-    else:
-        add()
-        request.disqo_if_retried = lambda: channel._client.tell("ACKJOB", [request.properties["delivery_tag"]])
+    error = celery_calls.retry_error()
+    bounded = celery_calls.retry_is_bounded() and not celery_chords.is_poll(message)
+    text = dumps([message, None if error is None else describe(error), bounded])
+    try:
+        with open(_path(kept[1]), "x", encoding="utf-8", opener=functools.partial(os.open, mode=0o600)) as file:
+            file.write(text)
+    except FileExistsError:
+        return False  # the task retries twice, which takes two jobs
+    except OSError as e:
+        warn_once(f"a retry is a new job, because the worker cannot write to {_SHARED_MEMORY} or TMPDIR: {e.strerror}")
+        return False
     return True
 
 
-def _on_postrun(task: Any, state: str, **_: Any) -> None:
-    """Do what withhold has left for the end of a task."""
-    action = getattr(task.request, "disqo_if_retried" if state == "RETRY" else "disqo_unless_retried", None)
-    if action:
-        action()
+def take(properties: Dict[str, Any]) -> Optional[Attempt]:
+    """Return the retry that a task has handed over, once. If the file is incomplete, hand_over has not succeeded."""
+    with contextlib.suppress(FileNotFoundError, ValueError):
+        with open(_path(properties[_KEPT][1]), encoding="utf-8") as file:
+            os.unlink(file.name)
+            return Attempt(*loads(file.read()))
+    return None
 
 
-def _digest_of(channel: Any, message: Dict[str, Any]) -> str:
-    args, kwargs, _ = channel.Message(message, channel=channel, accept={message["content-type"]}).decode()
-    return _digest(args, kwargs)
-
-
-def _digest(args: Any, kwargs: Any) -> str:
-    return hashlib.sha256(repr((list(args), kwargs)).encode(errors="backslashreplace")).hexdigest()
+def _path(name: str) -> str:
+    folder = _SHARED_MEMORY if os.access(_SHARED_MEMORY, os.W_OK) else tempfile.gettempdir()
+    return os.path.join(folder, f"disqo-retry-{UUID(name)}")

@@ -4,7 +4,6 @@ kombu can be used without Celery, so nothing here imports it.
 """
 
 import sys
-import traceback
 from typing import Any, Dict
 
 from .message import GROUP
@@ -29,14 +28,6 @@ def is_retry(message: Dict[str, Any]) -> bool:
     if request is None or message["headers"]["id"] != request.id:
         return False
     return bool((message["headers"].get("retries") or 0) > request.retries)
-
-
-def retry_throws() -> bool:
-    """Whether the retry that is being published ends its task. Only the call of retry() knows about throw=False."""
-    for frame, _ in traceback.walk_stack(sys._getframe()):
-        if frame.f_code.co_name == "retry" and frame.f_globals.get("__name__") == "celery.app.task":
-            return bool(frame.f_locals.get("throw", True))
-    return False
 
 
 def set_group(message: Dict[str, Any]) -> None:

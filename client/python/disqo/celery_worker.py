@@ -3,16 +3,16 @@
 kombu can be used without Celery, so Celery is imported only in a process that is a worker.
 """
 
+import functools
 import logging
 import sys
-import time
 from contextvars import ContextVar
+from operator import attrgetter
 from typing import Any, Dict, Iterator, List
 from uuid import uuid4
 
 import redis
 
-from . import celery_retries
 from .client import Client, fields
 from .errors import DisqoError
 from .message import decode
@@ -35,13 +35,19 @@ def extend() -> None:
     if control and control.Panel.data["scheduled"] is control.scheduled:
         from celery.signals import task_received, worker_ready
 
+        from .celery_outcomes import on_received
+
         control.inspect_command(name="scheduled", alias="dump_schedule")(_scheduled)
         worker_ready.connect(_on_ready)
-        task_received.connect(celery_retries.on_received)
+        task_received.connect(on_received)
 
 
 def _on_ready(sender: Any, **_: Any) -> None:
+    from .celery_outcomes import on_decode_error
+
     _consumers[:] = [sender]
+    for consumer in sender, sender.task_consumer:
+        consumer.on_decode_error = functools.partial(on_decode_error, consumer.on_decode_error)
 
 
 def cancel(tag: str) -> bool:
@@ -71,19 +77,23 @@ def _scheduled(state: Any, **kwargs: Any) -> List[Dict[str, Any]]:
         if _claim(transport.disqo, transport.prefix, queue.name):
             requests = _delayed(state, transport.disqo, transport.prefix + queue.name)
             tasks += [{"eta": request.eta.isoformat(), "priority": _TIMER_PRIORITY, "request": request.info()}
-                      for request in requests if request.id not in known]
+                      for request in sorted(requests, key=attrgetter("eta")) if request.id not in known]
     return tasks
 
 
 def _claim(client: Client, prefix: str, queue: str) -> bool:
     """Whether this worker lists a queue. Of all that were asked, the first does, so each task is shown once."""
     own = uuid4().hex
+    key = (broadcast.get() or own) + queue
     try:
-        job = client.add(prefix + "_kombu.scheduled", own, ttl=_CLAIM_TIME, unique=(broadcast.get() or own) + queue)
+        job = client.add(prefix + "_kombu.scheduled", own, ttl=_CLAIM_TIME, unique=key, unique_for=_CLAIM_TIME)
     except (DisqoError, redis.RedisError):
         return True  # better twice than not at all
     shown = client.tell("SHOW", [job])[0]
-    return not isinstance(shown, list) or fields(shown)["body"] == own.encode()
+    first = isinstance(shown, list) and fields(shown)["body"] == own.encode()
+    if first:
+        client.tell("ACKJOB", [job])  # its key stays taken, but it does not count as an expired job
+    return first or isinstance(shown, Exception)
 
 
 def _delayed(state: Any, client: Client, queue: str) -> Iterator[Any]:
@@ -91,12 +101,10 @@ def _delayed(state: Any, client: Client, queue: str) -> Iterator[Any]:
     from celery.worker.request import Request
 
     consumer = state.consumer.task_consumer
-    jobs = client.scan(queue, "active", most=_LISTED_MAX)
+    jobs = client.scan(queue, "delayed", most=_LISTED_MAX)
     if len(jobs) >= _LISTED_MAX:
         log.warning("the list of scheduled tasks of %s may be incomplete: it has %d", queue, len(jobs))
-    for job in sorted(jobs, key=_due):
-        if not job["delay"] or _due(job) <= time.time():
-            continue  # a worker has it
+    for job in jobs:
         try:
             message = consumer.channel.Message(decode(job["body"]), channel=consumer.channel, accept=consumer.accept)
             request = Request(message, app=state.app, hostname=state.hostname)
@@ -105,7 +113,3 @@ def _delayed(state: Any, client: Client, queue: str) -> Iterator[Any]:
             continue
         if request.eta:
             yield request
-
-
-def _due(job: Dict[str, Any]) -> float:
-    return float(job["ctime"] / 1e9 + job["delay"])

@@ -7,6 +7,7 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tupl
 
 import redis
 
+from .compat import too_old, warn_of_old_node
 from .errors import DisqoError, Unanswered, Unreachable, WaitTimeout, code, refusal, temporary
 from .node import ANSWER_TIME, Command, Node, Release
 from .nodes import Nodes
@@ -21,6 +22,7 @@ Text = Union[str, bytes]
 USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
 SECONDS_MAX = 4294967295  # the longest TTL, 136 years
 _SCAN_STEP = 1000
+_REFUSAL_TIME = 5.0  # seconds for which an unknown option is left out. The node may forward to an old leader.
 _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
 
 
@@ -70,13 +72,14 @@ class Client:
         repeat: bool = False,
         keep: Optional[float] = None,
         group: Optional[Text] = None,
+        followup: bool = False,
     ) -> str:
         """Add a job, and return its id. The options are those of add_many."""
         ids = self.add_many(
             queue, [body], delay=delay, retry=retry, ttl=ttl, priority=priority,
             maxtries=maxtries, backoff=backoff, maxlen=maxlen, unique=unique, unique_for=unique_for,
             replicate=replicate, sync=sync, asynchronous=asynchronous, timeout=timeout, repeat=repeat, keep=keep,
-            group=group)
+            group=group, followup=followup)
         return ids[0]
 
     def add_many(
@@ -97,6 +100,7 @@ class Client:
         repeat: bool = False,
         keep: Optional[float] = None,
         group: Optional[Text] = None,
+        followup: bool = False,
     ) -> List[str]:
         """Add several jobs in one round trip, and return their ids.
 
@@ -120,6 +124,7 @@ class Client:
         keep: how long the broker keeps a job after its end, with its outcome and result, for wait.
         group: a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a
             queue take turns, keep their order, or have limits.
+        followup: the jobs continue accepted work, so the quotas of QSET count them but do not refuse them.
 
         If jobs are refused, the error is an AddError. If the reply is lost, it is Unanswered, and
         the jobs may have been added.
@@ -156,12 +161,24 @@ class Client:
             raise ValueError("unique is for one job: use add for each")
         if not commands:
             return []
-        replies = self.pipeline(commands, limit=timeout + ANSWER_TIME, repeat=repeat or unique is not None)
+        replies = self._add_jobs(commands, followup, limit=timeout + ANSWER_TIME, repeat=repeat or unique is not None)
         refused = [r for r in replies if isinstance(r, Exception)]
         if refused:
             ids = [None if isinstance(r, Exception) else r.decode() for r in replies]
             raise refusal(refused[0], ids) from refused[0]
         return [r.decode() for r in replies]
+
+    def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> List[Any]:
+        """Run ADDJOBs, and return their replies. FOLLOWUP is left out if the broker does not know it."""
+        if not followup:
+            return self.pipeline(commands, limit=limit, repeat=repeat)
+        replies = self.pipeline([(*command, "FOLLOWUP") for command in commands], limit=limit, repeat=repeat)
+        refused = [i for i, reply in enumerate(replies) if too_old(reply)]
+        if refused:
+            warn_of_old_node("a quota can refuse a job that continues accepted work")
+            for i, reply in zip(refused, self.pipeline([commands[i] for i in refused], limit=limit, repeat=repeat)):
+                replies[i] = reply
+        return replies
 
     def settings(self, queue: Text) -> Dict[str, Any]:
         """Return what QSET has set for a queue, by the names of QGET. It may be five seconds old."""
@@ -229,8 +246,9 @@ class Client:
             raise reply
         return reply
 
-    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool, tries: bool = False) -> Any:
-        """Return the reply to GETJOB, with counters and tokens, and with tries if asked. It waits for a job.
+    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool, tries: bool = False,
+               kicks: bool = False) -> Any:
+        """Return the reply to GETJOB, with counters and tokens, and tries and kicks if asked. It waits for a job.
 
         A held job returns to its queue when its connection ends. So nothing else uses that
         connection until release() was called for all jobs that came with it.
@@ -239,26 +257,28 @@ class Client:
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
         words += ["HELD"] if held else []
         words += ["FROM", *queues]
+        counters = ["WITHKICKS"] * kicks + ["WITHTRIES"] * tries
         lost: DisqoError
         for node in self._nodes.in_order():
             try:
-                if tries:
-                    return self._get_with_tries(node, words, seconds, held)
-                return self._get(node, words, seconds, held)
+                return self._get_with(counters, node, words, seconds, held)
             except DisqoError as e:
                 lost = e
         raise lost
 
-    def _get_with_tries(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
-        if node.counts_tries:
-            try:
-                return self._get(node, ["WITHTRIES", *words], seconds, held)
-            except redis.ResponseError as e:
-                if "syntax error" not in str(e):
-                    raise
-                node.counts_tries = False
+    def _get_with(self, counters: List[str], node: Node, words: Command, seconds: float, held: bool) -> Any:
+        """Run GETJOB with the options for counters that the node knows. The newest option comes first."""
+        for i, newest in enumerate(counters):
+            if node.refuses.get(newest, 0) <= time.monotonic():
+                try:
+                    return self._get(node, [*counters[i:], *words], seconds, held)
+                except redis.ResponseError as e:
+                    if not too_old(e):
+                        raise
+                    node.refuses[newest] = time.monotonic() + _REFUSAL_TIME
+        reply = self._get(node, words, seconds, held)
         # Of the counters of version 0.2, only nacks is never higher than the number of failures.
-        return [[*row, b"tries", row[4]] for row in self._get(node, words, seconds, held) or []]
+        return [[*row, b"tries", row[4]] for row in reply or []] if "WITHTRIES" in counters else reply
 
     def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
         kept: List[Release] = []

@@ -5,9 +5,11 @@ from typing import Any, Dict, Optional
 
 import redis
 
-from .client import SECONDS_MAX, USUAL_TTL, Client
+from .client import SECONDS_MAX, USUAL_TTL, Client, Text
+from .compat import too_old, warn_of_old_node
 from .errors import DisqoError
 from .leases import Leases
+from .node import Command
 
 log = logging.getLogger("disqo")
 
@@ -20,13 +22,13 @@ def pause(tries: int) -> int:
     return min(1 << min(tries - 1, _PAUSE_MAX.bit_length()), _PAUSE_MAX) if tries else 0
 
 
-def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str) -> None:
+def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str, body: Optional[Text] = None) -> None:
     """End a try. The job comes again after its own back-off, or else after a pause."""
     seconds = pause(tries)
-    job = _show(client, delivery) if seconds else None
+    job = show(client, delivery) if seconds else None
     has_backoff = job and job["backoff-base"]
     delay = ["DELAY", str(seconds)] if seconds and not has_backoff else []
-    leases.finish(delivery, "NACK", *delay, "REASON", shorten(reason))
+    _nack(leases, delivery, ("NACK", *delay, "REASON", shorten(reason)), _changes(body))
 
 
 def bury(leases: Leases, delivery: str, reason: str) -> None:
@@ -34,27 +36,56 @@ def bury(leases: Leases, delivery: str, reason: str) -> None:
     leases.finish(delivery, "BURY", "REASON", shorten(reason))
 
 
-def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool) -> None:
+def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool,
+             body: Optional[Text] = None, yield_place: bool = False) -> None:
     """Let a job come again later without using up a try. With group, its whole group waits.
 
-    No command extends a TTL. So a job that would expire meanwhile is replaced by a new one, unless
-    its producer has set a deadline of less than the default TTL. Then its group does not wait.
+    A job that would expire meanwhile gets a new TTL, unless its producer has set a deadline of less than the default
+    TTL. If the broker cannot do that, a new job replaces it, and its group does not wait.
     """
     seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
-    job = _show(client, delivery) if seconds else None
+    command: Command = ("NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
+    changes = _changes(body, yield_place)
+    job = show(client, delivery) if seconds else None
     if job and job["ttl"] <= seconds + job["retry"] and not _has_deadline(job["id"]):
-        try:
-            _add_successor(client, job, tries, seconds)
-        except (DisqoError, redis.RedisError) as e:
-            log.error("job %s could not be postponed: %s", delivery, e)
-            fail(client, leases, delivery, tries, f"could not be postponed: {e}")
-        else:
-            leases.finish(delivery, "ACKJOB")
+        ttl = min(seconds + client.settings(job["queue"]).get("ttl", USUAL_TTL), SECONDS_MAX)
+        successor = job if body is None else {**job, "body": body}
+        leases.finish(delivery, *command, *changes, "TTL", ttl,
+                      otherwise=lambda _: _replace(client, successor, tries, seconds))
     elif job and job["ttl"] <= seconds:
         log.error("job %s was postponed beyond its TTL, so it is dead", delivery)
         bury(leases, delivery, "postponed beyond its TTL")
     else:
-        leases.finish(delivery, "NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
+        _nack(leases, delivery, command, changes)
+
+
+def _changes(body: Optional[Text], yield_place: bool = False) -> Command:
+    """Return the options of NACK that change a job."""
+    place = ["YIELD"] if yield_place else []
+    return place if body is None else (*place, "BODY", body)
+
+
+def _nack(leases: Leases, delivery: str, command: Command, changes: Command) -> None:
+    """Give a job back, without the changes if the broker refuses them."""
+    def unchanged(refusal: Exception) -> Command:
+        if too_old(refusal):
+            warn_of_old_node("a job that comes again keeps its body and its place")
+        else:
+            log.error("job %s keeps its body and its place: %s", delivery, refusal)
+        return command
+
+    leases.finish(delivery, *command, *changes, otherwise=unchanged if changes else None)
+
+
+def _replace(client: Client, job: Dict[str, Any], tries: int, seconds: int) -> Command:
+    """Add a job's successor, and return the command that ends the delivery."""
+    try:
+        _add_successor(client, job, tries, seconds)
+    except (DisqoError, redis.RedisError) as e:
+        log.error("job %s could not be postponed: %s", job["id"].decode(), e)
+        delay: Command = [] if job["backoff-base"] else ["DELAY", pause(tries)]
+        return ("NACK", *delay, "REASON", shorten(f"could not be postponed: {e}"))
+    return ("ACKJOB",)
 
 
 def _has_deadline(job: bytes) -> bool:
@@ -67,16 +98,24 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
         job["queue"], job["body"], delay=seconds, retry=job["retry"], priority=job["priority"], replicate=job["repl"],
         maxtries=max(1, job["max-tries"] - tries) if job["max-tries"] else None,
         backoff=(job["backoff-base"], job["backoff-max"]) if job["backoff-base"] else None,
-        keep=job.get("keep") or None, group=job.get("group"))
+        keep=job.get("keep") or None, group=job.get("group"), followup=True)
 
 
-def _show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
+def show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
     """Return the fields of a job, or None if no node shows them."""
     try:
         job = client.show(delivery.partition(":")[0])
     except DisqoError:
         return None
     return job if job and job["state"] != b"acked" else None
+
+
+def describe(error: object) -> str:
+    """Return an error as the reason of a failure."""
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:  # a broken __str__ must not keep the job from ending
+        return type(error).__name__
 
 
 def shorten(reason: str) -> bytes:

@@ -2,14 +2,15 @@
 
 import logging
 import os
+import sys
 import threading
 from dataclasses import dataclass
-from typing import Any, Dict, Optional
+from typing import Any, Dict, Optional, Set, Union
 
 from . import celery_worker
-from .failures import bury, pause, shorten
+from .failures import bury, describe, pause, shorten
 from .inbox import Inbox
-from .leases import Leases
+from .leases import Fallback, Leases
 
 log = logging.getLogger("disqo")
 
@@ -34,16 +35,28 @@ class Held:
         self._jobs_max = _CONNECTIONS_MAX if channel.held else 0
         self._lock = threading.Lock()
         self._jobs: Dict[str, _Entry] = {}
+        self._exempt: Set[str] = set()  # the jobs that do not count for the prefetch limit
         self._process = os.getpid()
 
     def can_consume(self) -> bool:
         """Whether the channel may get another job."""
-        limit = self.prefetch_count or self._jobs_max
-        return not limit or len(self._jobs) < limit
+        if self.prefetch_count:
+            return self._prefetched() < self.prefetch_count
+        return not self._jobs_max or len(self._jobs) < self._jobs_max
 
     def can_consume_max_estimate(self) -> Optional[int]:
         """Return how many more jobs the prefetch limit allows, or None if there is none."""
-        return max(0, self.prefetch_count - len(self._jobs)) if self.prefetch_count else None
+        return max(0, self.prefetch_count - self._prefetched()) if self.prefetch_count else None
+
+    def _prefetched(self) -> int:
+        return len(self._jobs) - len(self._exempt)
+
+    def exempt(self, tag: str) -> None:
+        """Keep a job, but no longer count it for the prefetch limit."""
+        with self._lock:
+            if tag in self._jobs:
+                self._exempt.add(tag)
+        self._inbox.wake()
 
     def batch(self) -> int:
         """Return how many jobs to get at once."""
@@ -67,6 +80,11 @@ class Held:
         if celery_worker.cancel(tag):
             self.give_back(tag)
 
+    def queue_of(self, tag: str) -> Optional[str]:
+        """Return the queue of a job, or None if it is not held."""
+        entry = self._jobs.get(tag)
+        return entry.queue if entry else None
+
     def pass_on(self, tag: str) -> bool:
         """Note that a consumer gets a job. Return False if it was given back meanwhile."""
         entry = self._jobs.get(tag)
@@ -85,22 +103,23 @@ class Held:
 
     def ack(self, tag: str) -> None:
         """The job is done."""
-        if self._forget(tag):
-            self._leases.finish(tag, "ACKJOB")
+        self.finish(tag, "ACKJOB")
 
     def reject(self, tag: str, requeue: bool = False) -> None:
-        """Queue the job again, or delete it."""
+        """Queue the job again, or end it as failed."""
         entry = self._forget(tag)
         if entry and requeue:
             delay = ["DELAY", str(entry.delay)] if entry.delay else []
             self._leases.finish(tag, "NACK", *delay)
         elif entry:
-            self._leases.finish(tag, "ACKJOB")
+            error = sys.exc_info()[1]  # Celery rejects an unknown or invalid task while it handles the error
+            reason = f"rejected: {describe(error)}" if error else "rejected"
+            self._leases.finish(tag, "ACKJOB", "FAILED", shorten(reason))
 
-    def retry(self, tag: str, seconds: int, reason: str) -> None:
-        """End a try. The job keeps its place, and comes again after this time."""
+    def finish(self, tag: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
+        """End a delivery as Leases.finish does, unless it has ended."""
         if self._forget(tag):
-            self._leases.finish(tag, "NACK", "DELAY", seconds, "REASON", shorten(reason))
+            self._leases.finish(tag, *command, otherwise=otherwise)
 
     def bury(self, tag: str, reason: str) -> None:
         """Make a job dead."""
@@ -112,6 +131,7 @@ class Held:
     def _forget(self, tag: str) -> Optional[_Entry]:
         with self._lock:
             full = not Held.can_consume(self)
+            self._exempt.discard(tag)
             entry = self._jobs.pop(tag, None)
         if full:
             self._inbox.wake()

@@ -7,8 +7,9 @@ import time
 from typing import Callable, Dict, List, Optional, Sequence, Set, Union
 
 from .client import Client
+from .compat import too_old, warn_of_old_node
 from .errors import code, temporary
-from .node import ANSWER_TIME
+from .node import ANSWER_TIME, Command
 from .pauses import pauses
 from .results import drop_result
 
@@ -19,6 +20,9 @@ _SHORTEST = 1.0
 _USUAL = 300.0  # what the broker gives if the producer says nothing
 _BEAT_PARTS = 3
 _AGAIN = 0.2  # after an error
+
+Fallback = Callable[[Exception], Command]
+"""Gets the broker's refusal, and returns another command that ends the delivery, without the job's id."""
 
 
 class Lease:
@@ -96,36 +100,40 @@ class Leases:
                 self._changed.wait()
             return lease.until if lease else time.monotonic()
 
-    def finish(self, job: str, command: str, *words: Union[str, bytes, int]) -> None:
+    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
         """Send how a job ended to one node after another until one answers, or the lease ends.
 
-        A result that no node takes is left out, so that the job does not run again because of it.
+        A result or a failure that no node takes is left out, so that the job does not run again because of it.
+        otherwise is called if the broker refuses the command, or has no memory for it.
         """
         until = self.end(job)
         try:
-            self._tell(job, until, command, *words)
+            self._tell(job, until, command, otherwise)
         finally:
             self._client.release(job)
 
-    def _tell(self, job: str, until: float, command: str, *words: Union[str, bytes, int]) -> None:
+    def _tell(self, job: str, until: float, command: Command, otherwise: Optional[Fallback]) -> None:
         for wait in pauses():
-            reply = self._client.tell(command, [job], *words)[0]
+            name, *words = command
+            reply = self._client.tell(str(name), [job], *words)[0]
             if not isinstance(reply, Exception):
                 return
+            refused = not temporary(reply) or code(reply) == "OOM"
             final = not temporary(reply) or time.monotonic() + wait > until
-            if command == "ACKJOB" and words and (final or code(reply) == "OOM"):
-                drop_result(job, reply)
-                words = ()
-                continue
-            if words[:1] == ("GROUP",) and not temporary(reply):
+            falls_back = otherwise is not None and too_old(reply)
+            if name == "ACKJOB" and words and (final or refused):
+                (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
+                command = [name]
+            elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:
                 log.error("job %s is postponed without its group: %s", job, reply)
-                words = words[1:]
-                continue
-            if final:
-                log.error("the broker did not hear %s for job %s, so it comes again: %s",
-                          command, job, reply)
+                command = [name, *words[1:]]
+            elif otherwise and refused:
+                command, otherwise = otherwise(reply), None
+            elif final:
+                log.error("the broker did not hear %s for job %s, so it comes again: %s", name, job, reply)
                 return
-            time.sleep(wait)
+            else:
+                time.sleep(wait)
 
     def give_back(self, jobs: Sequence[str]) -> None:
         """Return jobs that were not done to their queues. That uses up no try."""
@@ -196,3 +204,10 @@ class Leases:
             self._changed.notify_all()
         for lease in lost:
             lease.lost()
+
+
+def _drop_failure(job: str, error: Exception) -> None:
+    if too_old(error):
+        warn_of_old_node("a job that has failed for good counts as done")
+    else:
+        log.error("job %s has failed, but is acknowledged as done: %s", job, error)

@@ -52,7 +52,7 @@ class Node:
         self.list_at = 0.0
         self.failures = 0
         self.not_until = 0.0  # time.monotonic() when it may be used again after a failure
-        self.counts_tries = True  # False while the node is known to be of version 0.2
+        self.refuses: Dict[str, float] = {}  # options of GETJOB, with the time.monotonic() when they are tried again
         self._pool = redis.Redis(**settings).connection_pool
         self._idle: List[Any] = []
         self._open: "weakref.WeakSet[Any]" = weakref.WeakSet()
@@ -132,7 +132,7 @@ class Node:
             connection.disconnect()
         connection = self._pool.make_connection()
         self._open.add(connection)
-        self.counts_tries = True  # the node may have been upgraded
+        self.refuses = {}  # the node may have been upgraded
         try:
             connection.connect()
         except redis.AuthenticationError:

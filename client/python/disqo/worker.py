@@ -10,9 +10,9 @@ import traceback
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Union
 
-from .client import Client
+from .client import Client, Text, fields
 from .errors import DisqoError
-from .failures import bury, fail, postpone
+from .failures import bury, describe, fail, postpone, shorten
 from .leases import Leases
 from .pauses import pauses
 from .results import result_option
@@ -37,6 +37,9 @@ class Job:
     """Grows with each delivery, so that a database can refuse what a late worker writes."""
     cancelled: threading.Event = field(default_factory=threading.Event)
     """Is set when another worker may have the job, or the time to stop is over."""
+    kicks: int = 0
+    """How often the job has come back from being dead. A broker of version 0.3 does not say."""
+    _next_body: Optional[Text] = field(default=None, init=False, repr=False)
     _result: object = field(default=None, init=False, repr=False)
     _client: Optional[Client] = field(default=None, init=False, repr=False)
 
@@ -54,6 +57,12 @@ class Job:
         """
         self._result = result
 
+    def set_body(self, body: Text) -> None:
+        """Set the body with which the job comes again after an error or Postpone, for example to save its progress."""
+        if not isinstance(body, (str, bytes)):
+            raise TypeError(f"a body is str or bytes, not {type(body).__name__}")
+        self._next_body = body.encode() if isinstance(body, str) else body
+
     @property
     def delivery(self) -> str:
         """How commands name this delivery of the job: a late worker changes nothing."""
@@ -65,33 +74,35 @@ class Postpone(Exception):
 
     With group=True, no job of the same group is delivered meanwhile, as after HTTP 429. The queue must have FAIR,
     ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
+
+    With yield_place=True, the job goes behind those that wait, and does not block its ORDERED group meanwhile.
     """
 
-    def __init__(self, seconds: float, *, group: bool = False) -> None:
+    def __init__(self, seconds: float, *, group: bool = False, yield_place: bool = False) -> None:
         super().__init__(f"postponed for {seconds} s")
         if not math.isfinite(seconds):
             raise ValueError(f"a job cannot be postponed for {seconds} s")
         self.seconds = seconds
         self.group = group
+        self.yield_place = yield_place
 
 
 class Bury(Exception):
     """Raise it in a handler to make the job dead: it is kept, but does not come again by itself."""
 
 
+class Fail(Exception):
+    """Raise it in a handler to end the job as failed. Unlike a dead job, it frees its quota and cannot be kicked."""
+
+
 def jobs_of(reply: Any) -> List[Job]:
     """Return the jobs in a reply of Client.getjob with tries."""
-    return [
-        Job(id.decode(), queue.decode(errors="surrogateescape"), body, tries, token)
-        for queue, id, body, *_, token, _, tries in reply or []
-    ]
-
-
-def _describe(error: BaseException) -> str:
-    try:
-        return f"{type(error).__name__}: {error}"
-    except Exception:  # a broken __str__ must not keep the job from ending
-        return type(error).__name__
+    jobs = []
+    for queue, id, body, *rest in reply or []:
+        counters = fields(rest)
+        jobs.append(Job(id.decode(), queue.decode(errors="surrogateescape"), body, counters["tries"], counters["token"],
+                        kicks=counters.get("kicks", 0)))
+    return jobs
 
 
 def _place(error: BaseException) -> str:
@@ -191,7 +202,7 @@ class Worker:
             time.sleep(min(_PAUSE_STEP, seconds))
 
     def _fetch(self, n: int) -> List[Job]:
-        jobs = jobs_of(self._client.getjob(self._queues, n, _FETCH_TIME, self._held, tries=True))
+        jobs = jobs_of(self._client.getjob(self._queues, n, _FETCH_TIME, self._held, tries=True, kicks=True))
         if jobs and self._round_robin:
             after = self._queues.index(jobs[-1].queue) + 1
             self._queues = self._queues[after:] + self._queues[:after]
@@ -237,13 +248,16 @@ class Worker:
             self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):
             seconds = max(0, math.ceil(error.seconds))
-            postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group)
+            postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group,
+                     job._next_body, error.yield_place)
         else:
-            reason = _describe(error)
+            reason = describe(error)
             if isinstance(error, Bury):
                 bury(self._leases, job.delivery, reason)
+            elif isinstance(error, Fail):
+                self._leases.finish(job.delivery, "ACKJOB", "FAILED", shorten(reason))
             else:
-                fail(self._client, self._leases, job.delivery, job.tries, reason)
+                fail(self._client, self._leases, job.delivery, job.tries, reason, job._next_body)
             log.error("job %s of %s failed at try %d: %s (%s)", job.id, job.queue, job.tries + 1, reason, _place(error))
 
     def _finish(self) -> None:

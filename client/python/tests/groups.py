@@ -13,11 +13,11 @@ app.conf.task_routes = [lambda name, args, *_, **__: {"MessageGroupId": args[0]}
 
 
 @app.task(bind=True, max_retries=2)
-def step(self: Any, name: str, failures: int = 0, throw: bool = True, **changes: Any) -> None:
+def step(self: Any, name: str, failures: int = 0) -> None:
     note(f"{self.request.properties.get('MessageGroupId')} {name} try {self.request.retries}")
     time.sleep(0.05)  # the work, during which no other task of an ordered group may begin
     if self.request.retries < failures:
-        self.retry(countdown=2 if changes else 1, throw=throw, **changes)
+        self.retry(countdown=1)
     else:
         note(f"{self.request.properties.get('MessageGroupId')} {name} done")
 

@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterator, List
 import pytest
 from broker import Broker, first_command, free_port, until
 from celery.exceptions import TaskRevokedError
+from redis.exceptions import NoPermissionError
 
 TESTS = Path(__file__).parent
 
@@ -49,11 +50,11 @@ def _load(module: str) -> Any:
 
 @contextmanager
 def _worker(
-        module: str, log: Path, name: str, concurrency: int) -> "Iterator[subprocess.Popen[bytes]]":
+        module: str, log: Path, name: str, concurrency: int, *options: str) -> "Iterator[subprocess.Popen[bytes]]":
     with open(log, "wb") as out:
         process = subprocess.Popen(
             [sys.executable, "-m", "celery", "-A", module, "worker", "-l", "INFO",
-             "-n", f"{name}@test", "-c", str(concurrency)],
+             "-n", f"{name}@test", "-c", str(concurrency), *options],
             stdout=out, stderr=out, cwd=TESTS, start_new_session=True)
     try:
         until(lambda: f"{name}@test ready" in log.read_text(), f"the worker is ready; see {log}")
@@ -117,7 +118,7 @@ def test_delay_and_purge(app: App, broker: Broker) -> None:
     assert datetime.now() - start >= timedelta(seconds=2)
 
 
-def test_scheduled_and_expired_tasks(app: App) -> None:
+def test_scheduled_and_expired_tasks(app: App, broker: Broker) -> None:
     """Both workers are asked, but each scheduled task is shown once."""
     tasks = app.tasks
     expired = tasks.say.apply_async(["expired"], expires=datetime.now(timezone.utc) - timedelta(hours=1))
@@ -131,6 +132,21 @@ def test_scheduled_and_expired_tasks(app: App) -> None:
     shown, = [entry for entries in replies.values() for entry in entries]
     assert (shown["eta"], shown["request"]["id"], shown["request"]["args"]) == (eta.isoformat(), task.id, ["later"])
     assert len(replies) == 2
+    assert broker.run("QLEN", "_kombu.scheduled") == 0  # a job there would expire, and raise an alert
+
+
+def test_user_with_few_rights(broker: Broker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The rights are those of the README. A worker declares queues, and asks its peers at the start."""
+    broker.run("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "&shop:*", "+@produce", "+@consume", "+show")
+    broker.run("QSET", "shop:*", "ORDERED", "MAXJOBS", 1)
+    monkeypatch.setenv("NOTES", str(tmp_path / "notes"))
+    monkeypatch.setenv("BROKER", f"disqo://shop:secret@{broker.address}/shop")
+    tasks = _load("tasks")
+    with _worker("tasks", tmp_path / "log", "w", 1):
+        assert (tasks.again.si() | tasks.add.si(1, 2)).delay().get(timeout=60) == 3
+        assert tasks.app.control.ping(["w@test"], timeout=20) == [{"w@test": {"ok": "pong"}}]
+    with tasks.app.connection() as connection, pytest.raises(NoPermissionError):
+        connection.default_channel.queue_declare("celery", passive=True)
 
 
 def test_task_is_cancelled_when_its_lease_is_lost(app: App, broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:

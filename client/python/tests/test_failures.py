@@ -15,6 +15,7 @@ from disqo.errors import refusal
 from disqo.failures import pause
 
 DAY = 86400
+OLDNODE = "OLDNODE a node is of version 0.3"
 
 
 def work(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], object], count: int = 1,
@@ -78,17 +79,41 @@ def test_pauses_grow_unless_the_job_has_a_backoff(broker: Broker) -> None:
     assert broker.show(job)[b"next-requeue-within"] > 800_000
 
 
-def test_delay_and_postponement_do_not_use_up_the_ttl(broker: Broker) -> None:
+@pytest.mark.parametrize("old", [False, True])
+def test_delay_and_postponement_do_not_use_up_the_ttl(
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, old: bool) -> None:
     with disqo.Client(broker.address) as client:
         assert broker.show(client.add("later", "x", delay=30 * DAY))[b"ttl"] > 30.9 * DAY
         usual = client.add("q", "x", priority=5, maxtries=3, retry=7)
         deadline = client.add("q", "y", ttl=3600)
-        work(client, "q", raising(disqo.Postpone(2 * DAY)), 2)
-    assert broker.show(usual) is None
+        with intercepted(monkeypatch, {"NACK": [OLDNODE] * old}):
+            work(client, "q", raising(disqo.Postpone(2 * DAY)), 2)
+    assert (broker.show(usual) is None) == old
     assert broker.show(deadline)[b"reason"] == b"postponed beyond its TTL"
     successor = broker.show(broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "q", "STATE", "active")[1][0])
-    assert [successor[name] for name in (b"body", b"delay", b"priority", b"max-tries", b"retry")] == [
-        b"x", 2 * DAY, 5, 3, 7]
+    assert [successor[name] for name in (b"body", b"priority", b"max-tries", b"retry")] == [b"x", 5, 3, 7]
+    assert successor[b"next-requeue-within"] > 1900 * DAY and successor[b"ttl"] > 2.9 * DAY
+
+
+@pytest.mark.parametrize("old, bodies, status", [
+    (False, [b"a", b"a+", b"b", b"a++"], "dead"), (True, [b"a", b"a", b"a", b"b"], "done")])
+def test_new_body_place_and_final_failure(
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, old: bool, bodies: List[bytes], status: str) -> None:
+    errors = [ValueError(), disqo.Postpone(0, yield_place=True), disqo.Fail("no")]
+    seen = []
+
+    def handle(job: disqo.Job) -> None:
+        seen.append(job.body)
+        if job.body != b"b":
+            job.set_body(job.body + b"+")
+            raise errors.pop(0)
+
+    broker.run("QSET", "q", "ORDERED", "KEEP", 600)
+    refusals = {"BODY": [OLDNODE] * 2, "FAILED": ["BADID Invalid Job ID format"]} if old else {}
+    with disqo.Client(broker.address) as client, intercepted(monkeypatch, refusals):
+        first, _ = client.add_many("q", "ab")
+        work(client, "q", handle, 4)
+        assert (seen, client.wait(first).status) == (bodies, status)
 
 
 @pytest.mark.parametrize("round_robin, order", [(False, "aaaccc"), (True, "acacac")])
@@ -116,7 +141,7 @@ def test_node_of_the_previous_version(broker: Broker, monkeypatch: pytest.Monkey
         job = client.add("q", "x")
         broker.run("GETJOB", "FROM", "q")
         broker.run("NACK", job)
-        with intercepted(monkeypatch, {"WITHTRIES": ["ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?"]}):
+        with intercepted(monkeypatch, {"WITHTRIES": ["ERR syntax error"] * 2}):
             work(client, "q", lambda job: tries.append(job.tries))
     assert (tries, broker.jobs()) == ([1], 0)
 

@@ -9,7 +9,7 @@ import pytest
 from broker import Broker, until
 from kombu.exceptions import OperationalError
 from test_celery import _load, _worker
-from test_failures import DAY, raising, work
+from test_failures import DAY, OLDNODE, intercepted, raising, work
 
 import disqo
 
@@ -25,9 +25,10 @@ def test_groups_and_quotas(broker: Broker) -> None:
     client.add("q", "3")
     with pytest.raises(disqo.QueueFull):
         client.add("q", "4")
+    client.add("q", "5", followup=True)
     groups = []
-    work(client, "q", lambda job: groups.append(job.group()), 3)
-    assert groups == ["ann", "ann", None]
+    work(client, "q", lambda job: groups.append(job.group()), 4)
+    assert groups == ["ann", "ann", None, None]
 
 
 def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None:
@@ -43,10 +44,11 @@ def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None
     assert caplog.text.count("postponed without its group") == 1
 
 
-def test_a_successor_keeps_the_group(broker: Broker) -> None:
+def test_a_successor_keeps_the_group(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     client = disqo.Client(broker.address)
     first = client.add("q", "x", group="ann")
-    work(client, "q", raising(disqo.Postpone(2 * DAY, group=True)))
+    with intercepted(monkeypatch, {"NACK": [OLDNODE]}):
+        work(client, "q", raising(disqo.Postpone(2 * DAY, group=True)))
     [successor] = job_ids(broker, "q", "STATE", "active")
     assert successor != first and broker.show(successor)[b"group"] == b"ann"
 
@@ -119,31 +121,9 @@ def test_celery_keeps_the_order_through_retries(cluster: List[Broker], celery: C
     until(lambda: not job_ids(cluster[0], "celery"), "no job is left")
 
 
-def test_celery_loses_no_retry_that_differs(broker: Broker, celery: Callable[..., Any]) -> None:
-    broker.run("QSET", "celery", "ORDERED")
-    tasks = celery(broker, broker)
-    tasks.step.apply_async(("a", 1), {"args": ["changed", 1]}, MessageGroupId="ann")
-    tasks.step.apply_async(("a", 1, False), MessageGroupId="bob")
-    until(lambda: not job_ids(broker, "celery"), "no job is left")
-    assert notes("ann") == ["a try 0", "changed try 1", "changed done"]
-    assert notes("bob") == ["a try 0", "a try 1", "a done"]
-
-
 def test_celery_keeps_the_group_in_retries_and_chains(broker: Broker, celery: Callable[..., Any]) -> None:
     broker.run("QSET", "celery", "FAIR")
     tasks = celery(broker, broker)
     (tasks.step.si("a", 1) | tasks.step.si("b").set(countdown=2)).apply_async(MessageGroupId="ann")
     until(lambda: "b done" in notes("ann"), "the chain is done")
     assert notes("ann") == ["a try 0", "a try 1", "a done", "b try 0", "b done"]
-
-
-def test_celery_loses_no_task_to_a_quota(broker: Broker, celery: Callable[..., Any]) -> None:
-    broker.run("QSET", "celery", "GROUPMAXJOBS", 1, "FAIR")
-    tasks = celery(broker, broker)
-    tasks.step.apply_async(("a", 1), MessageGroupId="ann")
-    tasks.step.apply_async(("a", 1), {"args": ["changed", 1]}, MessageGroupId="bob")
-    tasks.step.apply_async(("a", 1, False), MessageGroupId="cat")
-    (tasks.step.si("a") | tasks.step.si("b")).apply_async(MessageGroupId="eve")
-    until(lambda: all("a done" in notes(group) for group in ("ann", "bob", "cat")), "all were retried")
-    [dead] = job_ids(broker, "celery", "STATE", "dead")
-    assert b"the next one was refused" in broker.show(dead)[b"reason"]

@@ -98,16 +98,12 @@ class AdapterTest < DisqoTest
                  ids.map { |id| @broker.show(id).then { |job| [job["state"], job["reason"][/\A\S+(?=:)/]] } })
   end
 
-  def test_a_job_that_kills_its_workers_has_limited_tries
-    assert_equal Adapter::MAXTRIES, @broker.show(BlockJob.perform_later.provider_job_id)["max-tries"]
-  end
-
-  def test_a_retry_that_cannot_be_added_is_not_lost
+  def test_a_paused_queue_takes_a_retry
     id = BlockJob.perform_later.provider_job_id
     @client.call("PAUSE", "q", "in")
     errors = perform(1) { raise BlockJob::Again }
     assert_equal [600], errors.map(&:seconds)
-    assert_equal ["active", 1, 0], @broker.show(id).values_at("state", "backing-off", "tries")
+    assert_equal ["active", 1, 1], @broker.show(id).values_at("state", "backing-off", "tries")
   end
 
   # Each job class may have its own adapter, and a job may ask in another thread. Newer continuations pass the job.
@@ -137,6 +133,7 @@ class AdapterTest < DisqoTest
   end
 
   def test_a_job_learns_that_it_is_lost
+    @broker.call("QSET", "*", "RETRY", "6") # the first WORKING may come before DELJOB, so another one must follow soon
     BlockJob.perform_later
     errors = perform(1) do |job|
       raise "lost too early" if job.queue_adapter.lost?

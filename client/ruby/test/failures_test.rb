@@ -48,10 +48,16 @@ class FailuresTest < DisqoTest
     assert_equal [%w[FREE], %w[DELAY 1 FREE]], [told.pop, told.pop]
   end
 
-  def test_a_job_that_is_postponed_beyond_its_ttl_is_replaced
+  def test_a_job_that_is_postponed_beyond_its_ttl_gets_a_new_one
+    id = @client.add("q", "")
+    run_jobs(1) { raise Disqo::Postpone, 200_000 }
+    assert_operator @broker.show(id)["ttl"], :>, 280_000
+  end
+
+  def test_a_job_whose_ttl_cannot_be_extended_is_replaced
     old = @client.add("q", "body", retry: 7, priority: 3, maxtries: 4, backoff: [2, 60])
     @client.tell(@client.get("q"), "NACK", "DELAY", 0)
-    run_jobs(1) { raise Disqo::Postpone, 200_000 }
+    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 200_000 }
     assert_nil @broker.show(old)
     job = @broker.show(@broker.call("JSCAN", "BUSYLOOP").last.first)
     assert_equal ["body", 200_000, 7, 3, 3, 2, 60],

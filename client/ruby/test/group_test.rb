@@ -46,7 +46,7 @@ class GroupTest < DisqoTest
   def test_a_successor_keeps_the_group
     start("FAIR")
     first = @client.add("q", "x", group: "ann")
-    run_jobs(1) { raise Disqo::Postpone, 2 * 86_400 }
+    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 2 * 86_400 }
     successor = @broker.call("JSCAN", "0", "BUSYLOOP", "STATE", "active").last.first
     assert_equal [false, "ann"], [successor == first, @broker.show(successor)["group"]]
   end
@@ -57,7 +57,8 @@ class GroupTest < DisqoTest
     job = shown(StepJob.set(wait: 3600).perform_later("ann"))
     assert_equal [7, 3, true], [job["retry"], job["max-tries"], job["ttl"].between?(4140, 4201)]
     StepJob.queue_adapter = Adapter.new(@client, retry: 20, maxtries: 5)
-    assert_equal [20, 5], shown(StepJob.perform_later("ann")).values_at("retry", "max-tries")
+    job = shown(StepJob.perform_later("ann"))
+    assert_equal [20, 0, 5], [job["retry"], job["max-tries"], JSON.parse(job["body"]).dig("disqo", "maxtries")]
   end
 
   def test_an_outage_is_not_taken_for_a_queue_without_settings
@@ -100,7 +101,7 @@ class GroupTest < DisqoTest
     assert_equal [%w[a1 b1 b2 b3 c1 c2 c3 d1]] * 2, steps.values
   end
 
-  def test_a_retry_with_other_arguments_waits_at_the_end_of_its_ordered_group
+  def test_a_retry_without_an_error_waits_at_the_end_of_its_ordered_group
     start("ORDERED")
     steps = {}
     StepJob.block = lambda do |job, group, name|

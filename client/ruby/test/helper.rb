@@ -64,5 +64,8 @@ class DisqoTest < Minitest::Test
     Proxy.new(broker, &block).tap { |proxy| @ends << -> { proxy.close } }
   end
 
+  # A client for which no NACK can extend a TTL, as beside a node of version 0.3.
+  def beside_old_node = client(proxy(@broker) { |words| "OLDNODE upgrade it" if (%w[NACK TTL] - words).empty? }.url)
+
   def wait(...) = Broker.wait(...)
 end

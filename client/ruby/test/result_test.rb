@@ -64,7 +64,7 @@ class ResultTest < DisqoTest
 
   def test_a_successor_is_kept_too
     @client.add("q", "x", keep: 600)
-    run_jobs(1) { raise Disqo::Postpone, 30 * 86_400 }
+    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 30 * 86_400 }
     successors = @broker.call("JSCAN", "BUSYLOOP", "STATE", "active").last
     assert_equal([600], successors.map { |id| @broker.show(id)["keep"] })
   end

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
+	"github.com/disqo/disqo/server/resp"
 )
 
 const (
@@ -71,6 +72,11 @@ func takeSample(ctx context.Context, c *client.Conn, nodeOnly bool) (*sample, er
 	if err != nil {
 		return nil, err
 	}
+	if s.more {
+		if names, err = s.preferUrgent(ctx, c, names); err != nil {
+			return nil, err
+		}
+	}
 	s.at = time.Now()
 	for batch := range slices.Chunk(names, statBatch) {
 		if err := s.stat(ctx, c, batch); err != nil {
@@ -107,6 +113,34 @@ func (s *sample) scan(ctx context.Context, c *client.Conn) (names []string, err 
 	}
 	s.more = s.more || cursor != "0"
 	return names, nil
+}
+
+// preferUrgent returns up to queuesMax names: those of the queues that need attention, and then the scanned ones.
+func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []string) (names []string, err error) {
+	qscan := []string{"QSCAN", "URGENT"}
+	if s.cluster {
+		qscan = append(qscan, "CLUSTER")
+	}
+	replies, err := c.Ask(ctx, qscan)
+	if refusal := resp.ErrorReply(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR") { // version 0.3 lacks the option
+		return scanned, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	page, _ := replies[0].([]any)
+	if len(page) != 2 {
+		return nil, errShape
+	}
+	list, _ := page[1].([]any)
+	urgent := make(map[string]bool, len(list))
+	for _, v := range list {
+		if name, ok := v.(string); ok {
+			names, urgent[name] = append(names, name), true
+		}
+	}
+	names = append(names, slices.DeleteFunc(scanned, func(name string) bool { return urgent[name] })...)
+	return names[:min(len(names), queuesMax)], nil
 }
 
 // page returns the reply to a QSCAN: the next cursor and the names.

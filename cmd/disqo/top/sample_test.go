@@ -3,6 +3,7 @@ package top
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +81,11 @@ func TestSampleIsBounded(t *testing.T) {
 	require.Len(t, got.queues, queuesMax)
 	require.True(t, got.more)
 	require.Equal(t, "1500", got.info["registered_queues"])
+
+	add(queuesMax+400, queuesMax+500)
+	require.Eventually(t, func() bool {
+		return len(slices.DeleteFunc(sampleOf(t, s.Addr).queues, func(q queue) bool { return q.length < 2 })) == 100
+	}, time.Minute, 200*time.Millisecond, "the longest queues are among them")
 }
 
 func TestSampleOfACluster(t *testing.T) {

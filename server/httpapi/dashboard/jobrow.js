@@ -8,7 +8,7 @@ import { showSummary } from './summary.js'
 // stateBadge returns the badge with the state of a job. That of a finished job is its outcome.
 export function stateBadge(job) {
   const word = job.state === 'finished' ? job.outcome : job.state
-  return badge(word, { dead: 'bad', done: 'good', active: 'busy', delayed: 'warn', expired: 'warn' }[word])
+  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', active: 'busy', delayed: 'warn', expired: 'warn' }[word])
 }
 
 // workerName returns who has a job.
@@ -21,12 +21,14 @@ const ago = (ms) => (ms > 0 ? `${span(now() - ms, 1)} ago` : '–')
 
 const resultMax = 200 // characters of a result in a row
 
+const resultText = (j) => j.result && `${j.resultEncoding === 'base64' ? 'base64 ' : ''}${j.result.slice(0, resultMax)}`
+
 // details says, by state, what a user wants to know about a job.
 const details = {
   dead: (j) => j.reason || '–',
   delayed: (j) => `queued in ${span(dueAt(j) - now())}${j.reason ? `, after: ${j.reason}` : ''}`,
   active: (j) => (j.worker ? `${workerName(j.worker)} for ${span(now() - j.worker.since)}` : '–'),
-  finished: (j) => (j.result ? `${j.resultEncoding === 'base64' ? 'base64 ' : ''}${j.result.slice(0, resultMax)}` : '–'),
+  finished: (j) => (j.outcome === 'failed' ? j.reason : resultText(j)) || '–',
 }
 
 const column = (name, label, more) => ({ name, label, ...more })
@@ -43,7 +45,7 @@ const columnsByState = {
   active: [id, body, tries, age, detail('Worker')],
   delayed: [id, body, tries, age, detail('Due')],
   dead: [id, body, tries, column('died', 'Died', { num: true }), detail('Reason')],
-  finished: [id, body, column('state', 'Outcome'), column('ended', 'Ended', { num: true }), detail('Result')],
+  finished: [id, body, column('state', 'Outcome'), column('ended', 'Ended', { num: true }), detail('Result or reason')],
   any: [id, body, column('queue', 'Queue', { class: 'name' }), column('state', 'State'), age, detail('Details')],
 }
 

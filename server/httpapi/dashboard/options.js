@@ -62,3 +62,6 @@ const obstacles = {
 export const obstacleName = (waitsFor) => obstacles[waitsFor]?.[0] ?? waitsFor
 
 export const obstacleText = (waitsFor) => obstacles[waitsFor]?.[1] ?? ''
+
+// hiddenText says which settings of a wider pattern a setting hides, or is empty.
+export const hiddenText = ({ hides }) => (hides ? `Hides these settings of ${hides.pattern}, so they do not apply: ${hides.settings}` : '')

@@ -42,8 +42,9 @@ const age = ({ oldest }) => (oldest === 0 ? 0 : Math.max(0, now() - oldest))
 // jobsHere says how many jobs this node has, of a queue or in all. It is for clusters.
 export const jobsHere = (jobs) => `At this node, with copies for others: ${['queued', 'active', 'delayed', 'dead'].map((n) => `${count(jobs[n])} ${n}`).join(', ')}`
 
-// partialTotals returns a warning if the totals lack some nodes, and otherwise ''.
+// partialTotals returns a warning if the totals lack some nodes or queues, and otherwise ''.
 export function partialTotals() {
+  if (live.node.cluster?.incomplete) return 'Incomplete: the totals do not cover all queues.'
   const [counted, known] = [live.node.cluster?.nodes ?? 1, live.node.peers.length + 1]
   return counted < known ? `Incomplete: the totals are those of ${count(counted)} of ${count(known)} nodes.` : ''
 }
@@ -213,7 +214,7 @@ export function overview() {
     more.hidden = found.length <= shown
     const unlisted = queueCount - live.queues.size
     rest.hidden = unlisted <= 0
-    text(rest, `${count(live.queues.size)} queues are listed, in this order; ${count(unlisted)} more are not: search for their exact names, above.`)
+    text(rest, `${count(live.queues.size)} queues are listed, chosen by their need for attention; ${count(unlisted)} more are not: search for their exact names, above.`)
     empty.hidden = found.length > 0
     text(empty, live.queues.size > 0 ? 'No queue is called so.' : 'There is no queue. The first job, or the first consumer that waits, makes one.')
   }

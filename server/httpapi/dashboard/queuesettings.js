@@ -2,7 +2,7 @@ import { get, mayAct, poll } from './api.js'
 import { meter } from './chart.js'
 import { button, fill, h, refill, say, text } from './dom.js'
 import { bytes, count, key } from './format.js'
-import { describe, obstacleText } from './options.js'
+import { describe, hiddenText, obstacleText } from './options.js'
 import { editSettings } from './settingsform.js'
 
 // quotaLine returns a bar with the use of one quota.
@@ -22,7 +22,7 @@ function quotaLine(noun, format) {
 }
 
 // patternFor returns the pattern that matches only this name.
-const patternFor = (name) => (/[*?]/.test(name) ? name.replace(/[*?\\]/g, '\\$&') : name)
+const patternFor = (name) => (/[*?]/.test(name) ? name.replace(/[*?[\\]/g, '\\$&') : name)
 
 let last = {} // the settings that were read last, so that the page does not jump when the user chooses another tab
 
@@ -31,9 +31,10 @@ let last = {} // the settings that were read last, so that the page does not jum
 export function queueSettings(k, name, onLoad, leaving) {
   const words = h('p')
   const buttons = h('div', { class: 'buttons' })
+  const hides = h('p', { class: 'muted', hidden: true })
   const waits = h('p', { class: 'waits', role: 'status', hidden: true })
   const [jobs, size] = [quotaLine('jobs', count), quotaLine('bytes', bytes)]
-  const el = h('div', { id: 'settings', class: 'card', hidden: true }, h('div', { class: 'head' }, words, buttons), waits, jobs.el, size.el)
+  const el = h('div', { id: 'settings', class: 'card', hidden: true }, h('div', { class: 'head' }, words, buttons), hides, waits, jobs.el, size.el)
   let setting = last.k === k ? last.setting : null
 
   // The list of jobs shows the errors that both get.
@@ -69,6 +70,7 @@ export function queueSettings(k, name, onLoad, leaving) {
       buttons.hidden = !mayAct() || !setting.mayChange
       el.hidden = setting.pattern === null && buttons.hidden
       refill(buttons, JSON.stringify(setting), draw)
+      say(hides, hiddenText(setting))
       say(waits, setting.pattern === null ? '' : obstacleText(waitsFor))
       jobs.update(quota?.jobs ?? 0, setting.options.maxJobs)
       size.update(quota?.bytes ?? 0, setting.options.maxBytes)

@@ -2,13 +2,13 @@ import { act, ask, mayAct } from './api.js'
 import { button, cut, h, keyed, row, say, table, text } from './dom.js'
 import { listing } from './lists.js'
 import { nodeName } from './live.js'
-import { describe } from './options.js'
+import { describe, hiddenText } from './options.js'
 import { pager } from './pager.js'
 import { editSettings, patternKey } from './settingsform.js'
 
 const columns = [{ name: 'pattern', label: 'Queue or pattern', class: 'first pattern' }, { name: 'options', label: 'Settings', class: 'said' }, { name: 'do', label: 'Do', class: 'do' }]
 
-const hint = 'Limits, quotas and defaults for queues, in the whole cluster. In a pattern, * stands for any text and ? for one character. Only the most specific pattern applies.'
+const hint = 'Limits, quotas and defaults for queues, in the whole cluster. In a pattern, * stands for any text and ? for one character; beside them, [a-c] stands for one of these. Only the most specific pattern applies.'
 
 // settings is the view of #/settings.
 export function settings() {
@@ -34,7 +34,8 @@ export function settings() {
     r.cells.pattern.append(name)
     r.words = h('span')
     r.source = h('small')
-    r.cells.options.append(r.words, r.source)
+    r.hides = h('small')
+    r.cells.options.append(r.words, r.source, r.hides)
     r.cells.do.append(h('div', { class: 'buttons' }, button('Edit…', () => edit(r.setting)), button('Remove…', () => remove(r.setting), 'danger')))
     return r
   }
@@ -46,6 +47,7 @@ export function settings() {
     keyed(t.body, list, patternKey, makeRow, (r, s) => {
       r.setting = s
       text(r.words, describe(s.options))
+      say(r.hides, hiddenText(s))
       say(r.source, s.configuredAt ? `From the configuration of ${nodeName(s.configuredAt)}` : '')
     })
     add.hidden = !mayAct() || !mayChange

@@ -11,7 +11,7 @@ function failures(job) {
     job.nacks > 0 && `given back ${count(job.nacks)} ×`,
     job.additionalDeliveries > 0 && `delivered again ${count(job.additionalDeliveries)} ×`,
     job.tries > 0 && `${count(job.tries)}${job.maxTries > 0 ? ` of ${count(job.maxTries)}` : ''} tries used`,
-    job.reason && job.state !== 'dead' && `last failure: ${job.reason}`,
+    job.reason && job.state !== 'dead' && job.outcome !== 'failed' && `last failure: ${job.reason}`,
   ].filter(Boolean).join(', ')
 }
 
@@ -24,7 +24,7 @@ const present = {
     job.nextRequeueWithin > 0 && [dueAt(job), 'queued again, unless acknowledged'],
   ],
   dead: (job) => [[job.diedAt || null, job.reason ? `dead: ${job.reason}` : 'dead']],
-  finished: (job) => [[job.endedAt, outcomes[job.outcome] ?? job.outcome]],
+  finished: (job) => [[job.endedAt, job.outcome === 'failed' && job.reason ? `failed: ${job.reason}` : outcomes[job.outcome] ?? job.outcome]],
   acked: () => [[null, 'acknowledged']],
 }
 

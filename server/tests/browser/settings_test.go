@@ -98,6 +98,11 @@ func TestSettings(t *testing.T) {
 	b.click("Next page")
 	b.shows("tbody tr", 1)
 	b.cell("q100", "Settings", "TTL 5 s")
+
+	setSettings(t, c, "q1*", "TTL", "9", "ONEXPIRE", "dead")
+	b.see("Hides these settings of q1*, so they do not apply: ONEXPIRE dead")
+	b.click("q100")
+	b.seeIn("#settings", "so they do not apply: ONEXPIRE dead")
 }
 
 // The page of a queue at a follower shows its settings, its quota, and why it and its groups wait.

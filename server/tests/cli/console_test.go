@@ -25,8 +25,6 @@ import (
 var notByTestConsole = map[string]map[string]string{
 	"README.md": {
 		"go test ./...": "this is the test itself",
-		`reset=$(redis-cli -p 7711 ADDJOB mail "password reset" 0 PRIORI`: "TestReadmeMail also checks the output",
-		"redis-cli -p 7711 JSCAN QUEUE mail STATE dead":                   "the same",
 	},
 	"client/README.md": {
 		"go get github.com/disqo/disqo/client": "needs the public repository: .ci/packages runs it with a clone",
@@ -44,6 +42,7 @@ var notByTestConsole = map[string]map[string]string{
 	},
 	"docs/performance.md": {
 		"make performance AGAINST=disque=path/to/disque-server,": "takes 25 minutes, and needs Disque",
+		"bin/disqo-bench scale -server bin/disqo":                "takes minutes: the tests of bench/compare run it at small sizes",
 	},
 }
 
@@ -125,13 +124,22 @@ func TestConsole(t *testing.T) {
 		}
 	}
 	for _, page := range pages {
+		if page == tutorial { // TestTutorial runs it without the functions of consoleShell
+			continue
+		}
 		text, err := os.ReadFile(filepath.Join(root, page))
 		require.NoError(t, err)
 		script := ""
 		elsewhere := notByTestConsole[page]
 		for _, block := range codeBlocks(t, page, string(text)) {
+			if page == "README.md" && block.lang == "go" {
+				script += readmeWorker(t, root, block.text)
+			}
 			if block.lang != "console" {
 				continue
+			}
+			if page == "README.md" && needsDocker(page, block.text) {
+				script += "stop 7711\n" // as the reader does, so no later block can use that broker
 			}
 			if !listed(elsewhere, block.text) && !needsDocker(page, block.text) {
 				script += block.text
@@ -146,7 +154,7 @@ func TestConsole(t *testing.T) {
 		}
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
+			ctx, cancel := context.WithTimeout(t.Context(), 6*waitTimeout)
 			defer cancel()
 			all := consoleShell + setup[page] + "\nset -v\n" + background.ReplaceAllString(shorter.Replace(script), "$1")
 			cmd := exec.CommandContext(ctx, apart[0], append(apart[1:], "bash", "-c", all)...)
@@ -160,9 +168,23 @@ func TestConsole(t *testing.T) {
 	require.GreaterOrEqual(t, tested, 12, "blocks")
 }
 
+// readmeWorker builds the README's worker, and returns commands that start it and wait until it has done a job. It
+// keeps running, as in a reader's terminal, and takes the jobs of any later block that uses its queue.
+func readmeWorker(t *testing.T, root, source string) string {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "worker.go")
+	require.NoError(t, os.WriteFile(file, []byte(source), 0o600))
+	servertest.Build(t, root, dir, file)
+	return "'" + dir + `/worker' >worker.out &
+redis-cli -p 7711 ADDJOB mail welcome 0
+until grep -q 'mail welcome' worker.out; do sleep 0.05; done
+`
+}
+
 // needsDocker reports whether a block is left to server/tests/compose.
 func needsDocker(page, block string) bool {
-	return (page == "README.md" || page == "docs/cluster.md") && strings.Contains(block, "docker ")
+	return (page == "README.md" || page == "docs/cluster.md" || page == "docs/upgrading.md") && strings.Contains(block, "docker ")
 }
 
 // listed reports whether a block starts with a key of the list.

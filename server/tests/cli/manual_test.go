@@ -31,7 +31,8 @@ var anyFence = regexp.MustCompile("(?m)^[ \t>]*(```|~~~).*$")
 func notRun(page string) (fences []string) {
 	rest := anyBlock.ReplaceAllStringFunc(page, func(block string) string {
 		lang := anyBlock.FindStringSubmatch(block)[2]
-		if lang != "console" && !shBlock.MatchString(block) && !slices.Contains(languages, lang) {
+		isDiagram := lang == "mermaid"
+		if !isDiagram && lang != "console" && !shBlock.MatchString(block) && !slices.Contains(languages, lang) {
 			fences = append(fences, anyFence.FindString(block))
 		}
 		return ""
@@ -123,7 +124,7 @@ func readme(t *testing.T) (blocks []string) {
 // zsh does not accept them there, and no placeholders such as <id>, because shells read them as files.
 func TestReadmeCanBePasted(t *testing.T) {
 	t.Parallel()
-	runs := regexp.MustCompile(`^(go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
+	runs := regexp.MustCompile(`^(CGO_ENABLED=0 go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
 	for _, block := range readme(t) {
 		lines := strings.Split(strings.TrimSpace(block), "\n")
 		for i, line := range lines {

@@ -185,7 +185,7 @@ func TestPeekAndScanQueuesInCluster(t *testing.T) {
 		c := s.c[i%3]
 		if len(want) > 0 { // nodes order jobs by the millisecond
 			created := fieldsOf(whole(t, c, "SHOW", want[i-1].([]any)[1].(string), "CLUSTER"))["ctime"].(int64)
-			s.eventually("a later time", func() bool { return s.nodes[i%3].Broker.Node.Now() > created/1e6+1 })
+			s.eventually("a later time", func() bool { return s.nodes[i%3].Broker.Node.Clock.Now() > created/1e6+1 })
 		}
 		want = append(want, []any{"mail", c.Job("mail", strconv.Itoa(i)), strconv.Itoa(i)})
 	}

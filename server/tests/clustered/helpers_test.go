@@ -110,7 +110,7 @@ func (s *testCluster) waitCopies(id string, want int, since time.Time) (have int
 // waitGone waits until no node knows a job.
 func (s *testCluster) waitGone(id string) {
 	s.t.Helper()
-	s.eventually("nobody knows "+id, func() bool { return s.countStates(id, "wait-repl", "active", "queued", "acked") == 0 })
+	s.eventually("nobody knows "+id, func() bool { return s.countStates(id, "wait-repl", "active", "queued", "dead", "acked") == 0 })
 }
 
 // infoNumber returns a number from INFO.

@@ -22,11 +22,11 @@ func (s *testCluster) leader(nodes ...int) (leader int) {
 		}
 	}
 	s.eventually("the nodes agree on a leader", func() bool {
-		id, _ := s.nodes[nodes[0]].Broker.Node.Leader()
+		id, _ := s.nodes[nodes[0]].Broker.Node.Leader.ID()
 		leader = slices.Index(s.ids, id)
 		return slices.Contains(nodes, leader) && !slices.ContainsFunc(nodes, func(i int) bool {
-			other, _ := s.nodes[i].Broker.Node.Leader()
-			return other != id || s.nodes[i].Broker.Node.LeaderlessSince() != 0
+			other, _ := s.nodes[i].Broker.Node.Leader.ID()
+			return other != id || s.nodes[i].Broker.Node.Leader.VacantSince() != 0
 		})
 	})
 	return leader
@@ -223,7 +223,7 @@ func TestBlockedClientsKeepTheirOrder(t *testing.T) {
 	var waiters []*servertest.Client
 	for i := range 8 {
 		waiters = append(waiters, s.block(f[i%2], "BLPOP q 0"))
-		now, began := s.nodes[leader].Broker.Node.Now, s.nodes[leader].Broker.Node.Now()
+		now, began := s.nodes[leader].Broker.Node.Clock.Now, s.nodes[leader].Broker.Node.Clock.Now()
 		s.eventually("the next one comes later than a message could take", func() bool { return now() > began+200 })
 	}
 	s.nodes[leader].Stop(t)
@@ -320,7 +320,7 @@ func TestPopWaitsAtALeavingNode(t *testing.T) {
 	requireReplies(t, s.c[old], "OK", "CLUSTER LEAVING yes")
 	s.leader(others...)
 	s.eventually("the client waits at the new leader", func() bool {
-		return s.nodes[old].Broker.Node.LeaderlessSince() == 0 && infoNumber(t, s.c[old], "blocked_clients") == 1
+		return s.nodes[old].Broker.Node.Leader.VacantSince() == 0 && infoNumber(t, s.c[old], "blocked_clients") == 1
 	})
 	after := s.block(old, "BLPOP after 0")
 	servertest.Replied(t, "-LEAVING ...", s.c[old].Do("GETJOB", "FROM", "after"))

@@ -83,7 +83,7 @@ func TestLimitsOrderAtAFullSuccessor(t *testing.T) {
 	}
 	requireReplies(t, old, "OK", "CLUSTER LEAVING yes")
 	successor := s.nodes[1-leader].Broker.Node
-	s.eventually("the successor leads", func() bool { return successor.Leads() && successor.LeaderlessSince() == 0 })
+	s.eventually("the successor leads", func() bool { return successor.Leader.Leads() && successor.Leader.VacantSince() == 0 })
 	require.Equal(t, strconv.Itoa(jobs), next.Info("jobs", "registered_jobs"))
 	for i := range jobs {
 		j := getOne(t, next, "q")

@@ -77,6 +77,32 @@ func TestLimitsGroupQuotaAtAnyNode(t *testing.T) {
 	s.c[2].Job("q", "job", "GROUP", "ann")
 }
 
+// A follow-up passes each quota and counts in it, unless its user cannot have work to continue.
+func TestLimitsFollowUp(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	for node, c := range s.c {
+		requireReplies(t, c, "OK OK", "ACL SETUSER web on >pw ~q* +@produce", "ACL SETUSER worker on >pw ~q* +@produce +@consume")
+		user := s.nodes[node].Dial(t)
+		for i, quota := range []string{"MAXJOBS 1", "MAXBYTES 3", "GROUPMAXJOBS 1", "ORDERED MAXJOBS 1"} {
+			q := fmt.Sprint("q", node, ":", i)
+			requireReplies(t, c, "OK", "QSET "+q+" "+quota)
+			requireReplies(t, user, "OK", "AUTH web pw")
+			first := user.Job(q, "job", "FOLLOWUP")
+			require.Regexp(t, "^-MAXLEN .* may run GETJOB", user.Do("ADDJOB", q, "job", "0", "FOLLOWUP"))
+			requireReplies(t, user, "OK QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP")
+			require.Contains(t, user.Do("EXEC"), "may run GETJOB")
+
+			requireReplies(t, user, "OK", "AUTH worker pw")
+			user.Job(q, "job", "FOLLOWUP", "UNIQUE", "key")
+			requireReplies(t, user, "OK QUEUED QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP", "ACKJOB "+first)
+			require.Regexp(t, `^\*2\r\n\+D-\S+\r\n:1`, user.Do("EXEC"))
+			servertest.Replied(t, "-MAXLEN ...", user.Do("ADDJOB", q, "job", "0"))
+		}
+	}
+	require.Contains(t, s.c[0].Do("SCHEDULE", "s", "@daily", "q", "job", "0", "FOLLOWUP"), "leave out FOLLOWUP")
+}
+
 // countExpired returns the sum of the nodes' counters.
 func (s *testCluster) countExpired() (sum int) {
 	for _, c := range s.c {

@@ -47,7 +47,12 @@ func TestCommandsRunAtTheOwner(t *testing.T) {
 			next("1", "KICKJOB "+id)
 			next("0", "KICKJOB "+id)
 			next("1", "BURY "+id)
-			next("1", []string{"ACKJOB ", "FASTACK "}[first%2]+id)
+			if first%2 == 0 {
+				next("1", "ACKJOB "+id)
+			} else {
+				next("1", "FASTACK "+id)
+				s.waitGone(id) // FASTACK reaches the other holders after its reply
+			}
 			next("0", "ACKJOB "+id)
 			next("0", "NACK "+id)
 		}
@@ -84,7 +89,9 @@ func TestErrorsOfTheOwner(t *testing.T) {
 	s.c[1].Job("filler", "x", "REPLICATE", "1")
 	requireReplies(t, s.c[1], "OK 1", "CONFIG SET maxmemory 1", "NACK "+id)
 	requireReplies(t, s.c[0], "OK", "CONFIG SET maxmemory 1")
-	require.Contains(t, s.c[1].Do("ENQUEUE", id), "-OOM ")
+	s.fetch(0, "q")
+	requireReplies(t, s.c[1], "1 1", "NACK "+id, "BURY "+id)
+	require.Contains(t, s.c[1].Do("KICKJOB", id), "-OOM ")
 }
 
 func TestLimitedUserAtANodeWithoutACopy(t *testing.T) {

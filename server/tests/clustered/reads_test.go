@@ -160,3 +160,27 @@ func TestBacklogNeedsNoLeader(t *testing.T) {
 	requireReplies(t, c, "3 [b b b]", "LLEN q", "LRANGE q 0 -1")
 	require.Equal(t, s.ids[leader], c.ClusterInfo("cluster_leader"), "there was no failover yet")
 }
+
+// Each page of SCAN has its share of the lists of all nodes, and the cursor works at any of them.
+func TestScanPagesAcrossNodes(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	s.leader()
+	var want, got []any
+	for i := range 300 {
+		name := fmt.Sprint("q", i)
+		s.c[i%3].Job(name, "x", "REPLICATE", fmt.Sprint(1+i%2))
+		want = append(want, name)
+	}
+	for i, cursor := 0, any("0"); i == 0 || cursor != "0"; i++ {
+		page := do(t, s.c[i%3], fmt.Sprint("SCAN ", cursor, " COUNT 5"))[0].([]any)
+		names, _ := page[1].([]any)
+		require.Less(t, len(names), 100)
+		cursor, got = page[0], append(got, names...)
+	}
+	require.ElementsMatch(t, want, got)
+	for _, c := range s.c {
+		require.ElementsMatch(t, want[290:], do(t, c, "KEYS q29?")[0])
+		requireReplies(t, c, "300", "DBSIZE")
+	}
+}

@@ -150,6 +150,7 @@ func checkHealth(t *testing.T, f *cluster) {
 		return ""
 	})
 	require.Equal(t, "OK", must(t, f.node(1).addr, "SCHEDULE", "yearly", "CRON_TZ=Europe/Berlin 0 3 1 1 *", "other", "b", 0))
+	f.waitReady()
 	for _, c := range f.refresh() {
 		require.Equal(t, "65532:65532", f.p.docker("inspect", "-f", "{{.Config.User}}", c.id))
 		_, log, err := f.p.try(nil, "docker", "logs", c.id)
@@ -165,4 +166,17 @@ func checkHealth(t *testing.T, f *cluster) {
 			require.Contains(t, string(text), want)
 		}
 	}
+}
+
+// waitReady waits until /readyz succeeds at all nodes.
+func (f *cluster) waitReady() {
+	f.p.t.Helper()
+	eventually(f.p.t, startTimeout, "the nodes are ready", func() string {
+		for _, c := range f.refresh() {
+			if _, why, err := f.p.try(nil, "docker", "exec", c.id, "/disqo", "--readycheck", "/etc/disqo.conf"); err != nil {
+				return err.Error() + ": " + why
+			}
+		}
+		return ""
+	})
 }

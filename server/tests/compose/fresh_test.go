@@ -82,6 +82,7 @@ func checkDemonstration(t *testing.T, f *cluster) {
 // checkHostName checks that another container finds the cluster by one name, whichever node is down.
 func checkHostName(t *testing.T, f *cluster) {
 	for _, c := range f.refresh() {
+		f.waitReady()
 		f.p.docker("kill", c.id)
 		f.p.docker("run", "--rm", "--network", f.p.network(), "--entrypoint", "/disqo", f.p.name,
 			"--readycheck", "--bind", service, "--http-port", "8711")

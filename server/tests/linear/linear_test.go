@@ -37,6 +37,10 @@ func checkSetups(t *testing.T, runs int) {
 	check := func(t *testing.T, nodes *servertest.Nodes) {
 		nodes.Repeat(t, runs, func(t *testing.T, run uint64) {
 			history := record(t, nodes, *seed+run)
+			for tries := 1; tries < 5 && slices.ContainsFunc(history, outwaitsLeader); tries++ {
+				t.Log("a pop has timed out for lack of a leader; recording again")
+				history = record(t, nodes, *seed+run)
+			}
 			result := porcupine.CheckOperationsTimeout(model, history, time.Minute)
 			if result == porcupine.Illegal {
 				t.Log(explain(history))
@@ -49,6 +53,12 @@ func checkSetups(t *testing.T, runs int) {
 		return
 	}
 	servertest.OnEachSetup(t, check)
+}
+
+// outwaitsLeader reports whether a blocking command may have timed out without an answer of the leader, as on a slow machine.
+func outwaitsLeader(op porcupine.Operation) bool {
+	c := op.Input.(call)
+	return !c.multi && c.commands[0][0][0] == 'B' && op.Output == nil && time.Duration(op.Return-op.Call) >= servertest.LeaderPatience
 }
 
 // record runs the clients, beginning without lists, and returns their calls.

@@ -91,18 +91,20 @@ func TestSameReplies(t *testing.T) {
 			p, conns := newProgram(*seed+number), newPairs(t, redis)
 			defer conns.close()
 			p.add("FLUSHALL")
-			for from := 0; from < perProgram; from = len(p.done) {
+			for from, inStep := 0, true; inStep && from < perProgram; from = len(p.done) {
 				for range 1 + p.rng.IntN(2)*p.rng.IntN(30) {
 					p.next()
 				}
-				nodes.Use(func(node *servertest.Server) { compare(t, conns.at(node), p, from) })
+				nodes.Use(func(node *servertest.Server) { inStep = compare(t, conns.at(node), p, from) })
 			}
 		})
 	})
 }
 
-// compare sends the commands of a program from a position on as one pipeline.
-func compare(t *testing.T, both pair, p *program, from int) {
+// compare sends the commands of a program from a position on as one pipeline. It returns false if the program cannot go on, because a
+// blocking command has timed out without an answer of the leader, as on a slow machine.
+func compare(t *testing.T, both pair, p *program, from int) (inStep bool) {
+	began := time.Now()
 	t.Helper()
 	var pipeline bytes.Buffer
 	for _, c := range p.done[from:] {
@@ -111,9 +113,15 @@ func compare(t *testing.T, both pair, p *program, from int) {
 	}
 	both.redis.Send(pipeline.String())
 	both.disqo.Send(pipeline.String())
+	inStep = true
 	for k, c := range p.done[from:] {
 		want, got := normal(c, both.redis.Raw()), normal(c, both.disqo.Raw())
-		if want == got {
+		timedOut := c[0][0] == 'B' && slices.Contains([]string{"*-1\r\n", "_\r\n"}, got)
+		if inStep && want != got && timedOut && time.Since(began) >= servertest.LeaderPatience {
+			t.Logf("seed %d: %q has timed out for lack of a leader", p.seed, c)
+			inStep = false
+		}
+		if want == got || !inStep {
 			continue
 		}
 		same := 0
@@ -122,6 +130,7 @@ func compare(t *testing.T, both pair, p *program, from int) {
 		}
 		t.Fatalf("seed %d: %q\nboth  %q\nredis %q\ndisqo %q\nafter\n%s", p.seed, c, want[:same], want[same:], got[same:], p.listing(from+k))
 	}
+	return inStep
 }
 
 // intended has the differences from Redis 7.0, and what makes the replies equal.

@@ -30,7 +30,7 @@ func TestOtherCommandsAreRefused(t *testing.T) {
 	}
 	servertest.Replied(t, "-FAILED ...", c.Do("RPUSH", "q", "x"))
 	servertest.Replied(t, "-ERR ...", c.Do("LLEN", "q"))
-	for _, sub := range []string{"LIST", "KILL TYPE normal", "PAUSE 1000", "NO-EVICT ON", "UNBLOCK 1"} {
+	for _, sub := range []string{"LIST", "KILL TYPE normal", "PAUSE 1000", "UNBLOCK 1"} {
 		servertest.Replied(t, "-ERR unknown subcommand ...", c.Do(strings.Fields("CLIENT "+sub)...))
 	}
 }

@@ -2,10 +2,13 @@ package sentinel_test
 
 import (
 	"context"
+	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
@@ -48,7 +51,7 @@ func TestSwitchMaster(t *testing.T) {
 			t.Parallel()
 			old, others := startCluster(t)
 			subscribers := []*servertest.Client{subscribe(t, others[0]), subscribe(t, others[1]), servertest.Dial(t, others[0].sentinel)}
-			require.Contains(t, subscribers[2].Do("PSUBSCRIBE", "+s*"), ":1\r\n")
+			require.Contains(t, subscribers[2].Do("PSUBSCRIBE", "+sw*"), ":1\r\n")
 			if name != "killed" {
 				subscribers = append(subscribers, subscribe(t, old))
 			}
@@ -141,10 +144,17 @@ func TestWhileLoading(t *testing.T) {
 		stop()
 		require.NoError(t, <-done)
 	}()
-	for _, question := range []string{"GET-MASTER-ADDR-BY-NAME mymaster", "MASTER mymaster", "MASTERS"} {
+	for _, question := range []string{
+		"SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SENTINEL MASTER mymaster", "SENTINEL MASTERS", "HELLO 3", "PING", "AUTH x", "CLIENT ID",
+	} {
 		c := servertest.Dial(t, local(srv.Sentinel.Port))
 		require.Contains(t, c.Info("sentinel", "master0"), "status=sdown")
-		c.Send("SENTINEL " + question + "\r\n")
+		c.Send(question + "\r\n")
 		c.Closed()
 	}
+	subscriber := servertest.Dial(t, local(srv.Sentinel.Port))
+	subscriber.Send("SUBSCRIBE +switch-master\r\n")
+	require.NoError(t, subscriber.Conn.SetReadDeadline(time.Now().Add(waitTimeout)))
+	_, err = io.ReadAll(subscriber.Conn)
+	require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the node hangs up")
 }

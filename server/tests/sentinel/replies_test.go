@@ -13,7 +13,7 @@ import (
 func TestReplies(t *testing.T) {
 	t.Parallel()
 	srv, addr := start(t, "--sentinel-name", "jobs")
-	c, port, id := servertest.Dial(t, addr), strconv.Itoa(srv.Broker.Port), srv.Broker.Node.ID()
+	c, port, id := servertest.Dial(t, addr), strconv.Itoa(srv.Broker.Port), srv.Broker.Node.Self.ID()
 	record := bulks("name", "jobs", "ip", "127.0.0.1", "port", port, "runid", id, "flags", "master",
 		"role-reported", "master", "num-slaves", "0", "num-other-sentinels", "0", "quorum", "1")
 	const unknown = "-ERR No such master with that name\r\n"
@@ -100,6 +100,6 @@ func TestTLS(t *testing.T) {
 	servertest.Join(t, plain, secure)
 	data := secure.Dial(t)
 	require.Equal(t, okReply, data.Do("CLUSTER", "LEAVING", "yes"))
-	servertest.Until(t, "the other node leads", waitTimeout, func() bool { return data.ClusterInfo("cluster_leader") == plain.Broker.Node.ID() })
+	servertest.Until(t, "the other node leads", waitTimeout, func() bool { return data.ClusterInfo("cluster_leader") == plain.Broker.Node.Self.ID() })
 	require.Equal(t, local(secure.Broker.TLSPort), master(t, c))
 }

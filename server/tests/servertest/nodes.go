@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // Nodes are servers that must behave like a single one, whichever of them a client uses.
@@ -36,7 +37,7 @@ func StartNodes(t *testing.T, n int, directives ...string) *Nodes {
 
 // OnEachSetup runs a test on one node, on three, and on three whose leader is restarted during Repeat.
 func OnEachSetup(t *testing.T, test func(*testing.T, *Nodes)) {
-	withLog := []string{"--appendonly", "yes", "--appendfsync", "no", "--aof-segment-size", "1mb"}
+	withLog := []string{"--appendonly", "yes", "--appendfsync", "no", "--aof-segment-size", "8mb"}
 	for _, setup := range []struct {
 		name       string
 		size       int
@@ -77,6 +78,9 @@ func (n *Nodes) Use(use func(*Server)) {
 		}
 	}
 }
+
+// LeaderPatience is how long a node waits for the leader at least. After that, a blocking pop may time out although its list has elements.
+const LeaderPatience = time.Second
 
 // restartsMin lets each node lead once, and one of them again after its restart.
 const restartsMin = 4
@@ -140,7 +144,7 @@ func (n *Nodes) leader(t *testing.T) (leader *node) {
 	Until(t, "the nodes agree on a leader", linkTimeout, func() bool {
 		leaders := map[*node]bool{}
 		for _, node := range n.all {
-			id, _ := node.server.Broker.Node.Leader()
+			id, _ := node.server.Broker.Node.Leader.ID()
 			leader = byID[id]
 			leaders[leader] = true
 		}

@@ -28,10 +28,11 @@ func (c *clients) monitor(p *proc, queue string) {
 	s.in(patience, cn.hangUp)
 }
 
-// checkUnmarked checks that no node takes a queue for a list.
+// checkUnmarked checks that no node takes a queue for a list. With nodes of version 0.3, only the leader can read a queue.
 func (s *sim) checkUnmarked(queue string) {
+	why := s.mixesVersions(s.now - queueIdleTime)
 	for _, p := range s.procs {
-		if s.violates("read only", nil, p.alive && p.node.IsList([]byte(queue))) {
+		if s.violates("read only", nil, p.alive && p.node.Leader.IsList([]byte(queue)), why) {
 			s.failAfterEvent("read only", nil, "after a read of %s, node %d takes it for a list", queue, p.num)
 		}
 	}
@@ -61,8 +62,8 @@ func (l *listProbe) readBacklog() {
 func (s *sim) backlog() (bodies []string, shares []int) {
 	var places []store.Place
 	for _, p := range s.procs {
-		shares = append(shares, p.node.QueueLen([]byte(backlogQueue)))
-		p.node.Peek([]byte(backlogQueue), shares[len(shares)-1], false, func(j *store.Job) bool {
+		shares = append(shares, p.node.Shards.QueueLen([]byte(backlogQueue)))
+		p.node.Shards.Peek([]byte(backlogQueue), shares[len(shares)-1], false, func(j *store.Job) bool {
 			at, _ := slices.BinarySearchFunc(places, j.Place(), store.Place.Compare)
 			places, bodies = slices.Insert(places, at, j.Place()), slices.Insert(bodies, at, string(j.Body))
 			return true

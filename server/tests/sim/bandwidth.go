@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // In some seeds, links have so little bandwidth for a while that messages queue up. The clients of a simulation add a few small jobs a
@@ -69,7 +69,7 @@ func (l *link) transmit(bytes int) int64 {
 }
 
 // Room implements node.Links.
-func (ls *links) Room(to store.NodeID) int {
+func (ls *links) Room(to nodeset.ID) int {
 	l := ls.peers[to]
 	if l == nil || !l.up {
 		return 0

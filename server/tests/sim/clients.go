@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/rules"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -16,19 +16,20 @@ type clients struct {
 	openJobs      []*job
 	ackedJobs     []*job // acknowledged, but still known to a node
 	forgottenJobs []*job // acknowledged, and known to no node
-	byID          map[store.ID]*job
+	byID          map[jobid.ID]*job
 	kickSentAt    int64 // when the last KICK was sent
 	loadOver      bool  // the plan is over: consumers only acknowledge
 
 	waitsSince     map[wait]int64        // since when each wait has lasted
 	lostRequests   map[wait]bool         // the network has lost the job that was sent for this wait
-	latest         map[store.ID]delivery // the one with the largest token
+	latest         map[jobid.ID]delivery // the one with the largest token
 	byKey          map[string][]*job     // jobs with a key, in the order of their ADDJOBs
 	purgedUntil    map[string]int64      // a QPURGE may still delete jobs that are added to the queue before this time
 	misdeliveredTo map[*proc]int64       // when the last message without a job was misdelivered to each node
 
 	schedule   scheduleLog
 	jobWaiters []*jobWaiter
+	acking     []*conn             // see awaitAcks
 	elements   []*element          // of the clients of lists
 	byBody     map[string]*element // these, and the jobs of queues with limits
 	limited    *limitedQueue       // the queue with limits that is in use; may be nil
@@ -37,15 +38,15 @@ type clients struct {
 }
 
 func (c *clients) init(s *sim) {
-	c.s, c.byID, c.purgedUntil = s, map[store.ID]*job{}, map[string]int64{}
-	c.latest, c.byKey, c.schedule.counted = map[store.ID]delivery{}, map[string][]*job{}, map[int64]bool{}
+	c.s, c.byID, c.purgedUntil = s, map[jobid.ID]*job{}, map[string]int64{}
+	c.latest, c.byKey, c.schedule.counted = map[jobid.ID]delivery{}, map[string][]*job{}, map[int64]bool{}
 	c.lostRequests, c.misdeliveredTo, c.byBody = map[wait]bool{}, map[*proc]int64{}, map[string]*element{}
 }
 
 // delivery is a job that a node has delivered.
 type delivery struct {
 	job       *job
-	id        store.ID
+	id        jobid.ID
 	queue     string
 	token     int64 // 0: none
 	withToken bool  // the consumer has asked for it

@@ -3,7 +3,7 @@ package sim
 import (
 	"errors"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/store"
 )
 
@@ -24,14 +24,14 @@ func (c *clients) pause(p *proc, step *Step) {
 func (c *clients) read(p *proc, step *Step) {
 	s := c.s
 	name := []byte(c.queueName(step.Arg))
-	n, seen := p.node.QueueLen(name), 0
-	p.node.Peek(name, n+1, false, func(*store.Job) bool { seen++; return true })
+	n, seen := p.node.Shards.QueueLen(name), 0
+	p.node.Shards.Peek(name, n+1, false, func(*store.Job) bool { seen++; return true })
 	if s.violates("read", nil, seen != n) {
 		s.fail("read", nil, "QPEEK shows %d of the %d jobs in queue %s of node %d", seen, n, name, p.num)
 	}
 	jobs := 0
 	var dead []*job
-	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+	p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 		if jobs++; v.State == store.Dead && v.Queue != faultyQueue {
 			dead = append(dead, c.find(v.ID))
 		}
@@ -40,7 +40,7 @@ func (c *clients) read(p *proc, step *Step) {
 	for _, j := range dead {
 		c.checkMayBeDead(p, j)
 	}
-	if st, ok := p.node.QueueStat(name); ok && st.Len != n {
+	if st, ok := p.node.Shards.QueueStat(name); ok && st.Len != n {
 		s.fail("read", nil, "QSTAT shows %d of the %d jobs in queue %s of node %d", st.Len, n, name, p.num)
 	}
 	s.hash.add(uint64(n), uint64(jobs))
@@ -49,6 +49,6 @@ func (c *clients) read(p *proc, step *Step) {
 
 // isFull reports whether an error says that the log is full.
 func isFull(err error) bool {
-	var full *node.FullError
-	return errors.As(err, &full) || errors.Is(err, node.ErrLogBusy)
+	var full *aof.FullError
+	return errors.As(err, &full) || errors.Is(err, aof.ErrBusy)
 }

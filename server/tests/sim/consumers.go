@@ -56,6 +56,9 @@ func (c *clients) getJob(p *proc, queues []string, count int, timeout int64) {
 	if draw(2)%4 == 0 {
 		words = append(words, "WITHTRIES")
 	}
+	if draw(6)%4 == 0 && s.mixesVersions(s.now) == "" { // a leader of version 0.3 would refuse it
+		words = append(words, "WITHKICKS")
+	}
 	words = append(append(words, "FROM"), queues...)
 	if s.profile.lists > 0 && !c.loadOver && draw(4)%3 == 0 {
 		words, w.held = []string{[]string{"LPOP", "RPOP"}[draw(5)%2], queues[0], strconv.Itoa(count)}, false
@@ -184,7 +187,7 @@ func (c *clients) disconnect(w *consumer) {
 		}
 		c.writeHistory(j, "the connection of its consumer to node %d ends", w.p.num)
 		s.in(heldTime, func() {
-			keeps := !d.returned && c.hasLease(j, d) && d.by.alive && d.by.node.HasDelivery(&d.id, d.token)
+			keeps := !d.returned && c.hasLease(j, d) && d.by.alive && d.by.node.Shards.HasDelivery(&d.id, d.token)
 			if s.violates("held", j, keeps, s.faultAmong([]*proc{w.p, d.by}, anyFault|restarting|lowMemory, d.sentAt), c.lostEntry(d.by, began)) {
 				s.fail("held", j, "node %d does not take %v back when the connection of its consumer to node %d ends", d.by.num, j, w.p.num)
 			}

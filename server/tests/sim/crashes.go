@@ -78,14 +78,14 @@ func (n *faultInjector) stop(p *proc, down int64, again func()) {
 	p.faults.begin(restarting)
 	var look func()
 	look = func() {
-		if n.s.now < until && !p.node.Resigned() {
+		if n.s.now < until && !p.node.Leader.Resigned() {
 			p.in(resignPollTime, look)
 			return
 		}
 		n.handOver(p, max(until, n.s.now+second), down, again)
 	}
 	p.on(p.boot, func() {
-		p.node.BeginResigning()
+		p.node.Leader.BeginResigning()
 		look()
 	})
 }
@@ -96,12 +96,15 @@ func (n *faultInjector) handOver(p *proc, until, down int64, again func()) {
 	p.retiring, s.net.changed = true, true
 	var look func()
 	look = func() {
-		left, whole := p.node.HandOverSome()
+		left, whole := p.node.Departure.HandOverSome()
 		if s.now < until && (!whole || left > 0 || !p.links.allSent()) {
 			p.in(stopPollTime, look)
 			return
 		}
-		p.node.TakeBack()
+		if !p.links.allSent() { // the timeout ends the process like a kill: its last messages are lost
+			p.faults.begin(nodeDown)
+		}
+		p.node.Departure.TakeBack()
 		n.closeNode(p, down, again)
 	}
 	var retire func()
@@ -110,7 +113,7 @@ func (n *faultInjector) handOver(p *proc, until, down int64, again func()) {
 			p.in(stopPollTime, retire)
 			return
 		}
-		p.node.Retire()
+		p.node.Departure.Retire()
 		look()
 	}
 	p.broker.BeginStopping()
@@ -124,7 +127,7 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	var held []*job
 	if !p.logged {
 		p.emptiedAt = s.now
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
 			if j := s.clients.byID[v.ID]; j != nil {
 				j.faults.note(dataLoss, s.now+newsTime)
 			}
@@ -209,7 +212,7 @@ func (n *faultInjector) unfreeze(p *proc) {
 	}
 	p.frozen, p.since = false, n.s.now
 	p.faults.end(frozen, n.s.now)
-	if p.node.Size() == 1 && len(n.s.procs) > 1 { // it was forgotten, and could not hear that it is a member again
+	if p.node.Peers.Size() == 1 && len(n.s.procs) > 1 { // it was forgotten, and could not hear that it is a member again
 		p.faults.note(forgotten, n.s.now+recoveryTime)
 	}
 	n.s.net.changed = true

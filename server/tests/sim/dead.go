@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file has what clients do with jobs that fail, and three rules for dead jobs. A job dies when its tries are used,
@@ -37,6 +38,9 @@ func drawRefusal(seed uint64, j *job) (words []string) {
 	if draw(82)%5 == 0 {
 		words = append(words, "FREE")
 	}
+	if draw(84)%4 == 0 {
+		words = append(words, "YIELD")
+	}
 	return words
 }
 
@@ -51,7 +55,7 @@ func (c *clients) kick(p *proc, queue string, options ...string) {
 
 // deadAt returns the jobs of the producers that are dead at a node.
 func (c *clients) deadAt(p *proc) (dead []*job) {
-	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+	p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 		if j := c.byID[v.ID]; v.State == store.Dead && j != nil {
 			dead = append(dead, j)
 		}
@@ -142,14 +146,14 @@ func (c *clients) checkDead(j *job) (isDead bool) {
 		}
 		c.checkMayBeDead(p, j)
 		var holders []string
-		var id store.ID
+		var id jobid.ID
 		dead := false
-		p.get(j, func(v *store.Job) { id, dead, holders = v.ID, v.State == store.Dead, p.node.Names(v.Holders) })
+		p.get(j, func(v *store.Job) { id, dead, holders = v.ID, v.State == store.Dead, p.node.Peers.Names(v.Holders) })
 		for _, o := range c.s.procs {
-			if dead && o.alive && slices.Contains(holders, o.node.ID()) {
+			if dead && o.alive && slices.Contains(holders, o.node.Self.ID()) {
 				lives, stranger := false, false
-				o.node.Get(&id, func(v *store.Job) {
-					lives, stranger = v.State != store.Dead, !slices.Contains(o.node.Names(v.Holders), p.node.ID())
+				o.node.Shards.Get(&id, func(v *store.Job) {
+					lives, stranger = v.State != store.Dead, !slices.Contains(o.node.Peers.Names(v.Holders), p.node.Self.ID())
 				})
 				if c.s.violates("disagree", j, lives, c.s.faultAtHolder(j, forgotten, j.added).when(stranger)) {
 					c.s.fail("disagree", j, "%v is dead at node %d, but not at node %d: %s", j, p.num, o.num, c.s.describeCopies(j))
@@ -166,7 +170,7 @@ func (c *clients) kickAll() {
 	for _, p := range c.s.procs {
 		p.on(p.boot, func() {
 			for _, name := range c.queues() {
-				if st, _ := p.node.QueueStat(name); st.Counts.Jobs[store.ClassDead] > 0 {
+				if st, _ := p.node.Shards.QueueStat(name); st.Counts.Jobs[store.ClassDead] > 0 {
 					c.kick(p, string(name), "CLUSTER")
 				}
 			}

@@ -27,6 +27,7 @@
 //	plan.go       the steps, and how a seed draws them
 //	clients.go    runs the steps that are commands
 //	job.go        what must be true of a job, and the check of each delivery
+//	bodies.go     NACK BODY and TTL, and the check that a delivery has the latest body
 //	checks.go     counts the checks and their excuses
 //	excuses.go    which faults have touched a job, and when they were repaired
 //	holders.go    which nodes have a job, and which have lost it
@@ -60,6 +61,11 @@
 //	traffic.go    the checks that bound the bytes sent and the memory
 //	faults.go     causes faults and ends them
 //	crashes.go    kills, stops and freezes processes
+//	partial.go    resets, proxies, broken links and stalls
+//	versions.go   nodes of the previous version
+//	living.go     the checks that a living node keeps its jobs
+//	majority.go   the checks of cluster-require-majority
+//	majority_probe.go a partition under that rule, while nodes join and leave
 //	end.go        the checks after the last fault
 //	probes.go     checks that need an empty cluster
 //	takeover.go   the checks of what becomes of a failed node's jobs
@@ -68,6 +74,7 @@
 //	list_failover.go the same when nodes or the network fail
 //	list_losses.go   an EXEC races with a crash, or an expiry time changes during a partition
 //	replaced.go   loses all nodes for good, one after the other
+//	removed.go    lets a node return that was forgotten for good
 //	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job

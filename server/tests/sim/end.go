@@ -101,7 +101,7 @@ func (s *sim) resume() {
 func (s *sim) describeCopies(j *job) (text string) {
 	for _, p := range s.procs {
 		if !p.alive || !p.get(j, func(v *store.Job) {
-			text += fmt.Sprintf("node %d: %v, queued again in %d ms, holders %.8s; ", p.num, v.State, v.NextQueue-p.clock(), p.node.Names(v.Holders))
+			text += fmt.Sprintf("node %d: %v, queued again in %d ms, holders %.8s; ", p.num, v.State, v.NextQueue-p.clock(), p.node.Peers.Names(v.Holders))
 			if v.Attributes != nil {
 				text += fmt.Sprintf("generation %d, tries %d; ", v.Attributes.Generation, v.Attributes.Tries)
 			}
@@ -143,9 +143,9 @@ func (s *sim) drain() {
 func (s *sim) checkMemory() {
 	s.advance(s.now + queueIdleTime)
 	for _, p := range s.procs {
-		parts := p.node.MemoryParts() // settings and deleted schedules stay for a week
-		if used := p.node.Used() - parts.Settings - parts.Schedules; s.violates("memory", nil, used != 0 || p.node.Queues() != 0) {
-			s.fail("memory", nil, "node %d has no jobs, but still uses %d bytes and %d queues: %+v", p.num, used, p.node.Queues(), parts)
+		parts := p.node.Shards.MemoryParts() // settings and deleted schedules stay for a week
+		if used := p.node.Shards.Used() - parts.Settings - parts.Schedules; s.violates("memory", nil, used != 0 || p.node.Shards.Queues() != 0) {
+			s.fail("memory", nil, "node %d has no jobs, but still uses %d bytes and %d queues: %+v", p.num, used, p.node.Shards.Queues(), parts)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (s *sim) remaining() (sum int) {
 		if !p.alive {
 			return 1 // it will start again
 		}
-		sum += p.node.Jobs()
+		sum += p.node.Shards.Jobs()
 	}
 	return sum
 }
@@ -169,7 +169,7 @@ func (s *sim) failDrain() {
 			s.fail("drain", nil, "node %d does not run", p.num)
 		}
 		var found *job
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			if found = s.clients.byID[v.ID]; found == nil {
 				s.failAfterEvent("drain", nil, "%d jobs remain, for example %v (%s, %v) in %s at node %d", left, v.ID, v.Body, v.State, v.Queue, p.num)
 			}
@@ -231,7 +231,7 @@ func (s *sim) checkPause() {
 	s.advance(s.now + settleTime)
 	s.checkLeaderStays(leader, "has got a new node")
 	for _, p := range s.procs {
-		if got := p.node.PauseState(queue); s.violates("pause", nil, got != store.PauseOut) {
+		if got := p.node.Shards.PauseState(queue); s.violates("pause", nil, got != store.PauseOut) {
 			s.fail("pause", nil, "a queue is paused for all nodes, but at node %d its pause is %v", p.num, got)
 		}
 	}

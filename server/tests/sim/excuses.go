@@ -21,7 +21,8 @@ const (
 	fullDisk                       // it drops the messages that it cannot log
 	nodeDown                       // it was killed or stopped
 	frozen
-	slowDisk // messages that wait for the log are late
+	slowDisk   // messages that wait for the log are late
+	noMajority // it does not work, because of cluster-require-majority
 
 	// Faults of the link between two nodes.
 	cutLink
@@ -36,6 +37,7 @@ const (
 	restarting
 	leaving
 	lowMemory
+	oldVersion
 
 	// Commands that take a job from its consumer, or its copy from a holder.
 	enqueued // ENQUEUE
@@ -47,16 +49,16 @@ const (
 )
 
 var faultNames = [numFaults]excuse{
-	"data loss", "end of log lost", "node forgotten", "full disk", "node down", "node frozen", "slow disk",
+	"data loss", "end of log lost", "node forgotten", "full disk", "node down", "node frozen", "slow disk", "no majority",
 	"link cut", "link reset", "slow link",
 	"message misdelivered", "two late messages",
-	"restart", "node leaving", "low memory",
+	"restart", "node leaving", "low memory", "previous version",
 	"ENQUEUE", "late NACK", "KICK", "DELJOB or FASTACK",
 }
 
 const (
 	// delaying faults hold news back. When they are repaired, the holders of a job catch up.
-	delaying = nodeDown | frozen | slowDisk | cutLink | resetLink | slowLink | lateMessages
+	delaying = nodeDown | frozen | slowDisk | noMajority | cutLink | resetLink | slowLink | lateMessages
 	// erasing faults destroy news. What happened before their repair may stay unknown to a holder.
 	erasing = dataLoss | unsyncedLoss | forgotten | fullDisk | misdelivery | deletion
 	// requeuing commands queue a job without asking the other holders.

@@ -4,7 +4,7 @@ import (
 	"syscall"
 
 	"github.com/disqo/disqo/aof/memfs"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/shards"
 )
 
 // faultInjector causes faults and ends them.
@@ -84,10 +84,16 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		n.injectOrWait(step, func() { n.wipeZone(p.zone, step.For) })
 	case opFreeze:
 		n.freeze(p, step.For)
-	case opPartition, opOneWayCut, opResetLink, opSlowLink:
+	case opPartition, opOneWayCut, opBrokenLink, opResetLink, opSlowLink:
 		n.damageNetwork(step)
 	case opLowBandwidth:
 		n.limitBandwidth(step, p)
+	case opResets:
+		n.resetConnections(p, chance(30, step.Arg), step.For)
+	case opStalls:
+		n.keepStalling(p, s.now+step.For, step.Arg)
+	case opDowngrade:
+		n.downgrade(p, step.For)
 	case opSlowDisk:
 		p.slowDiskLag = 1 + int64(step.Arg%(2*second))
 		n.endAfter(step.For, func() { p.slowDiskLag = 0 })
@@ -100,8 +106,8 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		n.breakDisk(p, step)
 	case opLowMemory:
 		if p.alive {
-			p.maxMemory = 1 + p.node.Used()*int64(100+step.Arg%50)/100
-			p.node.SetMaxMemory(p.maxMemory)
+			p.maxMemory = 1 + p.node.Shards.Used()*int64(100+step.Arg%50)/100
+			p.node.Shards.SetMaxMemory(p.maxMemory)
 			p.faults.begin(lowMemory)
 			n.endAfter(step.For, func() { n.endLowMemory(p) })
 		}
@@ -126,6 +132,9 @@ func (n *faultInjector) heal() {
 	n.onAnswer = nil
 	clear(s.net.extraLatency)
 	clear(s.net.bandwidth)
+	for pair := range s.net.rejected {
+		s.net.endResets(pair)
+	}
 	for _, a := range s.procs {
 		for _, b := range s.procs {
 			if _, ok := s.net.cuts[[2]int{a.num, b.num}]; ok {
@@ -141,6 +150,7 @@ func (n *faultInjector) heal() {
 		n.endForget(p)
 		n.setLeaving(p, false)
 		n.unfreeze(p)
+		n.install(p, false)
 		if !p.alive {
 			n.restart(p)
 		}
@@ -176,7 +186,12 @@ func (n *faultInjector) damageNetwork(step *Step) {
 	case opOneWayCut:
 		s.net.cut(a, b)
 		n.endAfter(step.For, func() { s.net.endCut(a, b) })
+	case opBrokenLink:
+		n.endAfter(step.For, s.net.separate([]*proc{s.procs[a]}, []*proc{s.procs[b]}))
 	case opResetLink:
+		if s.profile.proxies {
+			s.net.reloadProxy(s.procs[a])
+		}
 		for _, l := range s.net.linksBetween(a, b) {
 			l.reset()
 		}
@@ -208,7 +223,7 @@ func (n *faultInjector) endLowMemory(p *proc) {
 	p.faults.end(lowMemory, n.s.now)
 	p.maxMemory = 0
 	if p.alive {
-		p.node.SetMaxMemory(0)
+		p.node.Shards.SetMaxMemory(0)
 	}
 }
 
@@ -222,7 +237,7 @@ func (n *faultInjector) setLeaving(p *proc, on bool) {
 		p.faults.end(leaving, n.s.now)
 	}
 	n.s.net.changed = true
-	p.on(p.boot, func() { p.node.SetLeaving(on) })
+	p.on(p.boot, func() { p.node.Departure.SetLeaving(on) })
 }
 
 // forget removes a node from the cluster for some time.
@@ -251,11 +266,11 @@ func (n *faultInjector) endForget(p *proc) {
 // doCommand runs a command of an administrator.
 func (n *faultInjector) doCommand(p *proc, step *Step) {
 	s := n.s
-	var pos node.LogPos
+	var pos shards.AOFPos
 	switch step.Op {
 	case opFlush:
 		held := n.loseData(p)
-		if err := p.node.Flush(&pos); err == nil || len(held) > 0 {
+		if err := p.node.Queues.Flush(&pos); err == nil || len(held) > 0 {
 			for _, j := range held {
 				j.flushed = true
 				s.clients.countLoss(p, j)
@@ -263,7 +278,7 @@ func (n *faultInjector) doCommand(p *proc, step *Step) {
 		}
 		p.whenSynced(pos, func() {})
 	case opRewrite:
-		_ = p.node.Rewrite(func(error) {}) // a node without a log returns an error
+		_ = p.node.AOF.Rewrite(func(error) {}) // a node without a log returns an error
 	case opSwitchLog:
 		n.switchLog(p)
 	}
@@ -274,15 +289,15 @@ func (n *faultInjector) switchLog(p *proc) {
 	s := n.s
 	if p.logged {
 		p.logged, p.promised = false, nil
-		if err := p.node.StopLog(); err != nil && !p.logFailed && !p.diskFaulty && !isFull(err) {
+		if err := p.node.AOF.Stop(); err != nil && !p.logFailed && !p.diskFaulty && !isFull(err) {
 			s.fail("log", nil, "node %d does not switch its log off: %v", p.num, err)
 		}
 		return
 	}
 	var outcome error
-	if err := p.node.StartLog(p.logOptions(), func(err error) { outcome = err }); err != nil || outcome != nil {
+	if err := p.node.AOF.Start(p.logOptions(), func(err error) { outcome = err }); err != nil || outcome != nil {
 		if outcome != nil {
-			_ = p.node.StopLog() // the log is incomplete
+			_ = p.node.AOF.Stop() // the log is incomplete
 		}
 		return
 	}

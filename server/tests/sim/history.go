@@ -37,7 +37,7 @@ func (c *clients) writeEvent(format string, a ...any) {
 
 // writeMessage writes a line about a message if it concerns the job whose history is wanted.
 func (c *clients) writeMessage(l *link, data []byte, arrives bool) {
-	if c.s.o.History == nil || l == nil {
+	if c.s.o.History == nil || c.s.o.Job == 0 || l == nil {
 		return
 	}
 	if arrives && c.s.o.Job < 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -35,7 +36,7 @@ func bringsCopy(k wire.Kind) bool {
 // jobIn returns the job that a frame is about, or nil.
 func (c *clients) jobIn(frame []byte) *job {
 	m, err := decodeFrame(frame)
-	if err != nil || m.ID == (store.ID{}) {
+	if err != nil || m.ID == (jobid.ID{}) {
 		return nil
 	}
 	return c.find(m.ID)
@@ -108,11 +109,11 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	if orphan && had {
 		checkStale = c.expectRefusal(p, j, &delivery{id: m.ID, token: ack.Token})
 	}
-	_, keptAck := p.node.OrphanAck(&m.ID)
+	_, keptAck := p.node.Shards.OrphanAck(&m.ID)
 	checkKept := c.expectKept(p, j)
 	receive()
 	checkKept()
-	if _, keeps := p.node.OrphanAck(&m.ID); bringsCopy(m.Kind) && keptAck && !keeps && !p.hasLive(m.ID) {
+	if _, keeps := p.node.Shards.OrphanAck(&m.ID); bringsCopy(m.Kind) && keptAck && !keeps && !p.hasLive(m.ID) {
 		j.ackSent = true // the copy has met an acknowledgement, and its sender knew no later token
 	}
 	ended := m.Kind == wire.KindSetAck && had && !p.hasLive(m.ID)
@@ -124,14 +125,14 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 }
 
 // checkOutcome checks that WAITJOB says done only for a job that a consumer has acknowledged.
-func (c *clients) checkOutcome(p *proc, j *job, id store.ID) {
-	if !p.node.Get(&id, func(*store.Job) {}) {
+func (c *clients) checkOutcome(p *proc, j *job, id jobid.ID) {
+	if !p.node.Shards.Get(&id, func(*store.Job) {}) {
 		return
 	}
 	done := false
 	if !j.ackSent {
-		outcome, _ := p.node.Watch(&id)
-		done = outcome == store.Done
+		outcome, _ := p.node.Shards.Watch(&id)
+		done = outcome == wire.Done
 	}
 	if c.s.violates("outcome", j, done) {
 		c.s.fail("outcome", j, "node %d says that %v is done, but nobody has acknowledged it", p.num, j)
@@ -238,7 +239,7 @@ func (s *sim) watchRepairs() {
 func (c *clients) safeCopies(j *job) (n int) {
 	for _, h := range j.holders {
 		if h.p.alive && !c.s.net.forgotten[h.p.num] {
-			h.p.node.Get(&j.id, func(v *store.Job) {
+			h.p.node.Shards.Get(&j.id, func(v *store.Job) {
 				if v.State != store.Acked && v.State != store.WaitRepl {
 					n++
 				}
@@ -252,7 +253,7 @@ func (c *clients) safeCopies(j *job) (n int) {
 // generation, and whether it is in one place: in a queue or at a consumer, unless it is dead or backs off.
 func (c *clients) holdersAgree(j *job) bool {
 	type version struct {
-		id         store.ID
+		id         jobid.ID
 		generation uint32
 	}
 	var procs []*proc
@@ -266,11 +267,11 @@ func (c *clients) holdersAgree(j *job) bool {
 			return false
 		}
 		for _, id := range j.ids() {
-			h.p.node.Get(&id, func(v *store.Job) {
+			h.p.node.Shards.Get(&id, func(v *store.Job) {
 				if v.State == store.Acked {
 					return
 				}
-				procs, known = append(procs, h.p), append(known, h.p.node.Names(v.Holders))
+				procs, known = append(procs, h.p), append(known, h.p.node.Peers.Names(v.Holders))
 				seen := version{id: v.ID}
 				if v.Attributes != nil {
 					seen.generation = v.Attributes.Generation
@@ -289,7 +290,7 @@ func (c *clients) holdersAgree(j *job) bool {
 // knowEachOther reports whether all these nodes are in each list of holders.
 func knowEachOther(procs []*proc, holders [][]string) bool {
 	for _, list := range holders {
-		if slices.ContainsFunc(procs, func(p *proc) bool { return !slices.Contains(list, p.node.ID()) }) {
+		if slices.ContainsFunc(procs, func(p *proc) bool { return !slices.Contains(list, p.node.Self.ID()) }) {
 			return false
 		}
 	}
@@ -301,7 +302,7 @@ func (c *clients) noteLate(l *link, frame []byte, arrives int64) {
 	var seen []*job
 	for _, m := range messagesIn(frame) {
 		j := c.find(m.ID)
-		if j == nil || m.ID == (store.ID{}) || slices.Contains(seen, j) {
+		if j == nil || m.ID == (jobid.ID{}) || slices.Contains(seen, j) {
 			continue
 		}
 		seen = append(seen, j)

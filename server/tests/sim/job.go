@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // job is what the clients know about a job, and what the simulation knows about its copies.
 type job struct {
 	number     int         // counted from 1
 	spec       *store.Spec // as it was added; nil until a node does that
-	id         store.ID
+	id         jobid.ID
 	queue      string
 	body       string
 	atMostOnce bool
@@ -23,7 +24,7 @@ type job struct {
 	added      int64 // when a node ran its ADDJOB
 	notBefore  int64 // end of its DELAY
 	expires    int64 // end of its TTL
-	kickedTTL  int64 // the end of the TTL that a KICK may have given it; 0: there was none
+	renewedTTL int64 // the end of the TTL that a KICK or NACK may have given it; 0: there was none
 	repl       int   // how many nodes should have it
 	sync       int   // how many nodes must have it when its ADDJOB gets a reply
 	maxTries   int   // MAXTRIES; 0: unlimited
@@ -36,12 +37,15 @@ type job struct {
 	delivered    int         // how often clients received it
 	lease        lease       // of its latest delivery
 	onNext       func()      // is called when another consumer gets it; may be nil
+	newBodies    []newBody   // that NACKs have given it
 	nacked       int64       // when a node last ran a NACK
 	forgiven     []int64     // when nodes have accepted ENQUEUE or NACK FREE
 	kickedAt     int64       // when one last put it back
 	buries       int         // BURYs that nodes have accepted
 	kicks        int         // KICKs at nodes where it was dead
 	buried       int64       // when a BURY got a reply; 0: never, or a KICK came later
+	buriedFrom   int64       // when that BURY was sent; a command for several jobs may change one long before its reply
+	ackedFrom    int64       // the same for acked; 0 for a pop
 	ackSent      bool        // an ACKJOB was sent that a node has accepted or may accept
 	fastAcked    bool        // a FASTACK was sent
 	orphanAck    bool        // a node without a copy has kept its acknowledgement, which is not logged there
@@ -70,11 +74,11 @@ type job struct {
 	goneAt   int64  // when it was seen that no node has it any more; 0: not yet
 
 	// LMOVE.
-	formerIDs    []store.ID
+	formerIDs    []jobid.ID
 	formerly     []string // the queues where it was before
 	firstMovedAt int64
 	movedAt      int64
-	movedTo      store.ID
+	movedTo      jobid.ID
 	forked       bool // a node has moved it under an id that another one had moved already
 }
 
@@ -152,7 +156,7 @@ func (c *clients) checkDelivery(w *consumer, got receivedJob) *delivery {
 // jobWith returns the job with a body, or nil. A body begins with the number of its job.
 func (c *clients) jobWith(body string) *job {
 	text, _, _ := strings.Cut(body, "-")
-	if n, _ := strconv.Atoi(text); n > 0 && n <= len(c.jobs) && c.jobs[n-1].body == body {
+	if n, _ := strconv.Atoi(text); n > 0 && n <= len(c.jobs) && c.jobs[n-1].hasHad(body) {
 		return c.jobs[n-1]
 	}
 	return nil
@@ -187,7 +191,7 @@ func (j *job) deliveryOf(w *consumer, got receivedJob) (found *delivery) {
 }
 
 // lastsUntil returns the latest end of a job's TTL.
-func (j *job) lastsUntil() int64 { return max(j.expires, j.kickedTTL) }
+func (j *job) lastsUntil() int64 { return max(j.expires, j.renewedTTL) }
 
 // checkTime checks that a job is delivered after its DELAY and within its TTL. Nodes tell each other the time that is left,
 // so a message that a fault has held back makes a job live longer. And a node may start with a clock that is wrong.
@@ -211,17 +215,21 @@ const longestFault = 30 * second
 
 // checkOver checks that a node does not deliver or move a job that is acknowledged or buried. Before all holders know
 // that, the job can be moved. Then it lives on, so only what clients are told after that counts.
-func (c *clients) checkOver(p *proc, j *job, id store.ID, does string) {
+func (c *clients) checkOver(p *proc, j *job, id jobid.ID, does string) {
 	s, split := c.s, c.s.mayOutlive(j, id)
 	if j.acked > j.movedAt && s.violates("undone", j, true, s.mayMissAck(j), split) {
 		s.failAfterEvent("undone", j, "node %d %s %v %d ms after it was acknowledged", p.num, does, j, s.now-j.acked)
 	}
-	if j.buried > j.movedAt && s.violates("dead", j, true, s.mayNotKnow(j, j.buried), s.faultAtHolder(j, kicked, j.buried), split) {
+	if j.buried > j.movedAt && s.violates("dead", j, true, s.mayNotKnow(j, j.buried), s.faultAtHolder(j, erasing|kicked, j.buriedFrom), split) {
 		s.failAfterEvent("dead", j, "node %d %s %v %d ms after it was buried", p.num, does, j, s.now-j.buried)
 	}
 }
 
 // mayMissAck returns why a holder may not know that a job is acknowledged.
 func (s *sim) mayMissAck(j *job) excuse {
-	return cmp.Or(s.mayNotKnow(j, j.acked), s.faultAtHolder(j, nodeDown, j.acked).when(j.orphanAck))
+	return cmp.Or(
+		s.mayNotKnow(j, j.acked),
+		s.faultAtHolder(j, erasing, cmp.Or(j.ackedFrom, j.acked)),
+		s.faultAtHolder(j, nodeDown, j.acked).when(j.orphanAck),
+	)
 }

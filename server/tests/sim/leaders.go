@@ -10,8 +10,8 @@ func (s *sim) leaderOf(p *proc) *proc {
 	if !p.alive {
 		return p
 	}
-	id, _ := p.node.Leader()
-	if at := slices.IndexFunc(s.procs, func(o *proc) bool { return o.node.ID() == id }); at >= 0 {
+	id, _ := p.node.Leader.ID()
+	if at := slices.IndexFunc(s.procs, func(o *proc) bool { return o.node.Self.ID() == id }); at >= 0 {
 		return s.procs[at]
 	}
 	return p
@@ -19,10 +19,10 @@ func (s *sim) leaderOf(p *proc) *proc {
 
 // servesLists reports whether the node runs list commands itself.
 func (p *proc) servesLists() bool {
-	if !p.node.Enter() {
-		return p.node.Unled()
+	if !p.node.Leader.Enter() {
+		return p.node.Peers.Standalone()
 	}
-	p.node.Leave()
+	p.node.Leader.Leave()
 	return true
 }
 
@@ -31,7 +31,7 @@ func (p *proc) servesLists() bool {
 func (s *sim) checkOneLeader(procs []*proc, within int64) (leader *proc) {
 	agree := func() bool {
 		leader = s.leaderOf(procs[0])
-		dissents := func(p *proc) bool { return s.leaderOf(p) != leader || p.node.LeaderlessSince() != 0 }
+		dissents := func(p *proc) bool { return s.leaderOf(p) != leader || p.node.Leader.VacantSince() != 0 }
 		return slices.Contains(procs, leader) && !slices.ContainsFunc(procs, dissents)
 	}
 	if s.violates("one leader", nil, !s.waitUntil(within, agree)) {
@@ -50,12 +50,12 @@ func (s *sim) checkLeaderStays(leader *proc, event string) {
 // describeLeaders returns whom each node follows.
 func (s *sim) describeLeaders() (text string) {
 	for _, p := range s.procs {
-		switch _, ok := p.node.Leader(); {
+		switch _, ok := p.node.Leader.ID(); {
 		case !p.alive || p.frozen:
 			text += fmt.Sprintf("node %d does not run; ", p.num)
 		case !ok:
 			text += fmt.Sprintf("node %d has no leader; ", p.num)
-		case p.node.LeaderlessSince() != 0:
+		case p.node.Leader.VacantSince() != 0:
 			text += fmt.Sprintf("node %d waits for %d; ", p.num, s.leaderOf(p).num)
 		default:
 			text += fmt.Sprintf("node %d follows %d; ", p.num, s.leaderOf(p).num)

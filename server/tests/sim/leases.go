@@ -57,9 +57,9 @@ func (c *clients) checkOneQueue(j *job) {
 	var queuedAt []*proc
 	var known [][]string
 	for _, p := range s.procs {
-		p.node.Get(&j.id, func(v *store.Job) {
+		p.node.Shards.Get(&j.id, func(v *store.Job) {
 			if v.State == store.Queued {
-				queuedAt, known = append(queuedAt, p), append(known, p.node.Names(v.Holders))
+				queuedAt, known = append(queuedAt, p), append(known, p.node.Peers.Names(v.Holders))
 			}
 		})
 	}

@@ -3,9 +3,11 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file has the producers and workers of queues with limits. They use real sessions, at any node. One such queue is in the
@@ -30,7 +32,7 @@ func (c *clients) planLimits() {
 
 // declareLimits gives a process that starts the settings of its configuration.
 func (p *proc) declareLimits() {
-	if p.node.DeclareRules(p.s.clients.directives) != nil {
+	if p.node.Rules.Declare(p.s.clients.directives) != nil {
 		p.logFailed = true // a real node does not start either
 	}
 }
@@ -131,8 +133,12 @@ func (q *limitedQueue) work(c *caller, count int, arg uint64, next func()) {
 // drawEnd draws the command with which a worker ends its delivery; "" if it sends none.
 func (q *limitedQueue) drawEnd(id string, arg uint64) string {
 	switch n := arg % 100; {
-	case q.settled || n < 70:
+	case q.settled || n < 62:
 		return "ACKJOB " + id
+	case n < 68:
+		return "ACKJOB " + id + " FAILED why"
+	case n < 73:
+		return fmt.Sprint("NACK ", id, " FREE DELAY ", n%3, " YIELD")
 	case n < 78:
 		return "NACK " + id
 	case n < 86:
@@ -153,9 +159,16 @@ func (q *limitedQueue) end(c *caller, j *limitedJob, command string, next func()
 	}
 	j.commands++
 	j.ended = j.ended || command[0] != 'N'
+	sentAt, before, yields := q.s.now, q.s.leaderOf(c.p).tenure(), strings.HasSuffix(command, "YIELD")
+	j.yields = j.yields || yields
 	c.ask(command, func(reply string) {
 		if j.commands--; isError(reply) {
 			j.changedAt = max(j.changedAt, q.s.now+newsTime)
+		}
+		if yields && reply == "1" {
+			if j.yieldedAt, j.yieldedBy = sentAt, before; q.s.leaderOf(c.p).tenure() != before {
+				j.yieldedBy = tenure{}
+			}
 		}
 		j.changedAt = max(j.changedAt, q.s.now)
 		next()
@@ -193,7 +206,7 @@ func (q *limitedQueue) hire(workers int) (dismiss func()) {
 // eachJob calls do with each job of the queue at each node, unless it is acknowledged there.
 func (q *limitedQueue) eachJob(do func(p *proc, v *store.Job)) {
 	for _, p := range q.s.procs {
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			if v.Queue == q.name && v.State != store.Acked {
 				do(p, v)
 			}
@@ -222,7 +235,7 @@ func (q *limitedQueue) finish() {
 	q.checkSlots()
 	q.doAll()
 	for _, p := range s.procs {
-		var dead []store.ID
+		var dead []jobid.ID
 		q.eachJob(func(at *proc, v *store.Job) {
 			if at == p {
 				dead = append(dead, v.ID)

@@ -27,13 +27,15 @@ type limitedQueue struct {
 	name    string
 	options *rules.Options
 	jobs    []*limitedJob
-	log     []*limitedDelivery // in their order
-	seen    map[*proc]*seenDeliveries
+	log     []*limitedDelivery      // in their order
+	fresh   map[*proc][]*limitedJob // delivered, but not in the log yet
+	ledAt   map[*proc]int64         // when a process was last seen as the leader
 
 	// A probe kills the leader at this time. Then only the deliveries of its last moments are excused. 0: there was none.
 	crashAt      int64
-	misdelivered bool // the network loses and repeats messages
-	settled      bool // workers acknowledge each job
+	splitAt      int64 // the same for a partition under the majority rule
+	misdelivered bool  // the network loses and repeats messages
+	settled      bool  // workers acknowledge each job
 }
 
 type limitedJob struct {
@@ -42,6 +44,9 @@ type limitedJob struct {
 	addedBy     tenure // zero if the leader has changed meanwhile
 	answeredAt  int64  // 0: its producer has no id
 	ended       bool   // a worker has sent ACKJOB or BURY
+	yields      bool   // a worker has sent NACK YIELD, so later jobs may overtake it
+	yieldedAt   int64  // when the latest one that has changed it was sent
+	yieldedBy   tenure // like addedBy
 	commands    int    // of workers, that are not answered yet
 	changedAt   int64  // until then, such a command may have ended its lease
 }
@@ -53,7 +58,7 @@ type tenure struct {
 	epoch uint64
 }
 
-func (p *proc) tenure() tenure { return tenure{p, p.boot, p.node.Epoch()} }
+func (p *proc) tenure() tenure { return tenure{p, p.boot, p.node.Leader.Epoch()} }
 
 type limitedDelivery struct {
 	job      *limitedJob
@@ -62,22 +67,9 @@ type limitedDelivery struct {
 	received bool
 }
 
-// seenDeliveries says which deliveries of a process are in the log.
-type seenDeliveries struct {
-	boot           int
-	ledAt          int64 // when the process was last seen as the leader
-	count, created int64 // of the queue
-	jobs           map[store.ID]seenJob
-}
-
-type seenJob struct {
-	seq   uint8
-	lease int64
-}
-
 func (s *sim) newLimitedQueue(name, settings string) *limitedQueue {
 	options, _ := rules.Parse(strings.Fields(settings)) // they are valid
-	return &limitedQueue{s: s, name: name, options: options, seen: map[*proc]*seenDeliveries{}}
+	return &limitedQueue{s: s, name: name, options: options, fresh: map[*proc][]*limitedJob{}, ledAt: map[*proc]int64{}}
 }
 
 // watchLimits draws the settings of a queue, and checks its deliveries until it is finished.
@@ -103,36 +95,11 @@ func (q *limitedQueue) jobOf(body string) *limitedJob {
 
 // watch is called after each event of a process. It checks the deliveries that the event has begun.
 func (q *limitedQueue) watch(p *proc) {
-	seen := q.seen[p]
-	if seen == nil {
-		seen = &seenDeliveries{}
-		q.seen[p] = seen
+	if p.node.Leader.Leads() {
+		q.ledAt[p] = q.s.now
 	}
-	if seen.boot != p.boot {
-		*seen = seenDeliveries{boot: p.boot, ledAt: seen.ledAt, jobs: map[store.ID]seenJob{}}
-	}
-	if p.node.Leads() {
-		seen.ledAt = q.s.now
-	}
-	st, _ := p.node.QueueStat([]byte(q.name))
-	count := int64(st.Counts.Events[store.EventDelivered])
-	if count == seen.count && st.Created == seen.created {
-		return
-	}
-	seen.count, seen.created = count, st.Created
-	var fresh []*limitedJob
-	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-		if v.Queue != q.name || v.State == store.Acked {
-			return true
-		}
-		// The number begins anew if the node has lost its copy and got another one.
-		last, justLeased := seen.jobs[v.ID], v.State == store.Active && v.NextQueue == p.clock()+limitRetry
-		if v.DeliverySeq == (last.seq+1)%16 || v.DeliverySeq == 1 && justLeased && v.NextQueue != last.lease {
-			fresh = append(fresh, q.jobOf(string(v.Body)))
-		}
-		seen.jobs[v.ID] = seenJob{v.DeliverySeq, v.NextQueue}
-		return true
-	})
+	fresh := q.fresh[p]
+	delete(q.fresh, p)
 	for _, j := range fresh {
 		d := &limitedDelivery{job: j, at: q.s.now, by: p.tenure()}
 		q.s.writeAll("node %d delivers %s of group %s", p.num, j.body, j.group)
@@ -150,6 +117,11 @@ func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse
 	switch {
 	case q.crashAt != 0:
 		return lastMoments.when(by != d.by && at <= q.crashAt && at > q.crashAt-newsTime)
+	case q.splitAt != 0:
+		repeats := func(o *limitedDelivery) bool {
+			return o.job == d.job && o.by != d.by && mayRepeat(o.at, q.splitAt) != ""
+		}
+		return cmp.Or(mayRepeat(at, q.splitAt).when(by != d.by), firstSeconds.when(slices.ContainsFunc(q.log, repeats)))
 	case q.name != faultyQueue:
 		return ""
 	case by == d.by:
@@ -161,7 +133,7 @@ func (q *limitedQueue) mayExceed(d *limitedDelivery, at int64, by tenure) excuse
 // leadersSince returns the nodes that have led since a time, together with some others, of which any may be nil.
 func (q *limitedQueue) leadersSince(at int64, others ...*proc) []*proc {
 	return slices.DeleteFunc(slices.Clone(q.s.procs), func(p *proc) bool {
-		return !slices.Contains(others, p) && (q.seen[p] == nil || q.seen[p].ledAt < at)
+		return !slices.Contains(others, p) && q.ledAt[p] < at
 	})
 }
 
@@ -187,18 +159,21 @@ func (q *limitedQueue) checkRate(check string, d *limitedDelivery, rate store.Ra
 	}
 }
 
-// checkOrder checks that the jobs of a group that were added before a delivered one have ended.
+// checkOrder checks that the jobs of a group that were added before a delivered one, or before it yielded, have ended.
 func (q *limitedQueue) checkOrder(d *limitedDelivery) {
 	if !q.options.Ordered() {
 		return
 	}
 	for _, j := range q.jobs {
-		if j.group != d.job.group || j.answeredAt == 0 || j.answeredAt >= d.job.pushedAt || j.ended {
+		if j.group != d.job.group || j.answeredAt == 0 || j.answeredAt >= max(d.job.pushedAt, d.job.yieldedAt) || j.ended || j.yields {
 			continue
 		}
 		why := excuse("")
 		if q.crashAt == 0 {
 			why = cmp.Or(q.mayExceed(d, j.pushedAt, j.addedBy), q.mayExceed(d, j.pushedAt, d.job.addedBy))
+		}
+		if j.answeredAt >= d.job.pushedAt { // only the yield has put them in this order
+			why = cmp.Or(why, q.mayExceed(d, d.job.yieldedAt, d.job.yieldedBy))
 		}
 		if q.s.violates("in order", nil, true, why) {
 			q.s.failAfterEvent("in order", nil, "%v: node %d delivers %s before %s has ended; %s", q, d.by.p.num, d.job.body, j.body, q.describe(j))
@@ -258,9 +233,9 @@ func (q *limitedQueue) checkActive(check string, d *limitedDelivery, limit uint3
 // describe returns what the nodes know about a job, or with nil about all unfinished ones.
 func (q *limitedQueue) describe(j *limitedJob) (text string) {
 	for _, p := range q.s.procs {
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			if p.alive && v.Queue == q.name && v.State != store.Acked && (j == nil || string(v.Body) == j.body) && len(text) < 2000 {
-				text += fmt.Sprintf("node %d: %s %v for %d ms, holders %.8s; ", p.num, v.Body, v.State, v.NextQueue-p.clock(), p.node.Names(v.Holders))
+				text += fmt.Sprintf("node %d: %s %v for %d ms, holders %.8s; ", p.num, v.Body, v.State, v.NextQueue-p.clock(), p.node.Peers.Names(v.Holders))
 			}
 			return true
 		})

@@ -4,7 +4,8 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -19,7 +20,7 @@ func (l *link) dial(after int64) {
 		}
 		took := l.latency() + l.latency()
 		if s.net.unreachableSince(l.from, l.to) <= s.now {
-			if !l.refused && s.net.refuses(l.from, l.to) {
+			if !l.refused && l.isRefused() {
 				l.refused = true
 				l.links.options.Changed()
 			}
@@ -40,6 +41,7 @@ func (l *link) dial(after int64) {
 			l.session = s.net.sessions
 			l.toBoot = l.to.boot
 			l.noteRelink()
+			l.noteVersion()
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
 			hello := l.links.options.Self()
@@ -132,7 +134,7 @@ func (l *link) send(data []byte) {
 // it tolerate it for what nodes tell each other once about their queues.
 func mayMisdeliver(data []byte) bool {
 	m, err := decodeFrame(data)
-	return err == nil && m.ID != store.ID{} && !m.ID.AtMostOnce()
+	return err == nil && m.ID != jobid.ID{} && !m.ID.AtMostOnce()
 }
 
 // frameKind returns the kind of the message in a frame.
@@ -155,11 +157,11 @@ func decodeFrame(data []byte) (wire.Envelope, error) {
 	return wire.Decode(frameKind(data), data[replication.FrameOverhead:], anyNodes{})
 }
 
-// anyNodes is a store.NodeIndex that need not remember the nodes, because their numbers are not used.
+// anyNodes is a nodeset.Index that need not remember the nodes, because their numbers are not used.
 type anyNodes struct{}
 
-func (anyNodes) Number(id store.NodeID) (uint16, bool) { return 1 + uint16(id[0]%63), true }
-func (anyNodes) ID(uint16) store.NodeID                { return store.NodeID{} }
+func (anyNodes) Number(id nodeset.ID) (uint16, bool) { return 1 + uint16(id[0]%63), true }
+func (anyNodes) ID(uint16) nodeset.ID                { return nodeset.ID{} }
 
 const longestMisdelivery = 2 * second
 

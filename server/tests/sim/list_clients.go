@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file has the programs that use lists while faults happen. They push to an inbox, and pop from it or move its elements
@@ -109,7 +110,7 @@ func (s *sim) holdersOf(body string) (holders []*proc) {
 		if !p.alive {
 			continue
 		}
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			if v.State != store.Acked && string(v.Body) == body && !slices.Contains(holders, p) {
 				holders = append(holders, p)
 			}
@@ -133,7 +134,7 @@ func (s *sim) checkElements() {
 	leader := s.checkOneLeader(s.procs, 0)
 	exists := map[string]bool{}
 	for _, p := range s.procs {
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			j := s.clients.byID[v.ID]
 			if v.State == store.Acked || !ofListClient(v) && (j == nil || j.spec == nil || j.spec.Side == 0) {
 				return true
@@ -189,8 +190,8 @@ func (c *clients) noteReached(p *proc, body []byte) {
 // removeElements acknowledges the elements of some lists at each node, also those of pops whose leases last.
 func (s *sim) removeElements(lists ...string) {
 	for _, p := range s.procs {
-		var ids []store.ID
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		var ids []jobid.ID
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			if v.State != store.Acked && slices.Contains(lists, v.Queue) {
 				ids = append(ids, v.ID)
 			}

@@ -68,7 +68,7 @@ func (l *listProbe) scatter(leader *proc) {
 	for _, p := range s.procs {
 		if p != leader && len(s.procs) > 2 {
 			p.maxMemory = 1
-			p.node.SetMaxMemory(1)
+			p.node.Shards.SetMaxMemory(1)
 			s.advance(s.now + newsOfGap)
 			l.expectAt(leader, l.drawPush(l.drawList(), 2))
 			s.faults.endLowMemory(p)
@@ -168,17 +168,9 @@ func (l *listProbe) split() (small, large []*proc, heal func()) {
 	l.rng.Shuffle(len(procs), func(i, k int) { procs[i], procs[k] = procs[k], procs[i] })
 	few := 1 + l.rng.IntN(len(procs)/2)
 	small, large = procs[:few], procs[few:]
-	eachWay := func(do func(from, to int)) {
-		for _, a := range small {
-			for _, b := range large {
-				do(a.num, b.num)
-				do(b.num, a.num)
-			}
-		}
-	}
-	eachWay(s.net.cut)
+	heal = s.net.separate(small, large)
 	s.advance(s.now + nodeTimeout + takeoverTime)
-	return small, large, func() { eachWay(s.net.endCut) }
+	return small, large, heal
 }
 
 // partition splits the cluster in two. Each side must get a leader, and afterwards the one with more followers must have all.

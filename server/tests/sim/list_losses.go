@@ -61,7 +61,7 @@ func (l *listProbe) replaceAndCrash() {
 		for _, p := range s.procs {
 			if p != leader {
 				p.maxMemory = 1
-				p.node.SetMaxMemory(1)
+				p.node.Shards.SetMaxMemory(1)
 			}
 		}
 	}

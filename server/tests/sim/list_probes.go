@@ -44,6 +44,7 @@ func (s *sim) probeLists() {
 			c.hangUp()
 		}
 	}
+	s.probeDeadlines()
 	s.profile.loss = loss
 }
 

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -103,7 +104,7 @@ func (m *comparison) start() {
 	}
 	for _, p := range m.cluster.procs {
 		receive := p.links.options.Receive
-		p.links.options.Receive = func(from store.NodeID, session uint64, kind byte, payload []byte) {
+		p.links.options.Receive = func(from nodeset.ID, session uint64, kind byte, payload []byte) {
 			if wire.Kind(kind) == wire.KindYourJob || wire.Kind(kind) == wire.KindRefused {
 				m.handovers++
 			}
@@ -161,8 +162,8 @@ func (m *comparison) runRound(at int64) {
 func (m *comparison) deleteExpiring() bool {
 	del, one := argv{"DELJOB"}, m.one.procs[0]
 	for _, name := range slices.Sorted(maps.Keys(m.one.ids)) {
-		id, _, _ := node.ParseID([]byte(m.one.ids[name]))
-		one.node.Get(&id, func(j *store.Job) {
+		id, _, _ := jobid.Parse([]byte(m.one.ids[name]))
+		one.node.Shards.Get(&id, func(j *store.Job) {
 			if j.Expires < one.clock()+answerTime {
 				del = append(del, name)
 			}
@@ -271,9 +272,9 @@ func (m *comparison) compareGet(c *twin, get argv) {
 	from := slices.Index(get, "FROM")
 	orderIsOpen := slices.ContainsFunc(get[from+1:], func(queue string) bool {
 		name, one := c.fullName(queue), m.one.procs[0].node
-		mayDiffer := m.wereLists[queue] || c.cluster.p.node.QueueLen(name) != one.QueueLen(name)
+		mayDiffer := m.wereLists[queue] || c.cluster.p.node.Shards.QueueLen(name) != one.Shards.QueueLen(name)
 		spread := mayDiffer && !m.leaderServes(name)
-		return spread || queue == scheduledQueue || one.Rules().For(name).HasGroups()
+		return spread || queue == scheduledQueue || one.Rules.Book().For(name).HasGroups()
 	})
 	if !orderIsOpen {
 		m.compare(c, get)
@@ -294,11 +295,11 @@ func (m *comparison) compareGet(c *twin, get argv) {
 
 // leaderServes reports whether a queue is a list or has limits. Then a local command covers all its jobs.
 func (m *comparison) leaderServes(queue []byte) bool {
-	return !slices.ContainsFunc(m.cluster.procs, func(p *proc) bool { return !p.node.IsList(queue) })
+	return !slices.ContainsFunc(m.cluster.procs, func(p *proc) bool { return !p.node.Leader.IsList(queue) })
 }
 
 func (m *comparison) pausedIn(queue string) bool {
-	return m.one.procs[0].node.PauseState([]byte(queue))&node.PauseIn != 0
+	return m.one.procs[0].node.Shards.PauseState([]byte(queue))&store.PauseIn != 0
 }
 
 func (c *twin) fullName(queue string) []byte { return c.cluster.s.FullName([]byte(queue)) }

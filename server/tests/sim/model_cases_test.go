@@ -188,6 +188,20 @@ var modelCases = map[string]string{
 		wait 20ms
 		B GETJOB TIMEOUT 20 FROM q
 		L ADDJOB q j 0 ASYNC; QPURGE q STATE QUEUED BCAST`,
+	"QPURGE while a job with KEEP moves": `
+		A GETJOB NOHANG FROM q
+		wait 20ms
+		L ADDJOB q j 0 KEEP 100
+		A QPURGE q BCAST`,
+	"new limits count a dequeued at-most-once job": `
+		A ADDJOB q j 0 RETRY 0 REPLICATE 1; DEQUEUE #j
+		L QSET q ACTIVE 2 MAXJOBS 1
+		B ADDJOB q k 0
+		wait 70s
+		B ADDJOB q l 0
+		B SHOW #j CLUSTER
+		B ENQUEUE #j
+		A GETJOB NOHANG FROM q`,
 	"a dequeued job is not held any more": `
 		A ADDJOB q j 0
 		A GETJOB HELD FROM q
@@ -222,7 +236,7 @@ func compareScript(t *testing.T, s *sim, script string) {
 	defer m.end()
 	m.start()
 	m.advance(firstRound)
-	leader := slices.IndexFunc(m.cluster.procs, func(p *proc) bool { return p.node.Leads() })
+	leader := slices.IndexFunc(m.cluster.procs, func(p *proc) bool { return p.node.Leader.Leads() })
 	connect := func(i int) *twin {
 		return &twin{one: m.one.procs[0].connect(), cluster: m.cluster.procs[(leader+i)%3].connect()}
 	}

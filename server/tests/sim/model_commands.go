@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file draws the commands of a comparison. Their names and options come from the catalog.
@@ -91,7 +92,7 @@ type generator struct {
 
 var generators = map[string]generator{
 	"addjob": {90, "$queue $body 0", inMulti}, "getjob": {80, "$options FROM $queue $queue? $queue|$queue|" + scheduledQueue + "?", anywhere},
-	"ackjob": {16, "$delivery $delivery|RESULT,fine?", inMulti}, "fastack": {4, "$job $job?", inMulti},
+	"ackjob": {16, "$delivery $delivery|RESULT,fine|FAILED,r1?", inMulti}, "fastack": {4, "$job $job?", inMulti},
 	"nack": {36, "$delivery $delivery?", inMulti}, "working": {16, "$delivery", inMulti}, "bury": {8, "$delivery $delivery?", inMulti},
 	"enqueue": {8, "$job $job?", inMulti}, "dequeue": {8, "$job $job?", inMulti}, "promote": {6, "$job", inMulti},
 	"kickjob": {8, "$job $job?", inMulti}, "deljob": {4, "$job $job?", anywhere}, "kick": {4, "$queue", anywhere},
@@ -129,7 +130,7 @@ var optionValues = map[string]string{
 	"MAXTRIES": "1|2|3", "BACKOFF": "5,6|27,27", "UNIQUE": "k1|k2", "FOR": "10|30", "KEEP": "25|1000", "GROUP": "g1|g2",
 	"TIMEOUT": "20", "COUNT": "1|2|5", "REASON": "r1|r2", "QUEUE": "$queue", "MATCH": "*1*", "MINLEN": "1|2", "IMPORTRATE": "1", "AFTER": "g1",
 	"MAXJOBS": "6", "MAXBYTES": "24", "GROUPMAXJOBS": "3", "RATE": "1,5", "BURST": "2", "ACTIVE": "1|2", "BREAKER": "2,5",
-	"GROUPRATE": "1,5", "GROUPACTIVE": "1|2",
+	"GROUPRATE": "1,5", "GROUPACTIVE": "1|2", "BODY": "$new",
 }
 
 // optionChances has how often an option is drawn, in per cent, where that is not 25.
@@ -270,8 +271,8 @@ func (m *comparison) isFormerConsumer(c *twin, word string) bool {
 
 // addedAt returns when the single node has made a job, by its clock; 0 if it does not know the job.
 func (m *comparison) addedAt(job string) (at int64) {
-	id, _, _ := node.ParseID([]byte(m.one.ids[job]))
-	m.one.procs[0].node.Sight(&id, func(j *node.Job, _ node.Sighting) { at = j.Created / 1e6 })
+	id, _, _ := jobid.Parse([]byte(m.one.ids[job]))
+	m.one.procs[0].node.Searcher.Sight(&id, func(j *store.Job, _ store.Sighting) { at = j.Created / 1e6 })
 	return at
 }
 
@@ -307,6 +308,9 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 	case "SHOW", "DELJOB":
 		return slices.Compact(cmd).with("CLUSTER")
 	case "QSCAN":
+		if cmd.has("URGENT") {
+			return argv{"QSCAN", "URGENT", "CLUSTER"}
+		}
 		return cmd.with("MINLEN", m.oneOf("1", "2")).with("BUSYLOOP").with("CLUSTER")
 	case "JSCAN":
 		if !cmd.has("STATE") {
@@ -327,7 +331,14 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		if slices.ContainsFunc(m.besidePushes, func(add argv) bool { return cmd.has(add[1]) && m.addedAt("#"+add[2]) != 0 }) {
 			cmd[2] = cmd[1]
 		}
+	case "LPOP", "RPOP", "LMPOP", "BLPOP", "BRPOP", "BLMPOP":
+		m.avoidOpenTurns(c, cmd[1:])
+	case "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH":
+		m.avoidOpenTurns(c, cmd[1:2])
 	case "NACK":
+		if cmd.has("BODY") || cmd.has("YIELD") { // the parts of a command reach their owners in any order
+			cmd = cmd.withOneJob()
+		}
 		if cmd.has("GROUP") {
 			return cmd.withOneJob().with("DELAY", "4")
 		}
@@ -337,6 +348,17 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		return m.fitSettings(c, cmd)
 	}
 	return cmd
+}
+
+// avoidOpenTurns replaces those sources of a pop in which several groups may wait for their turn. Groups whose timers have ended
+// together have no order, even at a single node. compareGet covers such queues.
+func (m *comparison) avoidOpenTurns(c *twin, words []string) {
+	one := m.one.procs[0].node
+	for i, word := range words {
+		if name := c.fullName(word); one.Rules.Book().For(name).HasGroups() && one.Shards.QueueLen(name) > 1 {
+			words[i], m.wereLists[listQueues[0]] = listQueues[0], true
+		}
+	}
 }
 
 // withOneJob is for a command that may fail for some jobs. Which others it has changed by then is open.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file removes from a reply what may differ between a single node and a cluster.
@@ -52,10 +52,10 @@ func (s *side) nameOf(id, body string) string {
 	if s.names[id] != "" {
 		return s.names[id]
 	}
-	parsed, _, _ := node.ParseID([]byte(id))
+	parsed, _, _ := jobid.Parse([]byte(id))
 	for _, p := range s.procs {
 		if body == "" || body == scheduledBody {
-			p.node.Get(&parsed, func(j *store.Job) {
+			p.node.Shards.Get(&parsed, func(j *store.Job) {
 				if body = string(j.Body); body == scheduledBody {
 					body = j.Key // it has the schedule and the time of the run
 				}
@@ -163,7 +163,7 @@ func (m *comparison) essence(from *side, cmd argv, r reply) reply {
 	case "JSCAN":
 		return from.foundJobs(cmd, r.parts[1])
 	case "QSCAN", "SCAN":
-		if !cmd.has("IMPORTRATE") {
+		if !cmd.has("IMPORTRATE") && !cmd.has("URGENT") { // these go by statistics
 			return r.parts[1].sorted()
 		}
 		return notCompared

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file has LMOVE. A job that is moved gets a new id. If the node that moved it is lost before another one has
@@ -17,7 +18,7 @@ func (c *clients) move(p *proc, step *Step) {
 }
 
 // Moves implements store.Observer.
-func (o observer) Moves(old store.ID, v *store.Job) {
+func (o observer) Moves(old jobid.ID, v *store.Job) {
 	j := o.find(old)
 	if j == nil {
 		return
@@ -60,7 +61,7 @@ func (c *clients) expectKept(p *proc, j *job) (check func()) {
 }
 
 // ids returns all ids that a job has had.
-func (j *job) ids() []store.ID {
+func (j *job) ids() []jobid.ID {
 	if slices.Contains(j.formerIDs, j.id) {
 		return j.formerIDs
 	}
@@ -68,10 +69,10 @@ func (j *job) ids() []store.ID {
 }
 
 // isCurrent reports whether a job has an id, and was not given another one.
-func (j *job) isCurrent(id store.ID) bool { return id == j.id && (j.movedAt == 0 || id == j.movedTo) }
+func (j *job) isCurrent(id jobid.ID) bool { return id == j.id && (j.movedAt == 0 || id == j.movedTo) }
 
 // rename notes under which id and in which queue a job was seen last.
-func (j *job) rename(id store.ID, queue string) {
+func (j *job) rename(id jobid.ID, queue string) {
 	if id != j.id && !slices.Contains(j.formerIDs, j.id) {
 		j.formerIDs = append(j.formerIDs, j.id)
 	}
@@ -88,7 +89,7 @@ func (c *clients) checkMoved() {
 		if j.movedAt == 0 {
 			return
 		}
-		var found []store.ID
+		var found []jobid.ID
 		for _, id := range j.ids() {
 			for _, p := range s.procs {
 				if p.alive && p.hasLive(id) {
@@ -125,4 +126,4 @@ func (s *sim) mayMissMove(j *job) excuse {
 }
 
 // mayOutlive returns why an id of a job may live on when the latest one has ended.
-func (s *sim) mayOutlive(j *job, id store.ID) excuse { return s.mayMissMove(j).when(id != j.movedTo) }
+func (s *sim) mayOutlive(j *job, id jobid.ID) excuse { return s.mayMissMove(j).when(id != j.movedTo) }

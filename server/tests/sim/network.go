@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -23,6 +23,7 @@ const (
 type network struct {
 	s            *sim
 	cuts         map[[2]int]int64     // from which node to which nothing arrives, and since when
+	rejected     map[[2]int]int64     // between which nodes a firewall resets TCP, and since when; the lower number first
 	extraLatency map[[2]int]int64     // from which node to which messages are slow, milliseconds
 	bandwidth    map[int]int64        // of each link from a node, bytes per second; 0: no limit
 	forgotten    map[int]bool         // nodes that are removed from the cluster
@@ -40,12 +41,26 @@ type network struct {
 
 func (n *network) init(s *sim) {
 	n.s, n.cuts, n.extraLatency, n.forgotten = s, map[[2]int]int64{}, map[[2]int]int64{}, map[int]bool{}
-	n.traffic = newTraffic()
+	n.traffic, n.rejected = newTraffic(), map[[2]int]int64{}
 	n.faults, n.ended, n.bandwidth = map[[2]int]*faultLog{}, map[int]int{}, map[int]int64{}
 }
 
 // unreachableSince returns since when a node gets no reply from another one. It is never if it gets replies.
 func (n *network) unreachableSince(from, to *proc) int64 {
+	if at, ok := n.rejected[pairOf(from, to)]; ok {
+		return min(at, n.silentSince(from, to))
+	}
+	return n.silentSince(from, to)
+}
+
+// hasFailed reports whether gossip tells a node that another one has failed. It asks third nodes before it does.
+func (n *network) hasFailed(from, to *proc) bool {
+	answers := func(a, b *proc) bool { return n.silentSince(a, b) >= n.s.now-nodeTimeout*5/4 }
+	return !answers(from, to) && !slices.ContainsFunc(n.s.procs, func(p *proc) bool { return answers(from, p) && answers(p, to) })
+}
+
+// silentSince is unreachableSince for the packets of gossip.
+func (n *network) silentSince(from, to *proc) int64 {
 	at := int64(never)
 	if !to.alive || to.frozen {
 		at = to.since
@@ -148,14 +163,14 @@ func (n *network) dropLinksTo(p *proc) {
 }
 
 // peersOf returns what gossip tells a node about the others.
-func (n *network) peersOf(p *proc) (list []node.Peer) {
+func (n *network) peersOf(p *proc) (list []peers.Peer) {
 	if n.forgotten[p.num] {
 		return nil
 	}
 	for _, o := range n.s.procs {
-		if o != p && !n.forgotten[o.num] {
-			list = append(list, node.Peer{
-				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.retiring, Failed: n.unreachableSince(p, o) < n.s.now-nodeTimeout*5/4,
+		if o != p && !n.forgotten[o.num] && !slices.Contains(p.strangers, o) {
+			list = append(list, peers.Peer{
+				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.retiring, Failed: n.hasFailed(p, o),
 			})
 		}
 	}
@@ -188,17 +203,28 @@ func (s *sim) gossip() {
 	s.in(second/2+s.rng.Int64N(second/2), s.gossip)
 }
 
+// pingByGossip implements peers.Bus.Probe. Nothing repeats a packet that is lost.
+func (p *proc) pingByGossip(id string, answered func()) {
+	s := p.s
+	raw, _ := hex.DecodeString(id) // peersOf has encoded it
+	to := s.procByID(nodeset.ID(raw))
+	if to == nil || s.net.silentSince(p, to) <= s.now || s.rng.IntN(1000) < s.profile.loss {
+		return
+	}
+	s.in(2+s.rng.Int64N(2*s.profile.latency), answered)
+}
+
 // links are the connections of a process to its peers. They replace package replication.
 type links struct {
 	p         *proc
 	options   replication.Options
-	peers     map[store.NodeID]*link
+	peers     map[nodeset.ID]*link
 	order     []*link
 	maxOutbox int64 // bytes that may be on their way to a peer
 }
 
 func newLinks(p *proc, o replication.Options) *links {
-	return &links{p: p, options: o, peers: map[store.NodeID]*link{}, maxOutbox: p.s.profile.outbox}
+	return &links{p: p, options: o, peers: map[nodeset.ID]*link{}, maxOutbox: p.s.profile.outbox}
 }
 
 // link is the connection to one peer. If it is down, the process tries to connect.
@@ -222,6 +248,7 @@ type link struct {
 	opened       uint64              // the latest connection over which a frame has arrived
 	stalledUntil int64               // nothing arrives before, because TCP waits before it repeats
 	stalled      bool                // a cut has stopped a message
+	version      faultLog            // until when the connections have shown the previous version
 }
 
 // frame is a message on its way.
@@ -231,9 +258,9 @@ type frame struct {
 }
 
 // SetPeers implements node.Links.
-func (ls *links) SetPeers(ids []store.NodeID) {
+func (ls *links) SetPeers(ids []nodeset.ID) {
 	was := ls.peers
-	ls.peers, ls.order = make(map[store.NodeID]*link, len(ids)), ls.order[:0]
+	ls.peers, ls.order = make(map[nodeset.ID]*link, len(ids)), ls.order[:0]
 	for _, id := range ids {
 		if ls.peers[id] != nil || id == ls.p.id {
 			continue
@@ -275,13 +302,13 @@ func (ls *links) Close() {}
 func (ls *links) Stats() (framesSent, framesReceived, bytesSent, bytesReceived int64) { return }
 
 // HasCapacity implements node.Links.
-func (ls *links) HasCapacity(to store.NodeID) bool {
+func (ls *links) HasCapacity(to nodeset.ID) bool {
 	l := ls.peers[to]
 	return l != nil && l.up && l.inFlight < ls.maxOutbox/2
 }
 
 // State implements node.Links. The simulation sends no pings. It knows what they would find.
-func (ls *links) State(id store.NodeID) (st replication.LinkState) {
+func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	l := ls.peers[id]
 	if l == nil {
 		return st
@@ -289,9 +316,9 @@ func (ls *links) State(id store.NodeID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
 	if l.up {
 		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), uint64(l.to.boot)
-		st.Kinds, st.RTT = uint8(wire.LastKind), time.Duration(l.queueTime())*time.Millisecond
+		st.Kinds, st.RTT = uint8(l.lastKind()), time.Duration(l.queueTime())*time.Millisecond
 		if l.to.alive {
-			st.MemoryUsed, st.MemoryMax = l.to.node.Used(), l.to.maxMemory
+			st.MemoryUsed, st.MemoryMax = l.to.node.Shards.Used(), l.to.maxMemory
 		}
 	}
 	if ls.p.clock()-st.Pong > pingInterval {
@@ -309,12 +336,12 @@ func (l *link) lastAnswer() int64 {
 }
 
 // PostBatched implements node.Links. The latency of the network covers the wait.
-func (ls *links) PostBatched(to store.NodeID, frames []byte, wait replication.LogWait) bool {
+func (ls *links) PostBatched(to nodeset.ID, frames []byte, wait replication.LogWait) bool {
 	return ls.Post(to, frames, wait)
 }
 
 // Post implements node.Links.
-func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) bool {
+func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bool {
 	l := ls.peers[to]
 	ls.p.s.clients.writeMessage(l, frames, false)
 	if l == nil {
@@ -325,6 +352,7 @@ func (ls *links) Post(to store.NodeID, frames []byte, wait replication.LogWait) 
 	if s.clients.notePost(ls.p, l.to, frames); !l.up {
 		return false
 	}
+	frames = l.inCommonVersion(frames)
 	if l.inFlight > 0 && l.inFlight+int64(len(frames)) > ls.maxOutbox {
 		l.reset()
 		return false

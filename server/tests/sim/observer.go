@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -18,6 +19,7 @@ type observer struct {
 func (o observer) Adds(spec store.Spec) {
 	o.noteReached(o.p, spec.Body)
 	if j := o.jobWith(string(spec.Body)); j != nil && !j.scheduled {
+		o.p.checkMayWork("adds")
 		o.noteAdd(o.p, j, &spec)
 	}
 }
@@ -25,6 +27,10 @@ func (o observer) Adds(spec store.Spec) {
 // Delivers implements store.Observer. A node can deliver a job before its producer knows the id.
 func (o observer) Delivers(v *store.Job, how store.Taking) {
 	s, p, j := o.s, o.p, o.find(v.ID)
+	p.checkMayWork("delivers")
+	if q := o.limited; q != nil && v.Queue == q.name {
+		q.fresh[p] = append(q.fresh[p], q.jobOf(string(v.Body)))
+	}
 	if j == nil {
 		return // it is the job of a probe, or checkDelivery fails
 	}
@@ -36,6 +42,7 @@ func (o observer) Delivers(v *store.Job, how store.Taking) {
 	o.checkTriesLeft(j, d)
 	o.checkLease(j, d)
 	o.checkToken(j, d)
+	o.checkBody(j, d, string(v.Body))
 	j.deliveries = append(j.deliveries, d)
 	p.in(0, func() { o.checkWoken(j, d) })
 }
@@ -51,7 +58,7 @@ func (o observer) checkWoken(j *job, d *delivery) {
 }
 
 // Returns implements store.Observer.
-func (o observer) Returns(id store.ID) {
+func (o observer) Returns(id jobid.ID) {
 	j := o.find(id)
 	if j == nil || len(j.deliveries) == 0 {
 		return
@@ -59,7 +66,8 @@ func (o observer) Returns(id store.ID) {
 	o.writeHistory(j, "node %d takes a delivery back", o.p.num)
 	d := j.deliveries[len(j.deliveries)-1]
 	for _, own := range j.deliveries {
-		if own.by == o.p && own.boot == o.p.boot {
+		ended := own.returned || own.to != nil && o.s.now > own.sentAt+j.retry
+		if own.by == o.p && own.boot == o.p.boot && !ended {
 			d = own
 		}
 	}
@@ -82,7 +90,7 @@ func (o observer) takeBack(j *job, d *delivery, gone bool) (finish func(accepted
 }
 
 // Kicks implements store.Observer.
-func (o observer) Kicks(id store.ID) {
+func (o observer) Kicks(id jobid.ID) {
 	j := o.find(id)
 	if j == nil {
 		return
@@ -92,7 +100,7 @@ func (o observer) Kicks(id store.ID) {
 		o.s.violates("dead", j, false) // it has stayed dead until now
 	}
 	j.kicks, j.buried, j.kickedAt = j.kicks+1, 0, o.s.now
-	j.kickedTTL = o.s.now + max(1, int64(j.id.TTLMinutes()))*minute
+	j.renewedTTL = max(j.renewedTTL, o.s.now+max(1, int64(j.id.TTLMinutes()))*minute)
 	j.faults.note(kicked, o.s.now+newsTime)
 }
 
@@ -104,7 +112,7 @@ func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(valu
 	}
 	o.writeHistory(j, "node %d runs %s, token %d", o.p.num, commandNames[c.Op], t.Token)
 	finish, checkStale := func(bool) {}, func(string, bool) {}
-	r := j.requestFor(c.Op, t.ID, t.Token)
+	r := j.requestFor(c, t.ID, t.Token)
 	if r != nil {
 		finish = o.begin(r, c, live)
 	} else if i := slices.IndexFunc(j.deliveries, func(d *delivery) bool { return d.token == t.Token }); i >= 0 && t.Token != 0 {
@@ -115,8 +123,10 @@ func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(valu
 		j.holder(o.p).passedAt = o.s.now
 		checkStale = o.expectRefusal(o.p, j, &delivery{id: t.ID, token: t.Token})
 	}
+	finishRevision := o.beginRevision(j, c)
 	return func(value uint32) {
 		finish(value > 0)
+		finishRevision(value > 0)
 		checkStale(commandNames[c.Op], value > 0)
 		if r != nil && value > 0 {
 			o.checkOnce(r)

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Clients wait for the end of jobs at any node with WAITJOB. Each gets an answer, and the answer is true.
@@ -12,7 +13,7 @@ import (
 // jobWaiter is a client that waits for the end of a job.
 type jobWaiter struct {
 	j     *job
-	id    store.ID
+	id    jobid.ID
 	p     *proc
 	conn  *conn
 	since int64
@@ -47,9 +48,9 @@ func (c *clients) endWait(w *jobWaiter, reply string) {
 	var why excuse
 	switch reply {
 	case "done":
-		wrong = !j.ackSent && !j.fastAcked
+		wrong = !j.fastAcked && (!j.ackSent || j.hasOnlyFailed())
 	case "dead":
-		wrong = j.buries == 0 && j.maxTries == 0
+		wrong = j.buries == 0 && j.maxTries == 0 && !slices.ContainsFunc(j.requests, (*request).acksFailure)
 	case "gone":
 		over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || s.now+s.clockSkew()+longestFault > j.expires
 		wrong, why = !over && c.lives(j), cmp.Or(s.faultAtHolder(j, erasing, j.added), w.fault(erasing), w.lostHolder())
@@ -59,6 +60,15 @@ func (c *clients) endWait(w *jobWaiter, reply string) {
 	if s.violates("outcome", j, wrong, why) {
 		s.fail("outcome", j, "WAITJOB at node %d says that %v is %s: %s", w.p.num, j, reply, s.describeCopies(j))
 	}
+}
+
+func (r *request) acksFailure() bool { return slices.Contains(r.options, "FAILED") }
+
+// hasOnlyFailed reports whether a job was acknowledged, but only with FAILED.
+func (j *job) hasOnlyFailed() bool {
+	popped := slices.ContainsFunc(j.deliveries, func(d *delivery) bool { return d.popped })
+	done := slices.ContainsFunc(j.requests, func(r *request) bool { return r.op == wire.OpAck && !r.acksFailure() })
+	return !popped && !done && slices.ContainsFunc(j.requests, (*request).acksFailure)
 }
 
 // fault returns a fault of these kinds between the node of a waiting client and the holders of its job, since the wait began.

@@ -53,6 +53,10 @@ const (
 	opJoin
 	opWipeZone
 	opLowBandwidth
+	opResets
+	opBrokenLink
+	opStalls
+	opDowngrade
 
 	numOps
 )
@@ -63,7 +67,7 @@ var opNames = [numOps]string{
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
-	"leave", "forget", "join", "wiped zone", "low bandwidth",
+	"leave", "forget", "join", "wiped zone", "low bandwidth", "resets", "broken link", "stalls", "old version",
 }
 
 // faultWeights has the relative frequency of each fault.
@@ -99,6 +103,8 @@ type profile struct {
 	clockJump    int64 // largest error of a clock when its process starts, milliseconds
 	logs         int   // which nodes have a log: 0: none, 1: all, with the policy always, 2: random nodes, with random policies
 	zones        int   // 0: the nodes have none
+	proxies      bool  // each bus port is behind one
+	majority     bool  // the plan runs with cluster-require-majority
 
 	queues      int
 	adds        int // per minute

@@ -3,9 +3,11 @@
 package sim
 
 import (
+	"encoding/json"
+	"flag"
 	"fmt"
 	"maps"
-	"runtime"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -22,27 +24,54 @@ const plantedSeeds = 100
 // plantedTime is the simulated time of each seed.
 const plantedTime = 3 * time.Minute
 
+// hintsFile has the seed with which each proof last found its fault. A seed keeps its plan when the product changes, so it is likely
+// to find the fault again. An outdated hint costs only time.
+const hintsFile = "testdata/planted.json"
+
+var update = flag.Bool("update", false, "TestPlanted: write the seeds that find the faults to "+hintsFile)
+
 // Each check finds the faults that are planted for it. Without the faults, the same seeds pass.
 func TestPlanted(t *testing.T) {
-	highest := 0
-	for _, promise := range slices.Sorted(maps.Keys(proofs)) {
-		for _, p := range proofs[promise] {
-			t.Run(fmt.Sprintf("%s/%s/%v", promise, p.check, p.fault), func(t *testing.T) {
-				planted.Choose(p.fault)
-				defer planted.Choose(planted.None)
-				for seed := 1; seed <= plantedSeeds; seed++ {
-					if f := Run(Options{Seed: uint64(seed), Time: plantedTime, Check: p.check}).Failure; f != nil && f.Kind == p.check {
-						t.Logf("seed %d: %.150v", seed, f)
-						highest = max(highest, seed)
-						return
-					}
-				}
-				t.Fatalf("it is not found in %d seeds", plantedSeeds)
+	var hints map[string]uint64
+	text, err := os.ReadFile(hintsFile)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &hints))
+
+	used, all := map[uint64]bool{}, maps.Clone(proofs)
+	all["Upgrades"] = []proof{{"known kinds", planted.UnknownKind}} // promised outside docs/guarantees.md
+	for _, promise := range slices.Sorted(maps.Keys(all)) {
+		for _, p := range all[promise] {
+			name := fmt.Sprintf("%s/%v", p.check, p.fault)
+			t.Run(promise+"/"+name, func(t *testing.T) {
+				seed, f := p.search(max(1, hints[name]))
+				require.NotNil(t, f, "it is not found in %d seeds", plantedSeeds)
+				t.Logf("%q: seed %d: %.150v", name, seed, f)
+				hints[name], used[seed] = seed, true
 			})
 		}
 	}
-	require.Nil(t, Many(t.Context(), Options{Seed: 1, Time: plantedTime}, highest, runtime.GOMAXPROCS(0), func(*Total) {}).Failed, "without a fault")
-	t.Logf("%d seeds pass without a fault", highest)
+	if *update {
+		text, err = json.MarshalIndent(hints, "", "\t")
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(hintsFile, append(text, '\n'), 0o644))
+	}
+	for _, seed := range slices.Sorted(maps.Keys(used)) {
+		require.Nil(t, runAndCompare(Options{Seed: seed, Time: plantedTime}).Failure, "seed %d without a fault", seed)
+	}
+	t.Logf("%d seeds pass without a fault", len(used))
+}
+
+// search tries the seeds from first on, and then those before it, until the check finds the fault.
+func (p proof) search(first uint64) (seed uint64, f *Failure) {
+	planted.Choose(p.fault)
+	defer planted.Choose(planted.None)
+	for i := range uint64(plantedSeeds) {
+		seed = 1 + (first-1+i)%plantedSeeds
+		if f = Run(Options{Seed: seed, Time: plantedTime, Check: p.check}).Failure; f != nil && f.Kind == p.check {
+			return seed, f
+		}
+	}
+	return 0, nil
 }
 
 // The report of a failure has the steps that cause it, the history of the job, and the command that repeats it.

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Probes check the promises that need a queue for themselves. They run when the cluster has recovered and is empty.
@@ -32,14 +33,14 @@ func (s *sim) runProbes() {
 }
 
 // addJobs sends a pipeline of ADDJOB for a probe, and returns the ids.
-func (p *proc) addJobs(commands ...string) []store.ID {
+func (p *proc) addJobs(commands ...string) []jobid.ID {
 	return idsIn(arrayText(p.askAndWait(commands...)))
 }
 
 // idsIn returns the ids of jobs in a reply.
-func idsIn(reply string) (ids []store.ID) {
+func idsIn(reply string) (ids []jobid.ID) {
 	for _, word := range wordsIn(reply) {
-		if id, ok, _ := node.ParseID([]byte(word)); ok {
+		if id, ok, _ := jobid.Parse([]byte(word)); ok {
 			ids = append(ids, id)
 		}
 	}
@@ -50,7 +51,7 @@ func idsIn(reply string) (ids []store.ID) {
 func (s *sim) probeOrder(p *proc) {
 	var want, adds []string
 	for i := range uint64(8) {
-		priority := store.DefaultPriority - 1 + mix(s.o.Seed, i, 92)%3
+		priority := wire.DefaultPriority - 1 + mix(s.o.Seed, i, 92)%3
 		want = append(want, fmt.Sprintf("priority=%d,job=%d", priority, i))
 		adds = append(adds, fmt.Sprintf("ADDJOB %s %s 0 TTL 30 RETRY 60 REPLICATE 1 PRIORITY %d", probeQueue, want[i], priority))
 	}
@@ -66,7 +67,7 @@ func (s *sim) probeOrder(p *proc) {
 // probeWaiter is a consumer that waits for one job, however long that takes.
 type probeWaiter struct {
 	*conn
-	id store.ID // of the job that it has got
+	id jobid.ID // of the job that it has got
 }
 
 func (p *proc) waitForJob(queue string) *probeWaiter {

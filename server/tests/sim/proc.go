@@ -10,16 +10,22 @@ import (
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/broker"
+	errorreply "github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/persistence"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // proc is a process that runs a node. Between two runs only its disk exists.
 type proc struct {
 	s     *sim
 	num   int
-	id    store.NodeID
+	id    nodeset.ID
 	zone  string
 	disk  *memfs.FS
 	node  *node.Node
@@ -50,6 +56,12 @@ type proc struct {
 	promised        map[*job]bool // copies that it has confirmed since it has its log
 	kept            []*job        // those that it had before the crash
 	published       map[int]int64 // the latest message that its subscribers have got from each node
+
+	outdated, startsOutdated bool // it runs the previous version; it will after its next start
+
+	voters     string  // in its nodes.conf
+	lacksSince int64   // since when it lacks a majority; 0: it has one
+	strangers  []*proc // nodes that it has forgotten, although others have not
 
 	logged      bool // it has a log
 	policy      aof.Policy
@@ -106,28 +118,32 @@ func (p *proc) start() {
 	p.startedAt, p.clockBase = s.now, startTime+s.now+p.clockOffset
 	life := p.boot
 	o := node.Options{
-		ID: hex.EncodeToString(p.id[:]), Shards: shards, MaxMemory: p.maxMemory, Clock: node.Clock{Now: p.clock}, Rand: s.rng.Uint64, Manual: true,
+		ID: hex.EncodeToString(p.id[:]), Shards: shardCount, MaxMemory: p.maxMemory, Clock: clock.Clock{Now: p.clock}, Rand: s.rng.Uint64, Manual: true,
 		OnFail: func(error) {
 			if p.boot == life {
 				p.logFailed = true
 			}
 		},
 		OnEnd:        func(e *store.Ended) { p.broker.JobEnded(e) },
-		Watched:      func(id *store.ID) bool { return p.broker.JobWatched(id) },
+		Watched:      func(id *jobid.ID) bool { return p.broker.JobWatched(id) },
 		ScheduledJob: p.scheduledJob, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
-		OnQuestion: p.acceptQuestion, ErrorText: session.ErrorText, Await: p.await,
-		Bus: &node.Bus{
+		OnQuestion: p.acceptQuestion, ErrorText: errorreply.Text, Await: p.await,
+		Bus: &peers.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
 			Joins:     max(s.o.Nodes, len(s.procs)) > 1,
 			Published: p.receivePublished,
 			Address:   func() (string, int, int) { return "", 0, 0 },
 			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },
-			Links: func(o replication.Options) node.Links {
+			Links: func(o replication.Options) peers.Links {
 				p.links = newLinks(p, o)
 				return p.links
 			},
+			RequiresMajority: s.byMajority, Voters: p.voters, SaveVoters: func(voters string) { p.voters = voters },
 		},
+	}
+	if p.startVersion(); !p.outdated {
+		o.Bus.Probe = p.pingByGossip
 	}
 	if s.wholeBrokers {
 		p.useBroker(&o)
@@ -137,9 +153,9 @@ func (p *proc) start() {
 		s.fail("start", nil, "node %d: %v", p.num, err)
 	}
 	p.node = n
-	n.Observe(observer{&s.clients, p})
+	n.Shards.Observe(observer{&s.clients, p})
 	p.serveSessions()
-	n.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk
+	n.AOF.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk
 	if p.logged && !p.openLog() {
 		return
 	}
@@ -153,7 +169,7 @@ func (p *proc) start() {
 		s.clients.checkPromises(p)
 		s.clients.countMissing(p)
 	}
-	n.SetLeaving(p.leaving)
+	n.Departure.SetLeaving(p.leaving)
 	n.SetPeers(s.net.peersOf(p))
 	p.links.dial()
 	p.tickLog()
@@ -162,7 +178,7 @@ func (p *proc) start() {
 
 // openLog reads the log. It reports false if the process has ended because of its disk.
 func (p *proc) openLog() bool {
-	_, err := p.node.OpenLog(context.Background(), p.logOptions())
+	_, err := p.node.AOF.Open(context.Background(), p.logOptions())
 	if err == nil && !p.logFailed {
 		return true
 	}
@@ -174,15 +190,15 @@ func (p *proc) openLog() bool {
 	return false
 }
 
-func (p *proc) logOptions() node.LogOptions {
-	return node.LogOptions{FS: p.disk, Dir: "log", Policy: p.policy, SegmentSize: p.segment, Peers: true}
+func (p *proc) logOptions() persistence.Options {
+	return persistence.Options{FS: p.disk, Dir: "log", Policy: p.policy, SegmentSize: p.segment, Peers: true}
 }
 
 // tickLog does the periodic work of the log, which has its own goroutines in a real process.
 func (p *proc) tickLog() {
 	if p.logged {
 		p.in(second/2+p.s.rng.Int64N(second/2), func() {
-			p.node.RunLog()
+			p.node.AOF.RunDue()
 			p.tickLog()
 		})
 	}
@@ -215,6 +231,9 @@ func (p *proc) checkAfterEvent() {
 	if q := s.clients.limited; q != nil {
 		q.watch(p)
 	}
+	if s.byMajority {
+		p.watchMajority()
+	}
 	if s.failure != nil {
 		panic(stop{})
 	}
@@ -224,7 +243,7 @@ func (p *proc) checkAfterEvent() {
 	}
 	if s.verify {
 		s.checks++
-		if err := p.node.Verify(s.checks%fullCheck == 0); err != nil {
+		if err := p.node.Shards.Verify(s.checks%fullCheck == 0); err != nil {
 			s.fail("invariant", nil, "node %d: %v", p.num, err)
 		}
 	}
@@ -277,8 +296,8 @@ func (p *proc) end(disk *memfs.FS) {
 }
 
 // whenSynced calls then when the log is synced up to pos. It never does if the process ends before.
-func (p *proc) whenSynced(m node.LogPos, then func()) {
-	if m == (node.LogPos{}) {
+func (p *proc) whenSynced(m shards.AOFPos, then func()) {
+	if m == (shards.AOFPos{}) {
 		then()
 		return
 	}
@@ -303,8 +322,8 @@ func (p *proc) diskLatency() int64 {
 func (p *proc) holds(j *job) bool { return p.alive && p.get(j, func(*store.Job) {}) }
 
 // hasLive reports whether the node has a job with this id that is not acknowledged.
-func (p *proc) hasLive(id store.ID) (live bool) {
-	p.node.Get(&id, func(v *store.Job) { live = v.State != store.Acked })
+func (p *proc) hasLive(id jobid.ID) (live bool) {
+	p.node.Shards.Get(&id, func(v *store.Job) { live = v.State != store.Acked })
 	return live
 }
 
@@ -313,8 +332,8 @@ func (p *proc) hasLive(id store.ID) (live bool) {
 func (p *proc) get(j *job, look func(*store.Job)) (known bool) {
 	for i := len(j.formerIDs) - 1; i >= 0; i-- {
 		if p.hasLive(j.formerIDs[i]) {
-			return p.node.Get(&j.formerIDs[i], look)
+			return p.node.Shards.Get(&j.formerIDs[i], look)
 		}
 	}
-	return p.node.Get(&j.id, look)
+	return p.node.Shards.Get(&j.id, look)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // addJob sends ADDJOB, or a push.
@@ -66,6 +66,14 @@ func (c *clients) drawAddOptions(j *job, a uint64) (words []string) {
 // noteAdd is called when a node is about to add the job of a producer.
 func (c *clients) noteAdd(p *proc, j *job, spec *store.Spec) {
 	s := c.s
+	if sameID := spec.ID == j.id || slices.Contains(j.formerIDs, spec.ID); sameID && spec.Side != 0 {
+		// A repeated push makes another copy of the same job. The checks of deliveries find it if that revives the job.
+		j.sync, j.repl = min(j.sync, int(spec.Sync)), min(j.repl, int(spec.Repl))
+		j.deleted = j.deleted || s.now <= c.purgedUntil[j.queue]
+		j.holder(p)
+		c.writeHistory(j, "node %d adds it too: SYNC %d", p.num, spec.Sync)
+		return
+	}
 	if s.violates("added once", j, j.spec != nil) {
 		s.failAfterEvent("added once", j, "node %d adds %v again, as %v", p.num, j, spec.ID)
 	}
@@ -90,7 +98,7 @@ func (c *clients) noteAdd(p *proc, j *job, spec *store.Spec) {
 func (c *clients) checkAdded(p *proc, j *job, reply string) {
 	s := c.s
 	c.writeHistory(j, "node %d replies %s", p.num, reply)
-	id, isID, _ := node.ParseID([]byte(reply))
+	id, isID, _ := jobid.Parse([]byte(reply))
 	switch {
 	case isID && c.byID[id] != j:
 		j.refused = true

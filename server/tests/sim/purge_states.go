@@ -107,7 +107,7 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 
 // sight returns what a running node says about a job.
 func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
-	known = p.node.Sight(&j.id, func(_ *store.Job, s store.Sighting) { seen = s })
+	known = p.node.Searcher.Sight(&j.id, func(_ *store.Job, s store.Sighting) { seen = s })
 	return seen, known
 }
 

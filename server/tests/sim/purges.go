@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // QPURGE deletes the jobs of a queue that the node has. With bcast each node deletes its own, also one that is away at that
@@ -16,7 +16,7 @@ const purgeTime = newsTime + 500
 // purgedCopy is a copy of a job that a purge must delete.
 type purgedCopy struct {
 	j      *job
-	id     store.ID
+	id     jobid.ID
 	at     *proc
 	copyAt int64 // see holder
 }
@@ -27,7 +27,7 @@ func (s *sim) clockSkew() int64 { return 2*s.profile.clockJump + 2*s.profile.dri
 // purge runs QPURGE for a queue, on one node or on all.
 func (c *clients) purge(p *proc, step *Step) {
 	queue := c.queueName(step.Arg)
-	if p.node.IsList([]byte(queue)) { // the command would go there, and the checks need the moment at which it runs
+	if p.node.Leader.IsList([]byte(queue)) { // the command would go there, and the checks need the moment at which it runs
 		p = c.s.leaderOf(p)
 	}
 	p.on(p.boot, func() { c.purgeAt(p, step, queue, chance(50, step.Arg, 62)) })
@@ -35,7 +35,7 @@ func (c *clients) purge(p *proc, step *Step) {
 
 func (c *clients) purgeAt(p *proc, step *Step, queue string, bcast bool) {
 	s := c.s
-	if waitsForLeader := p.node.IsList([]byte(queue)) && !p.servesLists(); waitsForLeader || !p.accepts() {
+	if waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesLists(); waitsForLeader || !p.accepts() {
 		return
 	}
 	if chance(70, step.Arg, 63) {

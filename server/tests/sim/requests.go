@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -16,12 +16,13 @@ import (
 
 // request is the part of a command that is about one job.
 type request struct {
-	op     wire.Op
-	j      *job
-	d      *delivery // that the client means; for an administrator it has only the id
-	token  int64     // that the client names; 0: none
-	at     *proc     // of the client
-	sentAt int64
+	op      wire.Op
+	j       *job
+	d       *delivery // that the client means; for an administrator it has only the id
+	token   int64     // that the client names; 0: none
+	at      *proc     // of the client
+	sentAt  int64
+	options []string
 
 	due       bool  // the consumer had the lease, and no other command for the job was under way
 	until     int64 // the end of that lease
@@ -76,14 +77,24 @@ func (p *proc) askAndWait(commands ...string) (replies []string) {
 }
 
 // ack acknowledges jobs of a probe.
-func (p *proc) ack(ids ...store.ID) {
+func (p *proc) ack(ids ...jobid.ID) {
 	words := []string{"ACKJOB"}
 	for _, id := range ids {
 		words = append(words, id.String())
 	}
 	if len(ids) > 0 {
-		p.ask(nil, words...)
+		p.s.clients.acking = append(p.s.clients.acking, p.ask(nil, words...))
 	}
+}
+
+// awaitAcks waits until each ack has its reply, and the holders have heard of it. Before that, a crash may undo it.
+func (s *sim) awaitAcks() {
+	c := &s.clients
+	s.waitUntil(patience, func() bool {
+		c.acking = slices.DeleteFunc(c.acking, (*conn).ended)
+		return len(c.acking) == 0
+	})
+	s.advance(s.now + newsTime)
 }
 
 // accepts reports whether a client can connect to a process. One that is frozen answers later.
@@ -105,7 +116,17 @@ func (c *clients) command(p *proc, op wire.Op, deliveries ...*delivery) {
 			}
 			words, requests = append(words, word), append(requests, r)
 		}
-		words = append(words, c.drawOptions(op, requests[0].j)...)
+		options := c.drawOptions(op, requests[0].j)
+		if op == wire.OpNack && len(requests) == 1 {
+			options = append(options, c.drawRevision(requests[0].j)...)
+		}
+		if j := requests[0].j; op == wire.OpAck && len(requests) == 1 && chance(20, c.s.o.Seed, uint64(j.number), 85) {
+			options = []string{"FAILED", "for good"}
+		}
+		for _, r := range requests {
+			r.options = options
+		}
+		words = append(words, options...)
 		then := func(reply string) { c.checkReply(requests, reply) }
 		if w := deliveries[0].to; w != nil && w.p == p && w.connected() {
 			w.ask(then, words...)
@@ -192,10 +213,10 @@ func (c *clients) noteReply(r *request, reply string) {
 	case isError(reply) || !j.isCurrent(r.d.id): // a job that was moved after its lease had ended lives on
 	case r.op == wire.OpAck && j.acked <= j.movedAt && (r.token == 0 || r.effects > 0):
 		s.result.Acked++
-		j.acked = s.now
+		j.acked, j.ackedFrom = s.now, r.sentAt
 		c.ackedJobs = append(c.ackedJobs, j)
 	case r.op == wire.OpBury && r.effects > 0 && r.kicks == j.kicks && reply != "0":
-		j.buried = s.now
+		j.buried, j.buriedFrom = s.now, r.sentAt
 	}
 }
 
@@ -210,7 +231,8 @@ func (c *clients) checkObeyed(r *request, reply string) {
 	if r.op == wire.OpNack {
 		check = "nack"
 	}
-	if s.violates(check, j, r.effects == 0, s.mayFail(r), s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
+	refused := s.missesUpgrade(r.sentAt).when(strings.HasPrefix(reply, "-OLDNODE"))
+	if s.violates(check, j, r.effects == 0, s.mayFail(r), refused, s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
 		s.failAfterEvent(check, j, "node %d replies %s to %s for %v, whose consumer has it from node %d: %s",
 			r.at.num, reply, commandNames[r.op], j, r.d.by.num, s.describeCopies(j))
 	}
@@ -221,6 +243,7 @@ func (s *sim) mayFail(r *request) excuse {
 	nodes := append(nodesOf(r.j), r.at)
 	why := cmp.Or(
 		s.faultAmong(nodes, anyFault|lowMemory, r.sentAt),
+		s.mixesVersions(r.sentAt), // a holder or a leader of version 0.3 takes no part in errands
 		r.j.faults.since(anyFault, r.sentAt),
 		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
 	)
@@ -231,9 +254,9 @@ func (s *sim) mayFail(r *request) excuse {
 }
 
 // requestFor returns the command that a node is about to run for a job, or nil if no client has sent one.
-func (j *job) requestFor(op wire.Op, id store.ID, token int64) (found *request) {
+func (j *job) requestFor(c wire.Command, id jobid.ID, token int64) (found *request) {
 	for _, r := range j.requests {
-		if r.op != op || r.token != token || r.d.id != id {
+		if !r.mayBe(c) || r.token != token || r.d.id != id {
 			continue
 		}
 		if found = r; r.repliedAt == 0 && r.effects == 0 && r.at.s.now < r.sentAt+patience {
@@ -241,6 +264,15 @@ func (j *job) requestFor(op wire.Op, id store.ID, token int64) (found *request) 
 		}
 	}
 	return found
+}
+
+// mayBe reports whether a command may be that of this request. A node returns held jobs by a free NACK with a delay, which
+// a client has sent only if its options are the same.
+func (r *request) mayBe(c wire.Command) bool {
+	if c.Op == wire.OpNack && c.Free && c.Delay >= 0 && len(c.Text) == 0 && c.Body == nil && c.TTL == 0 && !c.Yield {
+		return slices.Equal(r.options, []string{"DELAY", strconv.FormatInt(c.Delay, 10), "FREE"})
+	}
+	return r.op == c.Op
 }
 
 func (c *clients) noteDeletion(j *job) {

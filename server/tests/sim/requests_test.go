@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A node that has just started reaches the owner of a job, whichever of their links exist by then.
@@ -25,4 +27,15 @@ func TestCommandJustAfterAStart(t *testing.T) {
 		}
 	})
 	require.Nil(t, s.failure)
+}
+
+// The return of a held job does not count as the effect of a NACK that its consumer sends at the same time.
+func TestHeldReturnIsNoRequest(t *testing.T) {
+	t.Parallel()
+	plain, free := request{op: wire.OpNack}, request{op: wire.OpNack, options: []string{"DELAY", "3", "FREE"}}
+	held := wire.Command{Op: wire.OpNack, Free: true}
+	require.False(t, plain.mayBe(held))
+	require.False(t, free.mayBe(held))
+	require.True(t, plain.mayBe(wire.Command{Op: wire.OpNack, Delay: -1}))
+	require.True(t, free.mayBe(wire.Command{Op: wire.OpNack, Free: true, Delay: 3}))
 }

@@ -6,8 +6,10 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Cost is what an operation costs in messages about jobs. Pings, gossip and the statistics of queues are not counted.
@@ -85,12 +87,12 @@ func (m *measurement) count(what string, per float64, do func() (took int64)) {
 }
 
 // add adds a job at a node. It returns the job's ID, and a pointer to the time at which the reply comes.
-func (m *measurement) add(p *proc, queue string, repl int, retry uint32) (id store.ID, answered *int64) {
+func (m *measurement) add(p *proc, queue string, repl int, retry uint32) (id jobid.ID, answered *int64) {
 	s := m.s
 	at := int64(0)
 	a := &adderFunc{func() { at = s.now }}
 	spec := &store.Spec{Queue: []byte(queue), Body: make([]byte, scaleBody), Retry: retry, TTL: 3600, Repl: uint16(repl), Sync: uint16(repl), Adder: a}
-	id, waits, err := p.node.Add(spec, false, &node.LogPos{})
+	id, waits, err := p.node.Queues.Add(spec, false, &shards.AOFPos{})
 	if err != nil {
 		s.fail("scale", nil, "a job is refused: %v", err)
 	}
@@ -110,7 +112,7 @@ func (t *adderFunc) Added(error) { t.added() }
 // localJobs adds jobs, and fetches and acknowledges each at the node that has it.
 func (m *measurement) localJobs() {
 	s := m.s
-	ids, at := make([]store.ID, scaleJobs), make([]*proc, scaleJobs)
+	ids, at := make([]jobid.ID, scaleJobs), make([]*proc, scaleJobs)
 	took := int64(0)
 	m.count("ADDJOB, REPLICATE 3", scaleJobs, func() int64 {
 		for i := range ids {
@@ -125,8 +127,8 @@ func (m *measurement) localJobs() {
 	})
 	m.count("its GETJOB and ACKJOB", scaleJobs, func() int64 {
 		for i, p := range at {
-			_, err := p.node.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, node.Taking{}, 1, &node.LogPos{}, func(*store.Job) bool { return true })
-			if acked, _ := p.node.AckAll([]node.Delivered{{ID: ids[i]}}, &node.LogPos{}); acked == 0 || err != nil {
+			_, err := p.node.Queues.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, store.Taking{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
+			if acked, _ := p.node.Queues.AckAll([]queueing.Delivered{{ID: ids[i]}}, &shards.AOFPos{}); acked == 0 || err != nil {
 				s.fail("scale", nil, "a job is gone: %v", err)
 			}
 			p.scheduleTimers()
@@ -192,7 +194,7 @@ func (m *measurement) remoteConsumers() {
 		s.advance(s.now + 2*second)
 		began, left, last := s.now, 1000, int64(0)
 		for ; left > 0 && s.now < began+10*minute; s.advance(s.now + 1) {
-			got, _ := to.node.Fetch([][]byte{[]byte("many")}, node.Taking{}, 100, &node.LogPos{}, func(j *store.Job) bool { return true })
+			got, _ := to.node.Queues.Fetch([][]byte{[]byte("many")}, store.Taking{}, 100, &shards.AOFPos{}, func(j *store.Job) bool { return true })
 			if left -= got; got > 0 {
 				last = s.now
 			}
@@ -238,7 +240,7 @@ func (m *measurement) joiningNode() {
 	m.count("a node that joins", 1, func() int64 {
 		began := s.now
 		p := s.addNode()
-		for p.node.Reachable() < len(s.procs)-1 || !s.allLinked(p) {
+		for p.node.Peers.Reachable() < len(s.procs)-1 || !s.allLinked(p) {
 			if s.advance(s.now + 1); s.now > began+10*minute {
 				s.fail("scale", nil, "the other nodes have no links to a new node")
 			}
@@ -267,7 +269,7 @@ func (m *measurement) since(began, at int64) int64 {
 // wait blocks a consumer.
 func (m *measurement) wait(p *proc, queue string, got func(at int64)) {
 	w := &scaleWaiter{s: m.s, got: got}
-	if _, err := p.node.Block([][]byte{[]byte(queue)}, node.Taking{}, w); err != nil {
+	if _, err := p.node.Queues.Block([][]byte{[]byte(queue)}, store.Taking{}, w); err != nil {
 		m.s.fail("scale", nil, "a consumer is refused: %v", err)
 	}
 	p.scheduleTimers()
@@ -291,7 +293,7 @@ func (w *scaleWaiter) Claim() bool {
 func (w *scaleWaiter) Deliver(*store.Job) { w.got(w.s.now) }
 
 // Await implements node.Waiter.
-func (w *scaleWaiter) Await(node.LogPos) {}
+func (w *scaleWaiter) Await(shards.AOFPos) {}
 
 // Wake implements store.Waiter.
 func (w *scaleWaiter) Wake() {}
@@ -299,7 +301,7 @@ func (w *scaleWaiter) Wake() {}
 // flush removes all jobs from all nodes.
 func (m *measurement) flush() {
 	for _, p := range m.s.procs {
-		if err := p.node.Flush(&node.LogPos{}); err != nil {
+		if err := p.node.Queues.Flush(&shards.AOFPos{}); err != nil {
 			m.s.fail("scale", nil, "node %d: %v", p.num, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -37,7 +38,7 @@ type scheduleLog struct {
 type attempt struct {
 	j       *job
 	p       *proc
-	began   int64 // by the clock of its node
+	began   int64 // by the cluster's clock, as its node knows it
 	run     int64 // the time of the run, by that clock; 0 until the ADDJOB has ended
 	hasJob  bool  // it has added the job, or found that of another node
 	addedAt int64 // 0: it has added none
@@ -65,14 +66,14 @@ func (p *proc) scheduledJob(add [][]byte) (*store.Spec, error) {
 	j.body, j.deleted = fmt.Sprint(j.number, "-scheduled"), j.added <= c.purgedUntil[j.queue]
 	j.holder(p)
 	c.openJobs = append(c.openJobs, j)
-	a := &attempt{j: j, p: p, began: p.clock()}
+	a := &attempt{j: j, p: p, began: p.node.Time.ForSchedules()}
 	j.spec = &store.Spec{Queue: add[0], Body: []byte(j.body), TTL: scheduleTTL, Retry: uint32(j.retry / second), Adder: a}
 	c.schedule.attempts = append(c.schedule.attempts, a)
 	return j.spec, nil
 }
 
 // find returns the job with an id, or nil. It may be a job of the schedule whose node has not said yet that it was added.
-func (c *clients) find(id store.ID) *job {
+func (c *clients) find(id jobid.ID) *job {
 	if j := c.byID[id]; j != nil {
 		return j
 	}
@@ -107,7 +108,7 @@ func (a *attempt) Added(err error) {
 	j.repl, j.sync, j.keyWait = int(j.spec.Repl), int(j.spec.Sync), c.s.now-j.added
 	c.writeHistory(j, "node %d adds it for %q", a.p.num, key)
 	c.checkRun(a)
-	logged := a.p.node.Logged()
+	logged := a.p.node.Shards.Logged()
 	a.p.in(0, func() { a.p.whenSynced(logged, func() { c.noteAnswered(j) }) })
 }
 
@@ -163,7 +164,7 @@ func (c *clients) unschedule(names ...string) {
 	}
 	s.advance(s.now + second)
 	for _, p := range s.procs {
-		if s.violates("unscheduled", nil, slices.ContainsFunc(names, p.node.Scheduler().Has)) {
+		if s.violates("unscheduled", nil, slices.ContainsFunc(names, p.node.Scheduler.Has)) {
 			s.fail("unscheduled", nil, "node %d still has a schedule that node %d has deleted", p.num, first.num)
 		}
 	}

@@ -9,9 +9,11 @@ import (
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
+	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -55,12 +57,12 @@ func (p *proc) serveSessions() {
 
 // useBroker lets the broker take those callbacks of the node, too, that the checks use otherwise, as in a real process.
 func (p *proc) useBroker(o *node.Options) {
-	o.ScheduledJob = func(add [][]byte) (*store.Spec, error) { return command.ScheduledJob(p.broker, add) }
+	o.ScheduledJob = func(add [][]byte) (*store.Spec, error) { return schedules.ScheduledJob(p.broker, add) }
 	o.Bus.Published = func(channel, message []byte) { p.broker.PublishHere(channel, message) }
 }
 
 // acceptQuestion answers another node's request for its part of a command.
-func (p *proc) acceptQuestion(q *node.Question) bool {
+func (p *proc) acceptQuestion(q *ask.Question) bool {
 	answer := func(request []byte) []byte {
 		client := &broker.Client{}
 		client.OnWake(func() {}, nil)

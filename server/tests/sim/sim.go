@@ -8,7 +8,7 @@ import (
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/session"
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // Options configures a simulation. A field that is zero has its default.
@@ -33,9 +33,9 @@ const (
 	// startTime is what the clocks of the nodes show when the simulation starts.
 	startTime = 1_700_000_000_000
 
-	fullCheck = 1000 // a full check of a node's invariants every 1000 checks
-	maxAtOnce = 1e6  // more events per node in one millisecond mean an endless loop
-	shards    = 4    // per node
+	fullCheck  = 1000 // a full check of a node's invariants every 1000 checks
+	maxAtOnce  = 1e6  // more events per node in one millisecond mean an endless loop
+	shardCount = 4    // per node
 )
 
 // Failure is a broken promise or invariant.
@@ -99,6 +99,7 @@ type sim struct {
 	config     *config.Set       // of all sessions
 	coroutines coroutines
 
+	byMajority   bool // cluster-require-majority is on
 	wholeBrokers bool // the brokers get all callbacks of the nodes, and clients does not follow the jobs
 
 	verify  bool // check the invariants of the nodes
@@ -126,6 +127,7 @@ func newSim(o Options) *sim {
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
 	s.plan = makePlan(rand.New(rand.NewPCG(o.Seed, 3)), &s.profile, o.Nodes, o.Time.Milliseconds())
 	s.plan = planBandwidth(rand.New(rand.NewPCG(o.Seed, 10)), &s.profile, s.plan, o.Nodes, o.Time.Milliseconds())
+	s.plan = planPartialFaults(rand.New(rand.NewPCG(o.Seed, 20)), &s.profile, s.plan, o.Nodes, o.Time.Milliseconds())
 	s.net.init(s)
 	s.clients.init(s)
 	s.faults.init(s)
@@ -175,6 +177,7 @@ func (s *sim) run() {
 		s.compareWithOneNode()
 		return
 	}
+	s.byMajority = s.profile.majority
 	for range s.o.Nodes {
 		s.addNode()
 	}
@@ -183,6 +186,7 @@ func (s *sim) run() {
 	s.watchWaits()
 	s.watchRepairs()
 	s.watchMemory()
+	s.watchVerdicts()
 	s.watchJobWaiters()
 	s.in(settleTime, s.publish)
 	s.in(settleTime, s.clients.declareSchedule)
@@ -209,6 +213,8 @@ func (s *sim) run() {
 	if q := s.clients.limited; q != nil {
 		q.finish()
 	}
+	s.awaitAcks()
+	s.requireMajority(false) // the probes leave too few nodes
 	s.restartAll()
 	s.loseZone()
 	s.replaceAll()
@@ -219,10 +225,16 @@ func (s *sim) run() {
 	s.runProbes()
 	s.checkTakeover()
 	s.checkPause()
+	s.probeLivingNode()
 	s.probeLists()
 	s.probeLimits()
 	s.checkMemory()
 	s.checkNobodyWaits()
+	if s.profile.majority { // either probe must be the last one
+		s.probeMajority()
+	} else {
+		s.probeWrongClock()
+	}
 }
 
 // advance moves the time forward to at, and handles all events until then.
@@ -271,7 +283,7 @@ func (s *sim) addNode() *proc {
 }
 
 // procByID returns the process that runs the node with this ID.
-func (s *sim) procByID(id store.NodeID) *proc {
+func (s *sim) procByID(id nodeset.ID) *proc {
 	for _, p := range s.procs {
 		if p.id == id {
 			return p

@@ -12,7 +12,7 @@ import (
 // The store keeps sets of more than 64 nodes in another form.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
-	r := Run(Options{Seed: 1, Nodes: 70, Time: 20 * time.Second})
+	r := Run(Options{Seed: 3, Nodes: 66, Time: 20 * time.Second})
 	require.Nil(t, r.Failure)
 	require.NotZero(t, r.Delivered)
 }

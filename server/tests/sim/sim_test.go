@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,11 +22,17 @@ var (
 	simJob   = flag.Int("sim.job", 0, "TestSeed: print the history of this job, counted from 1; -1: all messages and replies")
 )
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // simulations make much garbage and keep little
+	m.Run()
+}
+
 // explainTime limits the search for the steps that cause a failure.
 const explainTime = time.Minute
 
 // Simulations with faults break no promise. Run more seeds with -sim.count, or new ones with -sim.seed 0.
 func TestSeeds(t *testing.T) {
+	t.Parallel()
 	o := Options{Seed: *simSeed, Time: *simTime, Nodes: *simNodes}
 	if o.Seed == 0 {
 		o.Seed = uint64(time.Now().UnixNano()) / 1000
@@ -44,6 +51,7 @@ func TestSeeds(t *testing.T) {
 
 // This test repeats one simulation, with the flags that the report of a failure has.
 func TestSeed(t *testing.T) {
+	t.Parallel()
 	only, err := ParseSteps(*simOnly)
 	require.NoError(t, err)
 	o := Options{Seed: *simSeed, Time: *simTime, Nodes: *simNodes, Only: only, Job: *simJob, History: os.Stdout}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file checks that no job starves: consumers that always find a job at their own node also get the older and more
@@ -38,7 +38,7 @@ func (s *sim) checkStarvation() {
 		w.add(w.backlog, "first", urgent, draw(10+i, 4) == 0)
 	}
 	if !urgent {
-		s.advance(s.now + orderTime + s.clockSkew())
+		s.advance(s.now + orderTime)
 	}
 	for _, p := range w.busy {
 		for range draw(4, 10) {
@@ -61,7 +61,7 @@ func (s *sim) checkStarvation() {
 
 // add adds a job. Those that no consumer takes expire.
 func (w *starvation) add(p *proc, body string, urgent, atMostOnce bool) {
-	priority, retry := store.DefaultPriority, 120
+	priority, retry := wire.DefaultPriority, 120
 	if urgent {
 		priority--
 	}

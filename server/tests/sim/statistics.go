@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/server/stats"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // statsTime is how long the nodes may take to agree on the statistics of the cluster.
@@ -15,9 +16,9 @@ func (s *sim) checkStatistics() {
 	for end := s.now + statsTime; ; s.advance(s.now + second) {
 		totals, wrong := s.countJobs(), ""
 		for _, name := range s.clients.queues() {
-			first, _, _ := s.procs[0].node.ClusterStats().Queue(name)
+			first, _, _ := s.procs[0].node.Stats.Queue(name)
 			for _, p := range s.procs {
-				got, nodes, _ := p.node.ClusterStats().Queue(name)
+				got, nodes, _ := p.node.Stats.Queue(name)
 				t := totals[string(name)]
 				if got != first || got.Queued != t.queued || got.Dead < t.dead || got.Dead > t.dead+t.doubtful || nodes != len(s.procs) && got != (stats.Queue{}) {
 					wrong = string(name)
@@ -30,7 +31,7 @@ func (s *sim) checkStatistics() {
 		if s.violates("statistics", nil, wrong != "") {
 			var said []stats.Queue
 			for _, p := range s.procs {
-				got, _, _ := p.node.ClusterStats().Queue([]byte(wrong))
+				got, _, _ := p.node.Stats.Queue([]byte(wrong))
 				said = append(said, got)
 			}
 			s.fail("statistics", nil, "queue %s has %+v, but the nodes say %+v", wrong, totals[wrong], said)
@@ -52,9 +53,9 @@ func (s *sim) countJobs() map[string]jobCounts {
 		at      []string   // the nodes that have it
 		holders [][]string // that these nodes know
 	}
-	totals, dead := map[string]jobCounts{}, map[store.ID]*deadJob{}
+	totals, dead := map[string]jobCounts{}, map[jobid.ID]*deadJob{}
 	for _, p := range s.procs {
-		p.node.ScanJobs(0, -1, nil, func(j *store.Job) bool {
+		p.node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
 			switch t := totals[j.Queue]; j.State {
 			case store.Queued:
 				t.queued++
@@ -65,7 +66,7 @@ func (s *sim) countJobs() map[string]jobCounts {
 					d = &deadJob{queue: j.Queue}
 					dead[j.ID] = d
 				}
-				d.at, d.holders = append(d.at, p.node.ID()), append(d.holders, slices.Sorted(slices.Values(p.node.Names(j.Holders))))
+				d.at, d.holders = append(d.at, p.node.Self.ID()), append(d.holders, slices.Sorted(slices.Values(p.node.Peers.Names(j.Holders))))
 			}
 			return true
 		})

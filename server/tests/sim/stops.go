@@ -3,7 +3,7 @@ package sim
 import (
 	"fmt"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // These probes check what nodes leave to the others when they stop in good order.
@@ -16,7 +16,7 @@ const (
 // probeScaleDown stops all nodes but one, at the same time or within moments. The one that stays must have all jobs.
 func (s *sim) probeScaleDown(stays *proc) {
 	s.waitForLinks()
-	var ids []store.ID
+	var ids []jobid.ID
 	for i := range probeJobs {
 		ids = append(ids, s.procs[i%len(s.procs)].addJobs("ADDJOB "+probeQueue+" stays 0 REPLICATE 2 DELAY 60 TTL 70 RETRY 60 ASYNC")...)
 	}

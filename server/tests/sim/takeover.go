@@ -5,16 +5,17 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file checks what becomes of the jobs of a node that is killed, loses its power or is frozen. It runs when the cluster
 // has recovered, so that this is the only fault, and it has no excuses.
 
 const (
-	strandedQueue = "stranded"
-	takeoverTime  = 3 * second // until the jobs are in other queues, once their node counts as gone
-	strandedDelay = 12         // seconds; the node is still away when this DELAY ends
-	awayTime      = 20 * second
+	ownerlessQueue = "stranded"
+	takeoverTime   = 3 * second // until the jobs are in other queues, once their node counts as gone
+	ownerlessDelay = 12         // seconds; the node is still away when this DELAY ends
+	awayTime       = 20 * second
 )
 
 // failover is the workload of the check. The seed draws it.
@@ -22,9 +23,9 @@ type failover struct {
 	s       *sim
 	victim  *proc
 	others  []*proc
-	waiting []store.ID // in their order of delivery
-	leased  []store.ID
-	delayed store.ID
+	waiting []jobid.ID // in their order of delivery
+	leased  []jobid.ID
+	delayed jobid.ID
 }
 
 func (s *sim) checkTakeover() {
@@ -51,11 +52,11 @@ func (s *sim) checkTakeover() {
 		s.faults.freeze(f.victim, awayTime)
 	}
 	back := s.now + awayTime
-	first := f.others[0].waitForJob(strandedQueue)
+	first := f.others[0].waitForJob(ownerlessQueue)
 	s.advance(s.now + limit)
 	f.checkFirst(first, copies == len(s.procs))
 	f.checkPlaces(f.others, false)
-	s.advance(began + strandedDelay*second - leaseSlack)
+	s.advance(began + ownerlessDelay*second - leaseSlack)
 	f.checkPlaces(f.others, false)
 	s.advance(s.now + takeoverTime)
 	f.checkPlaces(f.others, true)
@@ -64,17 +65,18 @@ func (s *sim) checkTakeover() {
 	f.checkReturn()
 	s.advance(s.now + recoveryTime)
 	f.checkPlaces(s.procs, true)
-	for _, id := range slices.Concat(f.waiting, f.leased, []store.ID{f.delayed}) {
+	for _, id := range slices.Concat(f.waiting, f.leased, []jobid.ID{f.delayed}) {
 		f.others[0].on(f.others[0].boot, func() { f.others[0].ack(id) })
 	}
 	s.advance(s.now + recoveryTime)
+	s.checkRemoval()
 }
 
 // fill adds a delayed job and others, the most urgent ones last, and lets a consumer take two of them.
 func (f *failover) fill(copies int) {
 	const alike = 3 // jobs of each priority
-	add := fmt.Sprintf("ADDJOB %s stranded 0 TTL 120 RETRY 60 REPLICATE %d", strandedQueue, copies)
-	adds := []string{fmt.Sprint(add, " DELAY ", strandedDelay)}
+	add := fmt.Sprintf("ADDJOB %s stranded 0 TTL 120 RETRY 60 REPLICATE %d", ownerlessQueue, copies)
+	adds := []string{fmt.Sprint(add, " DELAY ", ownerlessDelay)}
 	for priority := 4; priority > 0; priority-- {
 		adds = append(adds, slices.Repeat([]string{fmt.Sprint(add, " PRIORITY ", priority)}, alike)...)
 	}
@@ -89,8 +91,8 @@ func (f *failover) fill(copies int) {
 	f.s.advance(f.s.now + newsTime)
 }
 
-func (f *failover) fetch(p *proc, count int) []store.ID {
-	return idsIn(p.askAndWait(fmt.Sprintf("GETJOB NOHANG COUNT %d FROM %s", count, strandedQueue))[0])
+func (f *failover) fetch(p *proc, count int) []jobid.ID {
+	return idsIn(p.askAndWait(fmt.Sprintf("GETJOB NOHANG COUNT %d FROM %s", count, ownerlessQueue))[0])
 }
 
 // checkFirst checks that the consumer has got a waiting job: the first one, if the same nodes hold all.
@@ -103,15 +105,15 @@ func (f *failover) checkFirst(w *probeWaiter, sameHolders bool) {
 		f.s.fail("takeover", nil, "a consumer has waited for the jobs of node %d, and got the one at place %d", f.victim.num, at)
 	}
 	f.leased = append(f.leased, w.id)
-	f.waiting = slices.DeleteFunc(f.waiting, func(id store.ID) bool { return id == w.id })
+	f.waiting = slices.DeleteFunc(f.waiting, func(id jobid.ID) bool { return id == w.id })
 }
 
 // checkPlaces checks that each waiting job is in the queue of one of these nodes, and that the others are in none.
 func (f *failover) checkPlaces(procs []*proc, delayIsOver bool) {
-	expect := func(check string, id store.ID, queued bool) {
+	expect := func(check string, id jobid.ID, queued bool) {
 		var at []int
 		for _, p := range procs {
-			p.node.Get(&id, func(j *store.Job) {
+			p.node.Shards.Get(&id, func(j *store.Job) {
 				if j.State == store.Queued {
 					at = append(at, p.num)
 				}
@@ -134,8 +136,8 @@ func (f *failover) checkPlaces(procs []*proc, delayIsOver bool) {
 func (f *failover) checkCounts() {
 	var queued, leased int
 	for _, p := range f.others {
-		p.node.ScanQueues(0, -1, true, func(st store.QueueStat) bool {
-			if st.Name == strandedQueue {
+		p.node.Shards.ScanQueues(0, -1, true, func(st store.QueueStat) bool {
+			if st.Name == ownerlessQueue {
 				queued, leased = queued+st.Len+st.Inherited.Queued+st.Inherited.Delayed, leased+st.Leased+st.Inherited.Leased
 			}
 			return true

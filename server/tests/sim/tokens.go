@@ -3,14 +3,14 @@ package sim
 import (
 	"cmp"
 
-	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file checks the tokens of deliveries. Half of the consumers want one, and name it in their commands.
 
 // laterDelivery returns a delivery with this token or a larger one, and why a node may not know it. A
 // node knows its own deliveries as long as it has the job, unless it loses the end of its log.
-func (c *clients) laterDelivery(p *proc, j *job, id store.ID, token int64) (later delivery, why excuse) {
+func (c *clients) laterDelivery(p *proc, j *job, id jobid.ID, token int64) (later delivery, why excuse) {
 	own := j.holder(p).last
 	lost := cmp.Or(p.faults.since(unsyncedLoss, own.sentAt), j.faults.since(unsyncedLoss, own.sentAt))
 	if own.id == id && own.token >= token && lost == "" {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -12,26 +13,26 @@ import (
 // transfer is the body of a job on its way from one node to another.
 type transfer struct {
 	from, to int
-	id       store.ID
+	id       jobid.ID
 }
 
 // traffic has what the checks need to know about earlier messages.
 type traffic struct {
 	sentAt   map[transfer]int64 // until the receiver says that it has no copy, or the sender gets a new one
 	relinked map[[2]int]int64   // when a link between two nodes was last replaced, the lower number first
-	copied   map[store.ID]bool
+	copied   map[jobid.ID]bool
 
-	misdelivered map[store.ID]bool // jobs with a message that was repeated or out of order
+	misdelivered map[jobid.ID]bool // jobs with a message that was repeated or out of order
 }
 
 // relinkNews is how long a node takes to notice a new link. It may repeat the copies that it has sent meanwhile.
 const relinkNews = 250
 
 func newTraffic() traffic {
-	return traffic{map[transfer]int64{}, map[[2]int]int64{}, map[store.ID]bool{}, map[store.ID]bool{}}
+	return traffic{map[transfer]int64{}, map[[2]int]int64{}, map[jobid.ID]bool{}, map[jobid.ID]bool{}}
 }
 
-func (l *link) pair() [2]int { return [2]int{min(l.from.num, l.to.num), max(l.from.num, l.to.num)} }
+func (l *link) pair() [2]int { return pairOf(l.from, l.to) }
 
 // noteRelink is called when a connection begins, and when its first frame arrives.
 func (l *link) noteRelink() { l.from.s.net.traffic.relinked[l.pair()] = l.from.s.now }
@@ -63,13 +64,14 @@ func (l *link) checkTraffic(data []byte) {
 		l.checkReceiverLives(c.ID)
 	}
 	movesAlone := c.ID.AtMostOnce() // no copy stays behind
-	if l.up && !c.WithoutBody && !c.ForLeader && !movesAlone {
+	needsBody := l.isOutdated()     // version 0.3 takes no copy without it
+	if l.up && !c.WithoutBody && !c.ForLeader && !movesAlone && !needsBody {
 		l.checkSentOnce(c.ID)
 	}
 }
 
 // checkSentOnce checks that a body crosses a link once for each copy.
-func (l *link) checkSentOnce(id store.ID) {
+func (l *link) checkSentOnce(id jobid.ID) {
 	s, t := l.from.s, transfer{l.from.num, l.to.num, id}
 	before, again := s.net.traffic.sentAt[t]
 	s.net.traffic.sentAt[t] = s.now
@@ -83,7 +85,7 @@ func (l *link) checkSentOnce(id store.ID) {
 }
 
 // carries reports whether the body of a job is on its way over a link.
-func (l *link) carries(id store.ID) bool {
+func (l *link) carries(id jobid.ID) bool {
 	return slices.ContainsFunc(l.wire, func(f frame) bool {
 		c := copyIn(f.data)
 		return c != nil && c.ID == id && !c.WithoutBody
@@ -107,7 +109,7 @@ func copyIn(data []byte) *wire.Copy {
 
 // checkReceiverLives checks that no new job gets a holder that has long been dead. The others keep each acknowledgement until all
 // holders have it, so their memory would grow with the traffic as long as that node is away.
-func (l *link) checkReceiverLives(id store.ID) {
+func (l *link) checkReceiverLives(id jobid.ID) {
 	s := l.from.s
 	if s.net.traffic.copied[id] {
 		return
@@ -131,14 +133,15 @@ func (s *sim) watchMemory() {
 		if !p.alive || p.frozen {
 			continue
 		}
-		parts := p.node.MemoryParts()
-		most := memoryPerNode + parts.Settings + parts.Schedules + parts.Keys
-		p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		parts := p.node.Shards.MemoryParts()
+		runs := parts.Schedules // each may have a job that still claims its key, which is no larger and which no scan shows
+		most := memoryPerNode + parts.Settings + parts.Schedules + runs + parts.Keys
+		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			most += memoryPerJob + int64(len(v.Body))*5/4
 			return true
 		})
-		if used := p.node.Used(); s.violates("memory bound", nil, used > most) {
-			s.fail("memory bound", nil, "node %d uses %d bytes, but its %d jobs justify %d: %+v", p.num, used, p.node.Jobs(), most, parts)
+		if used := p.node.Shards.Used(); s.violates("memory bound", nil, used > most) {
+			s.fail("memory bound", nil, "node %d uses %d bytes, but its %d jobs justify %d: %+v", p.num, used, p.node.Shards.Jobs(), most, parts)
 		}
 	}
 	s.in(5*second, s.watchMemory)

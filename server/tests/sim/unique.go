@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file checks jobs with a key. As long as a node that has the job can be reached, its queue gets no other one with
@@ -46,7 +47,7 @@ func (c *clients) forgetGone(queue, key string) {
 }
 
 // checkTaken checks the answer that another job has the key: there must be one that was not done before.
-func (c *clients) checkTaken(j *job, by store.ID) {
+func (c *clients) checkTaken(j *job, by jobid.ID) {
 	j.key = ""
 	other := c.byID[by]
 	if other == nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -35,8 +36,8 @@ func waitEndedBy(m wire.Envelope, from, to *proc) (w wait, ok bool) {
 func (s *sim) watchWaits() {
 	for _, p := range s.procs {
 		// A whole election can fit between two checks.
-		if p.alive && (p.node.LeaderlessSince() != 0 || p.node.IsGathering() || p.node.Epoch() != p.leaderEpoch) {
-			p.unservedAt, p.leaderEpoch = s.now, p.node.Epoch()
+		if p.alive && (p.node.Leader.VacantSince() != 0 || p.node.Leader.IsGathering() || p.node.Leader.Epoch() != p.leaderEpoch) {
+			p.unservedAt, p.leaderEpoch = s.now, p.node.Leader.Epoch()
 		}
 	}
 	s.clients.checkWaits()
@@ -67,10 +68,10 @@ func (c *clients) checkWaits() {
 func (c *clients) waitsFor(queue []byte) (list []wait) {
 	var waiting, having []*proc
 	for _, p := range c.s.procs {
-		if !p.alive || p.node.PauseState(queue) != 0 {
+		if !p.alive || p.node.Shards.PauseState(queue) != 0 {
 			continue
 		}
-		switch st, _ := p.node.QueueStat(queue); {
+		switch st, _ := p.node.Shards.QueueStat(queue); {
 		case st.Len > 0:
 			having = append(having, p)
 		case st.Blocked > 0:
@@ -79,7 +80,7 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 	}
 	for _, waits := range waiting {
 		for _, has := range having {
-			if leader := c.s.leaderOf(has); !has.node.IsList(queue) || !leader.alive || leader.node.PauseState(queue) == 0 {
+			if leader := c.s.leaderOf(has); !has.node.Leader.IsList(queue) || !leader.alive || leader.node.Shards.PauseState(queue) == 0 {
 				list = append(list, wait{string(queue), waits, has})
 			}
 		}
@@ -103,8 +104,8 @@ func (s *sim) wayOf(w wait) []*proc {
 
 // keepsForLeader reports whether a node takes a queue for one of the leader's. It may know that only from a mark on the queue.
 func (p *proc) keepsForLeader(queue string) bool {
-	var job *store.ID
-	p.node.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+	var job *jobid.ID
+	p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 		if id := v.ID; v.Queue == queue {
 			job = &id
 		}
@@ -113,8 +114,8 @@ func (p *proc) keepsForLeader(queue string) bool {
 	if job == nil {
 		return false
 	}
-	_, listed := p.node.InList(job)
-	return listed || p.node.IsList([]byte(queue))
+	_, listed := p.node.Leader.InList(job)
+	return listed || p.node.Leader.IsList([]byte(queue))
 }
 
 // probeLongWait checks that a consumer that has waited since before a link was reset gets a job from the other end of that

@@ -17,6 +17,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -26,7 +27,7 @@ type fakePeer struct {
 	p        *servertest.Process
 	c        *servertest.Client
 	bus      string
-	self, id store.NodeID // the IDs of the broker and the peer
+	self, id nodeset.ID // the IDs of the broker and the peer
 
 	mu       sync.Mutex
 	messages map[wire.Kind][][]byte // what the broker sent to the peer
@@ -71,7 +72,7 @@ func (l *fakePeer) messagesAbout(t *testing.T, job, queue string) (list []*messa
 	t.Helper()
 	for _, k := range kinds() {
 		list = append(list, &message{
-			kind: k, id: binaryID(t, job), who: l.id, left: 1000, holders: []store.NodeID{l.self, l.id}, count: 1, queue: queue,
+			kind: k, id: binaryID(t, job), who: l.id, left: 1000, holders: []nodeset.ID{l.self, l.id}, count: 1, queue: queue,
 			job: jobPart{created: 1, expires: 3_600_000, next: 1, retry: 60, repl: 2, body: "body"},
 		})
 	}
@@ -228,7 +229,7 @@ func TestPeerWithWrongCounts(t *testing.T) {
 			sent++
 		}
 	}
-	job(func(m *message) { m.id = store.ID{} })
+	job(func(m *message) { m.id = jobid.ID{} })
 	job(func(m *message) { m.id[0] ^= 1 }) // the hash of the queue
 	job(func(m *message) { m.queue = "other" })
 	job(func(m *message) { m.job.retry = 0 }) // the ID says at least once
@@ -289,7 +290,7 @@ func TestPeerWithExtremeValues(t *testing.T) {
 	} {
 		for _, k := range []wire.Kind{wire.KindReplJob, wire.KindYourJob} {
 			m := l.messagesAbout(t, ids[0], "theirs")[k-wire.KindReplJob]
-			m.id = jobid.New(store.Hash16([]byte("theirs")), [2]uint64{rng.Uint64(), rng.Uint64()}, [4]byte(l.id[:4]), 86_400, false)
+			m.id = jobid.New(jobid.Hash16([]byte("theirs")), [2]uint64{rng.Uint64(), rng.Uint64()}, [4]byte(l.id[:4]), 86_400, false)
 			change(&m.job)
 			p.send(t, m.frame(), m.frame())
 			copies++

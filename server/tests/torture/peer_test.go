@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -158,16 +158,16 @@ func answer(nc net.Conn, id []byte, got func(typ byte, payload []byte)) error {
 	}
 }
 
-// message is a message about a job or a queue, see store/message.go. It is encoded as it is, even if it makes no sense.
+// message is a message about a job or a queue, see store/wire. It is encoded as it is, even if it makes no sense.
 type message struct {
 	kind    wire.Kind
 	flags   byte
 	turn    byte
-	id      store.ID
-	who     store.NodeID
+	id      jobid.ID
+	who     nodeset.ID
 	number  uint32
 	left    uint64
-	holders []store.NodeID
+	holders []nodeset.ID
 	count   uint32
 	queue   string
 	job     jobPart
@@ -199,11 +199,11 @@ var partsOf = map[wire.Kind]byte{
 	wire.KindAbsent: partNumber | partHolders, wire.KindSurplus: partHolders,
 }
 
-// kinds returns all kinds of messages about jobs and queues. STATS, PUBLISH, SUBSCRIBERS, ASK and SURVEY have other forms, which
+// kinds returns all kinds of messages about jobs and queues. STATS, PUBLISH, SUBSCRIBERS, ASK, SURVEY and CLOCK have other forms, which
 // tests of package node cover.
 func kinds() (list []wire.Kind) {
 	for k := wire.KindReplJob; k.Known(); k++ {
-		if k != wire.KindStats && k != wire.KindPublish && k != wire.KindSubscribers && k != wire.KindAsk && k != wire.KindSurvey {
+		if k != wire.KindStats && k != wire.KindPublish && k != wire.KindSubscribers && k != wire.KindAsk && k != wire.KindSurvey && k != wire.KindClock {
 			list = append(list, k)
 		}
 	}
@@ -246,7 +246,7 @@ func (m *message) payload() []byte {
 func (m *message) frame() []byte { return linkFrame(byte(m.kind), m.payload()) }
 
 // binaryID returns the ID of a job in the binary form of messages.
-func binaryID(t *testing.T, text string) store.ID {
+func binaryID(t *testing.T, text string) jobid.ID {
 	t.Helper()
 	id, ok, err := jobid.Parse([]byte(text))
 	require.NoError(t, err)
@@ -255,7 +255,7 @@ func binaryID(t *testing.T, text string) store.ID {
 }
 
 // nodeID returns the ID of a node in the binary form of messages.
-func nodeID(t *testing.T, text string) (id store.NodeID) {
+func nodeID(t *testing.T, text string) (id nodeset.ID) {
 	t.Helper()
 	b, err := hex.DecodeString(text)
 	require.NoError(t, err)
@@ -264,8 +264,8 @@ func nodeID(t *testing.T, text string) (id store.NodeID) {
 }
 
 // inventedIDs returns IDs of nodes that do not exist.
-func inventedIDs(n int, from *uint32) []store.NodeID {
-	list := make([]store.NodeID, n)
+func inventedIDs(n int, from *uint32) []nodeset.ID {
+	list := make([]nodeset.ID, n)
 	for i := range list {
 		*from++
 		binary.BigEndian.PutUint32(list[i][:], *from)

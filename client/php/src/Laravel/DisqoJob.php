@@ -4,14 +4,19 @@ declare(strict_types=1);
 
 namespace Disqo\Laravel;
 
+use Closure;
 use DateInterval;
 use DateTimeInterface;
 use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\Job as Delivery;
+use Illuminate\Bus\Dispatcher;
 use Illuminate\Container\Container;
+use Illuminate\Contracts\Bus\Dispatcher as DispatcherContract;
 use Illuminate\Contracts\Queue\Job as JobContract;
+use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\Job;
+use Throwable;
 
 /** A job that a worker of Laravel has got. */
 final class DisqoJob extends Job implements JobContract
@@ -19,12 +24,15 @@ final class DisqoJob extends Job implements JobContract
     /** From this attempt on, a released job waits at least a second. Without a back-off it would spin. */
     private const SLOW_ATTEMPT = 10;
 
-    /** The id that push() returned, and the attempts before the job was added anew: see Releaser. */
+    /** The id that push() returned, and the attempts that the broker has not counted: see Payload. */
     private readonly string $id;
-    private readonly int $earlierAttempts;
+    private readonly int $uncountedAttempts;
 
     /** Whether Laravel can find a handler in the payload. */
     private readonly bool $readable;
+
+    /** What the handler has thrown, or fail() has got. */
+    private Throwable|string|null $error = null;
 
     /**
      * @param ?string $queue the name that the worker asked for; by default the name in the broker
@@ -43,7 +51,7 @@ final class DisqoJob extends Job implements JobContract
         $this->queue = $queue ?? $delivery->queue;
         $payload = $this->payload();
         $this->id = is_string($payload[Releaser::FIRST_ID] ?? null) ? $payload[Releaser::FIRST_ID] : $delivery->id;
-        $this->earlierAttempts = (int) ($payload['attempts'] ?? 0);
+        $this->uncountedAttempts = Payload::uncountedAttempts($delivery->body, $delivery->id, $delivery->kicks);
         $this->readable = isset($payload['job']);
     }
 
@@ -59,13 +67,22 @@ final class DisqoJob extends Job implements JobContract
 
     public function attempts(): int
     {
-        return $this->earlierAttempts + $this->delivery->tries + 1;
+        return $this->uncountedAttempts + $this->delivery->tries + 1;
     }
 
     /** Whether another worker may have the job by now. A long handler can ask `$this->job->isLost()`. */
     public function isLost(): bool
     {
         return $this->delivery->isLost();
+    }
+
+    /** @param Throwable|string|null $e */
+    public function fail($e = null): void
+    {
+        if ($e instanceof Throwable || is_string($e)) {
+            $this->error = $e;
+        }
+        parent::fail($e);
     }
 
     /** As with Redis, a job that was released stays in its queue. */
@@ -78,6 +95,8 @@ final class DisqoJob extends Job implements JobContract
         }
         if ($this->hasFailed() && !$this->readable) { // Laravel cannot store it as a failed job
             $this->consumer->finish($this->delivery, 'BURY', 'REASON', 'the payload is no job of Laravel');
+        } elseif ($this->hasFailed()) {
+            $this->consumer->fail($this->delivery, $this->reason() ?? 'the job has called fail()');
         } else {
             $this->consumer->finish($this->delivery, 'ACKJOB');
         }
@@ -116,8 +135,40 @@ final class DisqoJob extends Job implements JobContract
         $seconds = max((int) $this->secondsUntil($delay), $this->attempts() < self::SLOW_ATTEMPT ? 0 : 1);
         if ($this->releaser === null) {
             $this->consumer->finish($this->delivery, 'NACK', 'DELAY', $seconds);
-        } else {
-            $this->releaser->release($this->delivery, $this->attempts(), $seconds, $this->isDeleted());
+            return;
         }
+        $bounded = $this->retryUntil() || ($this->maxTries() ?? Caller::tries() ?? 1) > 0;
+        $deleted = $this->isDeleted();
+        $this->releaser->release($this->delivery, $this->attempts(), $seconds, $deleted, $this->reason(), $bounded);
+    }
+
+    /**
+     * A middleware such as ThrottlesExceptions catches the handler's exception, and then releases the job. To tell that
+     * from a wait, the handler runs on a copy of the bus with one more pipe, which is inside all middlewares.
+     */
+    protected function resolve($class): mixed
+    {
+        $usual = $class === CallQueuedHandler::class && !$this->container->bound($class);
+        $bus = $usual ? $this->container->make(DispatcherContract::class) : null;
+        if (!$bus instanceof Dispatcher) {
+            return parent::resolve($class);
+        }
+        $error = &$this->error; // not $this: a cycle would keep the payload in memory
+        $watch = static function (mixed $command, Closure $next) use (&$error): mixed {
+            try {
+                return $next($command);
+            } catch (Throwable $e) {
+                throw $error = $e;
+            }
+        };
+        $pipes = (fn (): array => $this->pipes)->call($bus); // the bus has no getter
+        return $this->container->make($class, ['dispatcher' => (clone $bus)->pipeThrough([$watch, ...$pipes])]);
+    }
+
+    /** Returns why this attempt has failed, or null. */
+    private function reason(): ?string
+    {
+        $error = Caller::exception() ?? $this->error;
+        return $error instanceof Throwable ? $error::class . ": {$error->getMessage()}" : $error;
     }
 }

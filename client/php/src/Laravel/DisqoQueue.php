@@ -29,6 +29,9 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     /** The group of the job that runs. Jobs that it dispatches get it, so that a chain stays in its group. */
     private ?string $runningGroup = null;
 
+    /** @var array<string, string> the queues that the worker has found empty in this round, by name in the broker */
+    private array $asked = [];
+
     /**
      * @param ?int $retryAfter seconds until another worker gets a job if its worker was lost; null: see Terms
      * @param float $blockFor seconds that pop() waits for a job of the first queue; 0: not at all
@@ -64,8 +67,9 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     public function later($delay, $job, $data = '', $queue = null): mixed
     {
         $payload = $this->createPayload($job, $this->getQueue($queue), $data, $delay);
+        $followUp = Caller::continuesWork(); // now, because after_commit adds the job later
         $add = fn (string $payload, mixed $queue, mixed $delay): string =>
-            $this->pushRaw($payload, $queue, ['delay' => $delay]);
+            $this->pushRaw($payload, $queue, ['delay' => $delay, 'followUp' => $followUp]);
         return $this->enqueueUsing($job, $payload, $queue, $delay, $add);
     }
 
@@ -77,12 +81,15 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         }
     }
 
-    /** @param array{delay?: DateTimeInterface|DateInterval|int|null} $options */
+    /** @param array{delay?: DateTimeInterface|DateInterval|int|null, followUp?: bool} $options */
     public function pushRaw($payload, $queue = null, array $options = []): string
     {
         $delay = (int) $this->secondsUntil($options['delay'] ?? 0);
         $name = $this->getQueue($queue);
-        return $this->client->add($name, $payload, ...$this->terms->of($name, $payload, $delay));
+        [$payload, $terms] = ($options['followUp'] ?? false)
+            ? $this->terms->ofFollowUp($name, $payload, $delay)
+            : [$payload, $this->terms->of($name, $payload, $delay)];
+        return $this->client->add($name, $payload, ...$terms);
     }
 
     /**
@@ -92,13 +99,18 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
      */
     public function pop($queue = null, $index = null): ?DisqoJob
     {
-        $job = $this->poller->next($this->getQueue($queue), $index);
+        [$last, $worker] = Caller::pollingWorker();
+        $name = $this->getQueue($queue);
+        $asked = $this->asked + [$name => $this->name($queue)];
+        $endsRound = $worker === null || $queue === $last;
+        $job = $this->poller->next($name, $index, $endsRound ? $worker : null, array_map('strval', array_keys($asked)));
+        $this->asked = $endsRound || $job !== null ? [] : $asked;
         $this->runningGroup = Groups::ofPayload($job->body ?? '');
         if ($job === null) {
             return null;
         }
         $connection = (string) $this->connectionName;
-        return new DisqoJob($this->container, $this->consumer, $job, $connection, $this->name($queue), $this->releaser);
+        return new DisqoJob($this->container, $this->consumer, $job, $connection, $asked[$job->queue], $this->releaser);
     }
 
     /** Returns how many jobs wait, are delayed or are being done, in the whole cluster. */

@@ -61,7 +61,7 @@ final class Inspector
             foreach (array_map(Client::fields(...), $replies) as $job) {
                 $payload = json_decode($job['body'], true);
                 if (str_starts_with($job['queue'], $this->prefix) && is_array($payload)) {
-                    $jobs[] = $this->describe($call, $job, (int) ($payload['attempts'] ?? 0));
+                    $jobs[] = $this->describe($call, $job);
                 }
             }
         } while ((string) $cursor !== '0');
@@ -73,10 +73,12 @@ final class Inspector
      * @param array<string, mixed> $job the fields of SHOW
      * @return array<string, mixed> the same with the state and the attempts of Laravel
      */
-    private function describe(Closure $call, array $job, int $attempts): array
+    private function describe(Closure $call, array $job): array
     {
-        if ($job['nacks'] + $job['additional-deliveries'] > 0) { // JSCAN does not show tries and backing-off
+        $attempts = Payload::uncountedAttempts($job['body'], $job['id'], 0);
+        if ($attempts + $job['nacks'] + $job['additional-deliveries'] > 0) { // JSCAN shows no tries and backing-off
             $job += Client::fields($call(['SHOW', $job['id'], 'FULL']));
+            $attempts = Payload::uncountedAttempts($job['body'], $job['id'], intdiv($job['generation'] ?? 0, 2));
         }
         $waits = ($job['backing-off'] ?? 0) === 1 || $job['ctime'] / 1e9 + $job['delay'] > microtime(true);
         $state = $job['state'] === 'queued' ? self::PENDING : ($waits ? self::DELAYED : self::RESERVED);

@@ -9,21 +9,17 @@ use Disqo\Consumer;
 use Disqo\DisqoException;
 use Disqo\Job;
 use Disqo\Log;
-use stdClass;
+use Disqo\Retry;
 
 /**
- * Puts a job back into its queue.
+ * Puts a job back into its queue, as the same job. After an error that is a failure. Otherwise the job only waits: the
+ * broker counts nothing, and the payload counts the attempt.
  *
- * A NACK keeps the job's place and TTL. That is wrong in two cases: without a delay, the job would come again before
- * the jobs that it may be waiting for, and after a long delay it would have expired. Then a successor is added instead.
- * Its payload has the attempts so far, as with Redis, and the id of the first job.
- *
- * The settings of a queue can need the NACK all the same: ORDERED for the place, and BREAKER and MAXTRIES to see the
- * failure. BACKOFF applies if Laravel asks for no delay.
+ * A node of version 0.3 can change neither a payload nor a TTL. If a job needs that, a successor replaces it.
  */
 final class Releaser
 {
-    /** The field of a successor's payload that has the id. */
+    /** The field of a successor's payload that has the id of the first job. */
     public const FIRST_ID = 'disqoId';
 
     public function __construct(
@@ -34,51 +30,58 @@ final class Releaser
     ) {
     }
 
-    /** @param bool $deleted whether the job is acknowledged already, so that only a successor brings it back */
-    public function release(Job $job, int $attempts, int $delay, bool $deleted): void
-    {
-        $settings = $this->client->queueSettings($job->queue);
-        $ordered = isset($settings['ordered']); // it would refuse a successor with a delay
-        $backsOff = $delay === 0 && isset($settings['backoff']);
-        $countsFailures = $backsOff || isset($settings['breaker']) || ($settings['maxtries'] ?? 0) > 0;
-        $mayMove = !$ordered && !$job->isLost();
-        $needsSuccessor = $mayMove && match (true) {
-            $countsFailures => $this->expiresMeanwhile($job, $delay),
-            default => $delay === 0 || $this->wouldExpire($job, $delay),
-        };
-        if (($deleted || $needsSuccessor) && $this->replace($job, $attempts, $ordered ? 0 : $delay)) {
+    /**
+     * @param bool $deleted whether the job is acknowledged already, so that only a successor brings it back
+     * @param ?string $error why the attempt has failed; null: the job only waits
+     * @param bool $bounded whether Laravel limits the attempts, so that the job cannot block its group for ever
+     */
+    public function release(
+        Job $job,
+        int $attempts,
+        int $delay,
+        bool $deleted,
+        ?string $error = null,
+        bool $bounded = true,
+    ): void {
+        if ($deleted) {
+            $this->replace($job, $attempts, $delay);
             return;
         }
-        $this->consumer->finish($job, 'NACK', ...($backsOff ? [] : ['DELAY', min($delay, Client::LONGEST_TTL)]));
-    }
-
-    private function expiresMeanwhile(Job $job, int $delay): bool
-    {
-        $shown = $delay === 0 ? null : $this->client->show($job->id);
-        return $shown !== null && $shown['ttl'] <= $delay + $shown['retry'];
+        $settings = $this->client->queueSettings($job->queue);
+        $ordered = isset($settings['ordered']);
+        $payload = $error === null ? Payload::afterWait($job, $attempts) : null;
+        $waits = $payload !== null;
+        $backsOff = !$waits && $delay === 0 && isset($settings['backoff']);
+        $plain = new Retry($backsOff ? null : $delay, reason: $error ?? 'released');
+        // Without a delay, a job would come again before those that it may be waiting for.
+        $yields = $ordered ? $waits && !$bounded : $delay === 0;
+        $ttl = $this->terms->of($job->queue, $job->body, $delay)['ttl'];
+        $retry = new Retry($plain->seconds, $payload, $plain->getMessage(), $waits, $yields, $ttl);
+        $mayMove = !$ordered && !$job->isLost();
+        if ($this->consumer->offer($job, 'NACK', ...$retry->options())) {
+            return;
+        }
+        $needsSuccessor = $mayMove && ($waits || $this->wouldExpire($job, $delay));
+        if (!$needsSuccessor || !$this->replace($job, $attempts, $delay)) {
+            $this->consumer->finish($job, 'NACK', ...$plain->options());
+        }
     }
 
     private function wouldExpire(Job $job, int $delay): bool
     {
-        $left = $this->client->show($job->id)['ttl'] ?? null;
+        $left = $delay === 0 ? null : $this->client->show($job->id)['ttl'] ?? null;
         return $left !== null && $this->terms->expiresEarly($job->queue, $left, $delay);
     }
 
     /** Returns false if there is no successor. */
     private function replace(Job $job, int $attempts, int $delay): bool
     {
-        $payload = json_decode($job->body);
-        if (!$payload instanceof stdClass) {
-            return false;
-        }
-        $payload->attempts = $attempts;
-        $payload->{self::FIRST_ID} ??= $job->id;
-        $body = json_encode($payload, JSON_UNESCAPED_UNICODE | JSON_PRESERVE_ZERO_FRACTION);
-        if ($body === false) {
+        $payload = Payload::ofSuccessor($job, $attempts);
+        if ($payload === null) {
             return false;
         }
         try {
-            $this->consumer->replace($job, $body, $this->terms->of($job->queue, $body, $delay));
+            $this->consumer->replace($job, ...$this->terms->ofFollowUp($job->queue, $payload, $delay));
             return true;
         } catch (DisqoException $e) {
             $context = ['error' => $e->getMessage()] + $job->context();

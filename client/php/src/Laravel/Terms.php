@@ -46,6 +46,21 @@ final class Terms
         ];
     }
 
+    /**
+     * Returns payload and options of a job that continues accepted work, so that no setting may refuse it. An ORDERED
+     * queue takes no DELAY: there the job waits when its turn has come.
+     *
+     * @return array{string, array<string, int|string|bool|null>}
+     */
+    public function ofFollowUp(string $queue, string $payload, int $delay): array
+    {
+        $options = ['followUp' => true] + $this->of($queue, $payload, $delay);
+        if ($delay > 0 && isset($this->client->queueSettings($queue)['ordered'])) {
+            return [Payload::dueIn($payload, $options['delay']), ['delay' => 0] + $options];
+        }
+        return [$payload, $options];
+    }
+
     /** Whether a job whose TTL has $left seconds would leave a worker too little time after a delay. */
     public function expiresEarly(string $queue, int $left, int $delay): bool
     {

@@ -37,6 +37,8 @@ module Disqo
     # A group is a key of 1 to 512 bytes, for example of a customer. QSET says whether the groups of a queue take turns,
     # keep their order, or have limits.
     #
+    # With followup: true, the job continues work that was accepted earlier, so no quota refuses it.
+    #
     # With unique: key, nothing is added while the queue has a job with this key, and the id is that of this job. The
     # key stays taken for the time unique_for, even if the job is done by then.
     #
@@ -62,7 +64,12 @@ module Disqo
       raise ArgumentError, "the timeout must be positive" unless timeout.positive?
 
       commands = jobs.map { |queue, body, options| addjob(queue, body, timeout, **options.to_h) }
-      run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat)
+      run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat).zip(jobs).map do |result, (queue, body, options)|
+        next result unless result.is_a?(Refused) && result.old_node? && options.to_h[:followup]
+
+        warn_of_old_node
+        add_each([[queue, body, options.except(:followup)]], timeout: timeout, repeat: repeat).first
+      end
     end
 
     # Waits until the job with this id has ended, and returns its Outcome. It changes to another node if one is lost,
@@ -93,7 +100,8 @@ module Disqo
     # A held job returns to its queue when its connection ends. So nothing else uses that connection until release.
     def get(*queues, timeout: 2, held: false)
       job = nil
-      words = ["GETJOB", "WITHTRIES", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", *("HELD" if held)]
+      words = ["GETJOB", "WITHTRIES", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", "WITHKICKS"]
+      words << "HELD" if held
       replies = run([[*words, "FROM", *queues]], limit: timeout + ANSWER_LIMIT, repeat: true) do |(rows), connection|
         job = Job.new(connection, *rows.first).tap { |got| got.client = self } if rows.is_a?(Array)
         held && job
@@ -126,6 +134,15 @@ module Disqo
         next
       end
       nil
+    end
+
+    # Logs what an old node costs, once.
+    def warn_of_old_node
+      return if @warned_of_old_node
+
+      @warned_of_old_node = true
+      logger.warn("disqo: a node is of version 0.3 or older. Until it is upgraded, a retry is a new job, quotas can " \
+                  "refuse it, and a job that has failed for good counts as done")
     end
 
     # Whether the client was made with this address.

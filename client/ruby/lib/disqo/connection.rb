@@ -18,6 +18,9 @@ module Disqo
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
               *(RedisClient::Error if defined?(RedisClient::Error))].freeze
 
+    ASK_AGAIN = 10 # seconds for which GETJOB leaves out an option that was refused
+    private_constant :ASK_AGAIN
+
     attr_reader :node, :limit, :runs # how often run was called
 
     # The limit is how many seconds a reply may take.
@@ -25,7 +28,7 @@ module Disqo
       @node = node
       @limit = limit
       @runs = 0
-      @old_broker = false
+      @unknown = {} # options of GETJOB that the node has refused, and when they are tried again
       @named = false
       @redis = Redis.new(connect_timeout: CONNECT_TIMEOUT, protocol: 2, **node.options, url: node.url.to_s,
                          reconnect_attempts: 0, read_timeout: limit, write_timeout: limit)
@@ -89,14 +92,18 @@ module Disqo
       @named = !reply.is_a?(Refused) || reply.permanent?
     end
 
-    # Disqo 0.2 does not know WITHTRIES. Its upgrade ends this connection, so the next one asks again.
+    # Disqo 0.2 does not know WITHTRIES, and 0.3 does not know WITHKICKS. The old node may be the leader behind this
+    # one, so its upgrade need not end the connection.
     def get(words)
-      unless @old_broker
-        replies = exchange([words])
-        @old_broker = replies.first.is_a?(Refused) && replies.first.message.include?("syntax error: 'WITHTRIES'")
-        return replies unless @old_broker
+      @unknown.delete_if { |_, time| time < Timing.now }
+      options = words.take_while { |word| word != "FROM" }
+      loop do
+        reply = exchange([(options - @unknown.keys) + words.drop(options.size)]).first
+        option = reply.message[/syntax error: '(WITHTRIES|WITHKICKS)'/, 1] if reply.is_a?(Refused)
+        return [reply] if option.nil? || @unknown.key?(option)
+
+        @unknown[option] = Timing.now + ASK_AGAIN
       end
-      exchange([["GETJOB", *words.drop(2)]])
     end
 
     def exchange(commands)

@@ -26,6 +26,10 @@ module Disqo
     # Whether the command or the user's rights are wrong, so that repeating it does not help.
     def permanent? = %w[ERR BADID WRONGPASS NOAUTH NOPERM DENIED].include?(code) && !crowded?
 
+    # Whether the command has an option that this node, or another one of its cluster, is too old for. An old node may
+    # take the option for an id.
+    def old_node? = %w[OLDNODE BADID].include?(code) || message.start_with?("ERR syntax error")
+
     private
 
     def crowded? = message.start_with?("ERR max number of clients")
@@ -33,6 +37,10 @@ module Disqo
 
   # A handler raises Bury to make its job dead: the job is kept, but it does not come again by itself.
   class Bury < StandardError; end
+
+  # A handler raises Fail to end its job for good, without leaving a dead job. BREAKER counts the failure, and a kept
+  # job shows the message.
+  class Fail < StandardError; end
 
   # A handler raises Postpone to get its job again after so many seconds. That is no failure.
   #
@@ -52,14 +60,38 @@ module Disqo
     def group? = @group
   end
 
-  # The adapter for Active Job raises Retry to fail a job, and get it again after so many seconds.
+  # A handler raises Retry to fail its job, and get it again after so many seconds.
   class Retry < StandardError
-    attr_reader :seconds
+    PAUSE = 5 # seconds that a job waits at least, if the broker has no room for its retry
 
-    def initialize(seconds)
-      super("Active Job retries it in #{seconds} s")
+    attr_reader :seconds, :body, :ttl, :priority, :successor
+
+    # body:: replaces the job's body
+    # free:: the job only waits, which is no failure
+    # yield_place:: the job goes behind those that wait, and blocks no ORDERED group meanwhile
+    # ttl:: the job lives for at least so many seconds from now
+    # priority:: the job's new priority; the user needs +promote
+    #
+    # If the broker cannot change the job in this way, a new job replaces it. The block adds that job; by default it
+    # has the options of the old one.
+    def initialize(seconds, body: nil, reason: nil, free: false, yield_place: false, ttl: nil, priority: nil,
+                   &successor)
+      raise ArgumentError, "no number of seconds: #{seconds.inspect}" unless seconds.is_a?(Numeric) && seconds.finite?
+      raise ArgumentError, "a body is a String, not #{body.inspect}" unless body.nil? || body.is_a?(String)
+
+      super(reason || "retried in #{seconds} s")
       @seconds = seconds
+      @body = body
+      @free = free
+      @yield_place = yield_place
+      @ttl = ttl&.ceil
+      @priority = priority
+      @successor = successor
     end
+
+    def free? = @free
+
+    def yield_place? = @yield_place
   end
 
   # Ends a handler when the worker stops and the time for that is over. `rescue => error` does not catch it.

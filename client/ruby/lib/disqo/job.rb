@@ -9,6 +9,9 @@ module Disqo
   class Job
     attr_reader :id, :queue, :body, :tries, :token, :connection
 
+    # How often KICK has brought the job back. A node of version 0.3 does not say, so it is 0 there.
+    attr_reader :kicks
+
     # What Client#wait returns if the block raises no error. The value of the block is not sent. A String is sent as it
     # is, nil is no result, and other values are sent as JSON. The work is done even if the result cannot be encoded,
     # has more than 1 MiB, or the broker refuses it. So the worker then logs an error, and acknowledges the job without
@@ -25,15 +28,17 @@ module Disqo
     attr_writer :lease_ends
 
     # Takes the connection that delivered the job, and an element of GETJOB's reply: queue, id, body, "nacks", n,
-    # "additional-deliveries", n, "token", n, "tries", n. Disqo 0.2 sends no tries. Its additional deliveries include
-    # jobs that no consumer has had, so only its nacks count.
-    def initialize(connection, queue, id, body, _, nacks, _, _, _, token, _ = nil, tries = nacks)
+    # "additional-deliveries", n, "token", n, "tries", n, "kicks", n. Disqo 0.2 sends no tries. Its additional
+    # deliveries include jobs that no consumer has had, so only its nacks count.
+    def initialize(connection, queue, id, body, _, nacks, _, _, _, token, name = nil, count = nil, *more)
+      counts = [name, count, *more].each_slice(2).to_h
       @connection = connection
       @token = token
       @queue = queue.force_encoding(Encoding::UTF_8)
       @id = id
       @body = body.force_encoding(Encoding::UTF_8) # whatever the locale of this process is
-      @tries = tries
+      @tries = counts.fetch("tries", nacks)
+      @kicks = counts.fetch("kicks", 0)
       @taken = false
       @reported_lost = false
       @lease_ends = Float::INFINITY

@@ -2,63 +2,129 @@
 
 require "json"
 require_relative "errors"
+require_relative "message_group"
 
 module Disqo
-  # Run is one delivery of a job of Active Job, and what becomes of its retry.
+  # Run is one delivery of a job of Active Job, and decides how it ends.
   #
-  # Active Job retries by adding the job again. On an ORDERED queue that would lose its place, and a BREAKER would see
-  # no failure. There the delivery ends with a NACK instead. That cannot change the body, so the broker's tries count as
-  # executions.
+  # Active Job retries by enqueuing the running job again. The delivery then ends with a NACK that carries the new body,
+  # so the job keeps its id, its place and its share of the quota.
   class Run
     # The time before which a job must not run. An ORDERED queue takes no DELAY, so such a job waits at its turn.
     DUE = "disqo_due"
-    REQUEUE_PAUSE = 5 # seconds that a job waits at least, if its retry could not be added
 
-    # What differs between a job and its retry in any case.
-    VOLATILE = %w[provider_job_id executions exception_executions enqueued_at scheduled_at locale timezone].freeze
-    private_constant :VOLATILE
+    # The adapter's notes in a body: the broker's "tries" and "kicks" when the body was written, and after how many
+    # further tries the job is dead ("maxtries"). Those are lost deliveries, because each retry writes a new body.
+    NOTES = "disqo"
 
+    REQUEUE_PAUSE = Retry::PAUSE
+
+    # Whether version 0.3 retries the jobs of such a queue by NACK, and therefore gives them no MAXTRIES.
     def self.in_place?(settings) = settings.key?("ordered") || settings.key?("breaker")
 
-    # The ending is the error with which the delivery takes the place of a retry, or nil.
-    attr_reader :job, :ending
+    attr_reader :job
 
     def initialize(job)
       @job = job
-      @ending = nil
+      @ending = @error = @retry = nil
     end
 
-    # Returns what Active Job executes, or nil if the job is not due. Without exception_executions, retry_on compares
-    # its attempts with executions.
+    # Returns what Active Job executes, or nil if the job must not run now.
     def data
-      data = JSON.parse(job.body).merge("provider_job_id" => job.id)
-      early = data[DUE].to_f - Time.now.to_f
+      early = stored[DUE].to_f - Time.now.to_f
       @ending = Postpone.new(early) if early.positive?
-      return if @ending
-      return data unless job.tries.positive? && in_place?
-
-      data.merge("executions" => data["executions"].to_i + job.tries, "exception_executions" => nil)
+      @ending = Bury.new("its worker was lost #{lost_deliveries} times") if kills_its_workers?
+      with_attempts(stored).merge("provider_job_id" => job.id) unless @ending
     end
+
+    # Returns the error that tells the worker how the delivery ends, or nil if the job has succeeded.
+    def ending
+      return retry_ending if @retry
+
+      @ending || (Fail.new(reason) if @error)
+    end
+
+    # Whether the job comes again, whatever else happens in this delivery.
+    def repeats? = !@retry.nil? || @ending.is_a?(Postpone)
 
     def retry?(active_job) = job.id == active_job.provider_job_id
 
-    # Lets the delivery stand in for a retry with this body, if it can. Returns whether it does.
-    def keep_place(body, delay)
-      same = in_place? && !@ending && essence(body) == essence(job.body)
-      @ending = Retry.new(delay) if same
-      same
+    # Notes the error that the job has raised, if any. A continuation's interrupt is no failure.
+    def raised(error)
+      if defined?(ActiveJob::Continuation::Interrupt) && error.is_a?(ActiveJob::Continuation::Interrupt)
+        @interrupted = true
+      elsif error
+        @error = error
+      end
+    end
+
+    # Lets the delivery stand in for a retry with this body, if it can. Returns whether it does. The block adds the
+    # retry as a new job: see Retry.
+    def keep_place(body, delay, ttl: nil, priority: nil, &successor)
+      data = JSON.parse(body)
+      return false if @retry || !job.retries? || moves?(data) || limited_by_old_version?
+
+      priority = nil if ordered? || data["priority"] == stored["priority"]
+      @retry = [data, delay, { ttl: ttl, priority: priority }, successor]
+      true
     end
 
     # If the broker cannot take a retry now, that is no fault of the job. Then the delivery is postponed.
     def added(delay, error)
       temporary = error.is_a?(Refused) ? !error.permanent? : !error.nil?
-      @ending = (Postpone.new([delay, REQUEUE_PAUSE].max) if temporary) unless @ending.is_a?(Retry)
+      @ending = (Postpone.new([delay, REQUEUE_PAUSE].max) if temporary)
     end
 
     private
 
-    def in_place? = Run.in_place?(job.settings)
+    def stored = @stored ||= JSON.parse(job.body)
 
-    def essence(body) = JSON.parse(body).except(DUE, *VOLATILE)
+    def notes = stored[NOTES].to_h
+
+    def ordered? = job.settings.key?("ordered")
+
+    def kicked? = job.kicks > notes["kicks"].to_i
+
+    def lost_deliveries = job.tries - (kicked? ? 0 : notes["tries"].to_i)
+
+    def kills_its_workers? = notes["maxtries"].to_i.between?(1, lost_deliveries)
+
+    def moves?(data) = data["queue_name"] != job.queue || data[MessageGroup::KEY] != stored[MessageGroup::KEY]
+
+    # Version 0.3 has limited lost deliveries with the broker's MAXTRIES, which would now cut the attempts short.
+    def limited_by_old_version? = !stored.key?(NOTES) && !Run.in_place?(job.settings)
+
+    # KICK starts the attempts again. The NACKs of version 0.3 left the body as it was, so they count as executions;
+    # without exception_executions, retry_on compares its attempts with those.
+    def with_attempts(data)
+      if kicked?
+        data.merge(data.slice("executions", "resumptions").transform_values { 0 }, "exception_executions" => {})
+      elsif !data.key?(NOTES) && job.tries.positive? && Run.in_place?(job.settings)
+        data.merge("executions" => data["executions"].to_i + job.tries, "exception_executions" => nil)
+      else
+        data
+      end
+    end
+
+    def retry_ending
+      data, delay, options, successor = @retry
+      counts = { "tries" => job.tries + (@error ? 1 : 0), "kicks" => [job.kicks, notes["kicks"].to_i].max }
+      body = JSON.generate(data.merge(NOTES => data[NOTES].to_h.merge(counts)))
+      Retry.new(delay, body: body, reason: reason, free: @error.nil?, yield_place: yields?(delay), **options,
+                &successor)
+    end
+
+    # Nothing bounds a retry_job without an error, and it may wait for a job behind it.
+    def yields?(delay)
+      return true unless @error || @interrupted
+
+      delay.zero? && !ordered?
+    end
+
+    def reason
+      "#{@error.class}: #{@error.message}" if @error
+    rescue StandardError
+      @error.class.to_s # its message is broken
+    end
   end
 end

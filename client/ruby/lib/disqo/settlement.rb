@@ -26,10 +26,7 @@ module Disqo
     # because of it.
     def complete
       text = encoded_result or return acknowledge
-      persist("ACKJOB", "RESULT", text) do |error|
-        refused = error.is_a?(Refused) && (error.permanent? || error.code == "OOM")
-        !refused && Timing.now < @lease_ends
-      end
+      offer("ACKJOB", "RESULT", text)
     rescue Error => e
       old = e.is_a?(Refused) && e.code == "BADID" # it takes the word RESULT for an id
       drop_result(old ? "a node of version 0.2 takes no results" : e.message)
@@ -47,14 +44,36 @@ module Disqo
       tell("NACK", *(["DELAY", delay] unless own_backoff), "REASON", reason)
     end
 
-    # Fails a job with a delay of the caller's choice.
-    def retry_in(seconds, reason) = tell("NACK", "DELAY", seconds, "REASON", reason)
+    # Ends a job as failed. If no node takes that, it is acknowledged all the same, so that it does not run again.
+    def fail_for_good(reason)
+      offer("ACKJOB", "FAILED", reason)
+    rescue Error
+      acknowledge
+    end
+
+    # Gives a job back with a delay of the caller's choice, and changes it as a Retry says.
+    def retry_in(seconds, reason, how = Retry.new(seconds))
+      return if @job.taken?
+
+      delay = seconds.ceil.clamp(0, Timing::TTL_MAX - Timing::USUAL_TTL)
+      options = ["DELAY", delay, *(how.free? ? ["FREE"] : ["REASON", reason])]
+      options.push("YIELD") if how.yield_place?
+      options.push("TTL", how.ttl) if how.ttl
+      options.push("BODY", how.body) if how.body
+      return retry_as_new_job(how, delay, reason) if how.priority && !promote(how.priority)
+
+      offer("NACK", *options)
+    rescue Refused => e
+      e.old_node? || e.permanent? ? retry_as_new_job(how, delay, reason) : repeat_unchanged(delay, e)
+    rescue Error => e
+      repeat_unchanged(delay, e)
+    end
 
     # Returns a job that was not done. It uses up no try.
     def give_back = tell("NACK", "FREE")
 
-    # Returns the job after a delay. No command extends a TTL, so a job that would expire meanwhile is replaced, unless
-    # its producer chose a short TTL as a deadline. With group, the whole group waits, unless the job is replaced.
+    # Returns the job after a delay. A job that would expire meanwhile gets a new TTL, unless its producer chose a short
+    # TTL as a deadline. With group, the whole group waits.
     def postpone(seconds, group: false)
       return if @job.taken?
       return give_back unless seconds.positive? || group
@@ -62,7 +81,7 @@ module Disqo
       delay = seconds.ceil.clamp(1, Timing::TTL_MAX - Timing::USUAL_TTL)
       fields = @client.show(@job) if @job.retries?
       if fields && !deadline? && fields["ttl"] <= delay + fields["retry"]
-        replace(fields, delay)
+        prolong(fields, delay, group)
       elsif fields && fields["ttl"] <= delay
         @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is dead: it was postponed beyond its TTL")
         bury("postponed beyond its TTL")
@@ -72,6 +91,47 @@ module Disqo
     end
 
     private
+
+    # Sends a command that has an alternative. It raises an Error as soon as repeating it is unlikely to help.
+    def offer(command, *options)
+      persist(command, *options) do |error|
+        refused = error.is_a?(Refused) && (error.permanent? || %w[OLDNODE OOM].include?(error.code))
+        !refused && Timing.now < @lease_ends
+      end
+    rescue Refused => e
+      @client.warn_of_old_node if e.old_node?
+      raise
+    end
+
+    # Returns nil if the job keeps its priority.
+    def promote(priority)
+      @client.call("PROMOTE", @job.id, "PRIORITY", priority).nonzero?
+    rescue Error
+      nil
+    end
+
+    # The new job is added first, so a crash in between causes a duplicate.
+    def retry_as_new_job(how, delay, reason)
+      if how.successor
+        how.successor.call
+      else
+        fields = @client.show(@job) or raise Error, "no node shows it, or the user lacks +show"
+        tries = @job.tries + (how.free? ? 0 : 1)
+        return bury(reason) if fields["max-tries"].between?(1, tries)
+
+        add_successor(fields, delay, tries: tries, **{ body: how.body, ttl: how.ttl, priority: how.priority }.compact)
+      end
+      acknowledge
+    rescue Error => e
+      repeat_unchanged(delay, e)
+    end
+
+    def repeat_unchanged(delay, error)
+      @logger.error("disqo: the retry of job #{@job.id} of queue #{@job.queue} was not stored: #{error.message}")
+      return bury("its retry was refused with #{error.code}") if error.is_a?(Refused) && error.permanent?
+
+      postpone([delay, Retry::PAUSE].max)
+    end
 
     def rest_group(delay)
       persist("NACK", "DELAY", delay, "FREE", "GROUP") do |error|
@@ -103,12 +163,24 @@ module Disqo
     # The last four digits of an id are the job's TTL in minutes.
     def deadline? = @job.id[-4..].hex < Timing::USUAL_TTL / 60
 
-    def replace(fields, delay)
+    def add_successor(fields, delay, body: @job.body, tries: @job.tries, **changes)
       backoff = fields.values_at("backoff-base", "backoff-max") if fields["backoff-base"].positive?
-      maxtries = [fields["max-tries"] - @job.tries, 1].max if fields["max-tries"].positive?
-      @client.add(@job.queue, @job.body, delay: delay, retry: fields["retry"], priority: fields["priority"],
-                                         replicate: fields["repl"], backoff: backoff, maxtries: maxtries,
-                                         keep: fields["keep"]&.nonzero?, group: fields["group"])
+      maxtries = [fields["max-tries"] - tries, 1].max if fields["max-tries"].positive?
+      @client.add(@job.queue, body, delay: delay, retry: fields["retry"], priority: fields["priority"],
+                                    replicate: fields["repl"], backoff: backoff, maxtries: maxtries,
+                                    keep: fields["keep"]&.nonzero?, group: fields["group"], followup: true, **changes)
+    end
+
+    # If the broker cannot extend the TTL, a new job replaces this one, and its group does not wait.
+    def prolong(fields, delay, group)
+      ttl = [delay + @job.settings.fetch("ttl", Timing::USUAL_TTL), Timing::TTL_MAX].min
+      offer("NACK", "DELAY", delay, "FREE", *("GROUP" if group), "TTL", ttl)
+    rescue Error
+      replace(fields, delay)
+    end
+
+    def replace(fields, delay)
+      add_successor(fields, delay)
       acknowledge
     rescue Error => e
       @logger.error("disqo: job #{@job.id} of queue #{@job.queue} cannot be postponed beyond its TTL: #{e.message}")

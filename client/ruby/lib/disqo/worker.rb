@@ -173,7 +173,9 @@ module Disqo
       elsif error.is_a?(Postpone)
         settlement.postpone(error.seconds, group: error.group?)
       elsif error.is_a?(Retry)
-        settlement.retry_in(error.seconds, error.message)
+        settlement.retry_in(error.seconds, reason(error), error)
+      elsif error.is_a?(Fail)
+        settlement.fail_for_good(reason(error))
       elsif cut_off? && stopped?(error)
         @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
         settlement.give_back
@@ -199,7 +201,8 @@ module Disqo
     end
 
     def reason(error)
-      text = error.is_a?(Bury) ? error.message.b : "#{error.class.to_s.b}: #{error.message.b}"
+      own = [Bury, Fail, Retry].any? { |kind| error.is_a?(kind) }
+      text = own ? error.message.b : "#{error.class.to_s.b}: #{error.message.b}"
       text.byteslice(0, REASON_MAX).force_encoding(Encoding::UTF_8).scrub("")
     rescue StandardError
       error.class.to_s # its message is broken

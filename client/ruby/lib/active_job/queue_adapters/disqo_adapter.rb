@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "English"
 require "active_job"
 require "concurrent/map"
 require "json"
@@ -21,13 +22,19 @@ module ActiveJob
     # Rails 7.2 and later expect the methods of AbstractAdapter.
     class DisqoAdapter < (defined?(AbstractAdapter) ? AbstractAdapter : Object)
       RETRY = 60 # seconds until another worker gets the job of one that was killed
-      MAXTRIES = 10 # deliveries after which a job that kills its worker or its thread is dead
+      MAXTRIES = 10 # deliveries in a row after which a job that kills its worker or its thread is dead
       KEPT = 30 * 24 * 3600 # seconds for which even the job with the longest delay exists after it is due
       TTL_MAX = Disqo::Timing::TTL_MAX
       BATCH = 1000 # jobs in one round trip
 
       RUNS = Concurrent::Map.new # the jobs that run in this process, by thread
       private_constant :BATCH, :RUNS
+
+      # retry_on and discard_on swallow the job's error, and only these events show it.
+      ActiveSupport::Notifications.subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |*, event|
+        run = RUNS[Thread.current]
+        run.raised(event[:error]) if run&.retry?(event[:job])
+      end
 
       # Does a job that a Disqo::Worker has got. Active Job decides about retries. So an error that it does not handle
       # makes the job dead, whatever its class, and KICK brings it back.
@@ -40,11 +47,14 @@ module ActiveJob
           raise
         rescue Exception => e # rubocop:disable Lint/RescueException
           raise if e.is_a?(Disqo::Postpone) && e.group?
-          raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.ending
+          raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.repeats?
+
+          run.raised(e)
         end
         raise Disqo::Stopped, "the worker stops" if job.cut_off? # discard_on or rescue_from has swallowed it
 
-        run.ending ? raise(run.ending) : result
+        ending = run.ending
+        ending ? raise(ending) : result
       ensure
         RUNS.delete(Thread.current)
       end
@@ -53,26 +63,35 @@ module ActiveJob
 
       # The options are those of Disqo::Client#add. A ttl counts from when the job is due, a delay is the shortest one,
       # and a priority is that of jobs without their own. They come before the defaults of a queue (QSET).
+      # maxtries counts only lost deliveries, not the retries of Active Job.
       def initialize(client = Disqo::Client.new, **options)
         super()
         @client = client
         @sending = { repeat: options.key?(:unique), **options.slice(:timeout, :repeat) }
         @options = options.except(:timeout, :repeat)
-        client.logger.warn("disqo: with unique:, a queue takes no job or retry while it has one") if options[:unique]
+        client.logger.warn("disqo: with unique:, a queue takes no job while it has one") if options[:unique]
       end
 
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
         run = run_of(job)
-        return add([[job, timestamp]]) unless run&.keep_place(JSON.generate(job.serialize), delay_until(timestamp))
+        run&.raised($ERROR_INFO) # rescue_from and continuations call retry_job without naming their error
+        queue, body, options = entry = entry(job, timestamp)
+        return add([job], [entry]) unless run
+
+        kept = run.keep_place(body, options[:delay], **options.slice(:ttl, :priority)) do
+          _, text, terms = successor(*entry)
+          @client.add(queue, text, **terms, **@sending)
+        end
+        return add([job], [successor(*entry)]) unless kept
 
         note_result(job, nil)
         1
       end
 
       # Returns the number of jobs. If some were not added, it raises the first error, and each job says how it fared.
-      def enqueue_all(jobs) = add(jobs.map { |job| [job, job.scheduled_at&.to_f] })
+      def enqueue_all(jobs) = add(jobs, jobs.map { |job| entry(job, job.scheduled_at&.to_f) })
 
       # Continuations ask this at each checkpoint. After Rails 8.1, they pass the job.
       def stopping?(_job = nil) = @stopping ? true : RUNS.values.any? { |run| run.job.stopping? }
@@ -83,10 +102,9 @@ module ActiveJob
       private
 
       # Raises a Disqo::Error, and no EnqueueError: Active Job would swallow that, and few callers look at the result.
-      def add(jobs_and_times)
-        entries = jobs_and_times.map { |job, time| entry(job, time) }
+      def add(jobs, entries)
         results = add_batches(entries)
-        jobs_and_times.zip(entries, results) { |(job, _), (_, _, options), result| note(job, options[:delay], result) }
+        jobs.zip(entries, results) { |job, (_, _, options), result| note(job, options[:delay], result) }
         error = results.grep(Disqo::Error).first
         error ? raise(error) : results.size
       end
@@ -99,18 +117,24 @@ module ActiveJob
         end
       end
 
-      # Returns queue, body and options. An ORDERED queue would refuse a delayed retry that differs from its job.
+      # Returns queue, body and options.
       def entry(job, time)
         data = job.serialize
         settings = @client.settings(job.queue_name)
         options = options(job, delay_until(time), settings)
         options[:group] = data[Disqo::MessageGroup::KEY] || options[:group]
-        if settings.key?("ordered") && run_of(job)
-          @client.logger.warn("disqo: a retry of #{job.class} differs from its job, so it goes to the end of its group")
-          data = data.merge(Disqo::Run::DUE => Time.now.to_f + options[:delay])
-          options[:delay] = 0
-        end
-        [job.queue_name, JSON.generate(data), options]
+        maxtries = @options.fetch(:maxtries) { MAXTRIES unless settings.key?("maxtries") }
+        [job.queue_name, JSON.generate(data.merge(Disqo::Run::NOTES => { maxtries: maxtries || 0 })), options]
+      end
+
+      # Returns the entry of a retry that must be a new job. The running job still has its unique key, and an ORDERED
+      # queue would refuse a delay or a priority.
+      def successor(queue, body, options)
+        options = options.except(:unique, :unique_for).merge(followup: true)
+        return [queue, body, options] unless @client.settings(queue).key?("ordered")
+
+        data = JSON.parse(body).merge(Disqo::Run::DUE => Time.now.to_f + options[:delay])
+        [queue, JSON.generate(data), options.merge(delay: 0, priority: nil)]
       end
 
       def delay_until(time) = [time ? time - Time.now.to_f : 0, @options[:delay].to_f].max.clamp(0, TTL_MAX - KEPT).ceil
@@ -119,7 +143,7 @@ module ActiveJob
       # is not followed: it would lose the jobs of a worker that stops.
       def options(job, delay, settings)
         ttl = [delay + (@options[:ttl] || settings["ttl"] || TTL_MAX), TTL_MAX].min
-        { retry: settings["retry"]&.nonzero? || RETRY, maxtries: maxtries(settings), **@options,
+        { retry: settings["retry"]&.nonzero? || RETRY, **@options, maxtries: maxtries(settings),
           delay: delay, ttl: ttl, priority: priority(job) }
       end
 
@@ -133,9 +157,9 @@ module ActiveJob
         mapped
       end
 
-      # Where each retry is a try of the same job, MAXTRIES would cut the attempts of retry_on short.
+      # The broker's MAXTRIES would count retries too, so Run applies the adapter's. It replaces that of the queue.
       def maxtries(settings)
-        MAXTRIES unless @options[:retry]&.zero? || settings.key?("maxtries") || Disqo::Run.in_place?(settings)
+        0 if @options[:maxtries] && settings.key?("maxtries")
       end
 
       def note(job, delay, result)

@@ -1,0 +1,61 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// Setup has the results of one fixed load in the part "redis".
+type Setup struct {
+	Nodes      int          `json:"nodes"`
+	Policy     string       `json:"policy"`
+	Pops       bool         `json:"pops"` // all systems get LPUSH and BRPOP
+	Systems    []string     `json:"systems"`
+	Throughput []Throughput `json:"throughput"`
+}
+
+// redisSetups are the loads of the part "redis".
+var redisSetups = []struct {
+	nodes        int
+	policy       string
+	size         int
+	depths       []int
+	disqo, redis string // the kind of each Disqo, and the systems of Redis
+}{
+	{3, everySecond, 512, []int{1, 16}, "disqo", "redis:list,redis-wait:list-wait"},
+	{1, memory, 128, []int{1, 16}, "disqo", "redis:list"},
+	{1, memory, 128, []int{1}, "disqo-pops", "redis:pops"},
+}
+
+// againstRedis measures the throughput of the given versions of Disqo, and of Redis, in each of redisSetups.
+func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
+	for _, s := range redisSetups {
+		redis, err := ParseSystems(s.redis)
+		if err != nil {
+			return setups, err
+		}
+		fixed := *m
+		o := &fixed.o
+		o.Nodes, o.Policy, o.Sizes, o.Depths, o.Systems = s.nodes, s.policy, []int{s.size}, s.depths, slices.Concat(m.o.Systems, redis)
+		o.Jobs = max(1, o.Jobs/s.nodes) // so that the phases of all setups take about as long
+		for i := range m.o.Systems {
+			o.Systems[i].kind = kinds[s.disqo]
+		}
+		setup := Setup{Nodes: s.nodes, Policy: s.policy, Pops: kinds[s.disqo].protocol == "pops", Systems: names(o.Systems)}
+		m.progress("%s", setup.title())
+		if setup.Throughput, err = fixed.throughput(ctx); err != nil {
+			return setups, err
+		}
+		setups = append(setups, setup)
+	}
+	return setups, nil
+}
+
+func (s *Setup) title() string {
+	title := fmt.Sprintf("nodes: %d, log: %s", s.Nodes, s.Policy)
+	if s.Pops {
+		title += ", LPUSH and BRPOP"
+	}
+	return title
+}

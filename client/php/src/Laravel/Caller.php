@@ -1,0 +1,67 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo\Laravel;
+
+use Illuminate\Bus\Batch;
+use Illuminate\Bus\ChainedBatch;
+use Illuminate\Queue\CallQueuedHandler;
+use Illuminate\Queue\Worker;
+use Illuminate\Queue\WorkerOptions;
+use Illuminate\Support\Str;
+use Throwable;
+
+/**
+ * Finds out why Laravel calls the driver. Its contract for drivers does not say, and no event does in all versions, so
+ * this class reads the call stack. An unknown caller gets the plain behavior of push(), pop() and release().
+ */
+final class Caller
+{
+    /** Whether a job is dispatched as the next step of a chain, or by a callback of a chain, batch or failed job. */
+    public static function continuesWork(): bool
+    {
+        foreach (debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS) as $frame) {
+            $class = $frame['class'] ?? '';
+            $continues = match ($frame['function']) {
+                'dispatchNextJobInChain' => true, // of a trait, so the class is the user's
+                'recordSuccessfulJob' => $class === Batch::class,
+                'failed' => $class === CallQueuedHandler::class,
+                'handle' => $class === ChainedBatch::class,
+                default => false,
+            };
+            if ($continues) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns the exception because of which the worker releases a job. */
+    public static function exception(): ?Throwable
+    {
+        return self::workerCalls()['handleJobException'][3] ?? null;
+    }
+
+    /** Returns --tries of the worker that runs a job. */
+    public static function tries(): ?int
+    {
+        $options = self::workerCalls()['process'][2] ?? null;
+        return $options === null ? null : (int) $options->maxTries;
+    }
+
+    /** @return array{?string, ?WorkerOptions} the last queue and the options of the worker that asks for a job */
+    public static function pollingWorker(): array
+    {
+        $calls = self::workerCalls();
+        $loop = $calls['daemon'] ?? $calls['runNextJob'] ?? null;
+        return isset($loop, $calls['getNextJob']) ? [Str::afterLast((string) $loop[1], ','), $loop[2]] : [null, null];
+    }
+
+    /** @return array<string, list<mixed>> the running methods of the worker, with their arguments */
+    private static function workerCalls(): array
+    {
+        $ofWorker = fn (array $frame): bool => ($frame['class'] ?? '') === Worker::class;
+        return array_column(array_reverse(array_filter(debug_backtrace(0), $ofWorker)), 'args', 'function');
+    }
+}

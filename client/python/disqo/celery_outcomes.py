@@ -1,0 +1,204 @@
+"""Tells the broker what has happened to a task. This runs in the main process of a worker.
+
+Celery acknowledges successes, failures and retries alike, by default before the task runs. So the callbacks of a task's
+request are wrapped, which all pools call. README.md has the table of the outcomes.
+"""
+
+import functools
+import logging
+from typing import Any, Callable, Dict, Optional
+from uuid import uuid4
+
+import redis
+from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded
+from kombu.utils.json import dumps
+
+from . import celery_attempts, celery_retries
+from .celery_retries import Attempt, Refused
+from .client import SECONDS_MAX
+from .compat import too_old, warn_of_old_node
+from .errors import DisqoError
+from .failures import describe, pause, shorten
+from .held import Held
+from .leases import Fallback
+from .message import GROUP, seconds_until
+from .node import Command
+
+log = logging.getLogger("disqo")
+
+_REFUSAL_PAUSE = 5  # seconds that a task waits if another queue has refused its retry
+_INDIFFERENT = {"pattern", "ttl", "retry", "backoff", "onexpire"}  # fields of QGET that need no outcome
+
+
+def on_received(sender: Any, request: Any, **_: Any) -> None:
+    """Let a task keep its job until it ends. Without a reason for that, Celery's early acknowledgement stands."""
+    channel = request.message.channel
+    held = getattr(channel, "qos", None)
+    queue = held.queue_of(request.message.delivery_tag) if isinstance(held, Held) else None
+    if queue is None:
+        return  # a broadcast, or a message of another broker
+    settings = channel._client.settings(channel._prefix + queue)
+    if request.task.acks_late or channel.keep or not _INDIFFERENT.issuperset(settings):
+        _Delivery(request, queue, settings, prefetches=sender.prefetch_multiplier != 1).watch()
+
+
+class _Delivery:
+    """One delivery of a task. Celery may report several ends of it, of which Held sends only the first."""
+
+    def __init__(self, request: Any, queue: str, settings: Dict[str, Any], prefetches: bool) -> None:
+        self._request = request
+        self._queue = queue
+        self._settings = settings
+        self._prefetches = prefetches  # whether the worker should fetch tasks while all its processes are busy
+        self._channel = request.message.channel
+        self._held: Held = self._channel.qos
+        self._tag: str = request.message.delivery_tag
+        self._properties: Dict[str, Any] = request.message.properties
+        self._error: Any = None  # what the task has raised
+        self._info: Any = None  # the ExceptionInfo of that error, if there is one
+
+    def watch(self) -> None:
+        """Take over the acknowledgement."""
+        request = self._request
+        celery_retries.expect(self._properties, self._queue)
+        request._on_ack = self._on_ack
+        request._on_reject = self._on_reject
+        request.on_success = functools.partial(self._on_return, request.on_success)
+        request.on_failure = functools.partial(self._on_return, request.on_failure)
+        request.on_timeout = functools.partial(self._on_timeout, request.on_timeout)
+
+    def _on_ack(self, *_: Any) -> None:
+        starts = self._request.time_start and not self._request.task.acks_late
+        if not starts:
+            self._end(requeue=False)
+        elif self._prefetches:
+            self._held.exempt(self._tag)  # as Celery's early acknowledgement would
+
+    def _on_reject(self, _logger: Any, _errors: Any, requeue: bool) -> None:
+        if self._error is None:
+            self._error = Reject("by the worker", requeue)
+        self._end(requeue)
+
+    def _on_return(self, handle: Callable[..., Any], result: Any, *args: Any, **kwargs: Any) -> Any:
+        """result is an ExceptionInfo, or a tuple of whether the task has failed, its value or info, and its runtime."""
+        failed, info = result[:2] if isinstance(result, tuple) else (True, result)
+        if failed:
+            wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since billiard 4
+            self._info, self._error = info, info.exception.exc if wrapped else info.exception
+        return self._end_after(handle, result, *args, **kwargs)
+
+    def _on_timeout(self, handle: Callable[..., Any], soft: bool, timeout: float) -> Any:
+        if soft:
+            return handle(soft, timeout)
+        self._error = TimeLimitExceeded(timeout)
+        return self._end_after(handle, soft, timeout)
+
+    def _end_after(self, handle: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+        try:
+            return handle(*args, **kwargs)
+        finally:
+            # If Celery leaves a message unacknowledged, it expects the broker to deliver it again.
+            self._end(requeue=not self._request.acknowledged)
+
+    def _end(self, requeue: bool) -> None:
+        error, attempt = self._error, celery_retries.take(self._properties)
+        if self._held.queue_of(self._tag) is None:
+            return
+        failure = self._failure()
+        if attempt:
+            self._retry(attempt._replace(error=attempt.error or failure))
+        elif requeue:
+            self._requeue(failure)
+        elif isinstance(error, Reject) and isinstance(error.reason, Refused):
+            self._held.finish(self._tag, *self._repeat(_REFUSAL_PAUSE, error.reason))
+        elif isinstance(error, Refused) and self._info.internal:
+            self._held.bury(self._tag, f"the task is done, but the next one was refused: {error}")
+        else:
+            self._held.finish(self._tag, *_acknowledgement(failure))
+
+    def _failure(self) -> Optional[str]:
+        """Return why the task has failed, or None. A revoked task says nothing about the health of its queue."""
+        error = self._error.exc if isinstance(self._error, Retry) else self._error
+        if error is None or isinstance(error, (Ignore, Terminated)) or self._request._already_revoked:
+            return None
+        return f"Reject: {error.reason!r}" if isinstance(error, Reject) else describe(error)
+
+    def _retry(self, attempt: Attempt) -> None:
+        """Let the job come again as the retry. If its delay is rounded down, the next worker waits for the rest."""
+        seconds = min(max(0, round(seconds_until(attempt.message["headers"].get("eta")))), SECONDS_MAX - 1)
+        as_new_job = functools.partial(self._retry_as_new_job, attempt, seconds)
+        reply = self._set_priority(attempt.message)
+        if isinstance(reply, Exception):
+            self._held.finish(self._tag, *as_new_job(reply))
+        else:
+            ttl = min(seconds + self._settings.get("ttl", SECONDS_MAX), SECONDS_MAX)
+            self._give_back(attempt, 0, ("DELAY", seconds, "TTL", ttl), as_new_job)
+
+    def _set_priority(self, message: Dict[str, Any]) -> Any:
+        priority = self._channel._priority(message)
+        if "ordered" in self._settings or priority == self._channel._priority({"properties": self._properties}):
+            return None
+        return self._channel._client.tell("PROMOTE", [self._tag.partition(":")[0]], "PRIORITY", priority)[0]
+
+    def _retry_as_new_job(self, attempt: Attempt, seconds: int, refusal: Exception) -> Command:
+        """Add the retry, and return the command that ends the delivery."""
+        if too_old(refusal):
+            warn_of_old_node("the retry of a task is a new job at the end of its group")
+        else:
+            log.warning("the retry of job %s is a new job: %s", self._tag, refusal)
+        try:
+            self._channel._add(self._queue, attempt.message, uuid4().hex, followup=True)
+        except (DisqoError, redis.RedisError) as e:
+            counts = attempt.error or attempt.bounded
+            return (*self._repeat(max(1, seconds), e), *([] if counts else ["FREE"]))
+        return _acknowledgement(attempt.error)
+
+    def _repeat(self, seconds: int, refusal: Exception) -> Command:
+        log.error("job %s comes again as it was, because its retry was refused: %s", self._tag, refusal)
+        return ("NACK", "DELAY", seconds, "REASON", shorten(f"its retry was refused: {refusal}"))
+
+    def _requeue(self, failure: Optional[str]) -> None:
+        """Let the same attempt come again: at once the first time, and then after pauses."""
+        if failure is None:  # the worker has cancelled the task
+            self._held.give_back(self._tag)
+            return
+        redeliveries = celery_attempts.counters(self._properties).redeliveries
+        delay: Command = ["DELAY", pause(redeliveries)] if redeliveries else []
+        unchanged: Command = ("NACK", *delay, "REASON", shorten(failure))
+        if isinstance(self._error, Reject):
+            attempt = Attempt(self._request.message.serializable(), failure if self._has_cause() else None, False)
+            self._give_back(attempt, redeliveries + 1, delay, lambda _: unchanged)
+        else:
+            self._held.finish(self._tag, *unchanged)
+
+    def _has_cause(self) -> bool:
+        """Whether a Reject was raised because of an error. Of its context, only the text survives pickling."""
+        chained = self._info is not None and self._info.traceback.count("Traceback (most recent call last)") > 1
+        return chained or isinstance(self._error.reason, BaseException)
+
+    def _give_back(self, attempt: Attempt, redeliveries: int, times: Command, otherwise: Fallback) -> None:
+        kicks, tries, _ = celery_attempts.counters(self._properties)
+        properties = celery_retries.unmarked(attempt.message["properties"])
+        celery_attempts.note(properties, celery_attempts.Counters(kicks, tries + bool(attempt.error), redeliveries))
+        outcome: Command = ["REASON", shorten(attempt.error)] if attempt.error else ["FREE"]
+        place = [] if self._keeps_place(attempt) else ["YIELD"]
+        body = dumps({**attempt.message, "properties": properties})
+        self._held.finish(self._tag, "NACK", *times, *outcome, *place, "BODY", body, otherwise=otherwise)
+
+    def _keeps_place(self, attempt: Attempt) -> bool:
+        """Whether the job stays ahead of later ones. A task that waits may be waiting for one of them."""
+        if "ordered" in self._settings:
+            return bool(attempt.error or attempt.bounded)
+        return bool(attempt.error and self._properties.get(GROUP))
+
+
+def _acknowledgement(failure: Optional[str]) -> Command:
+    return ["ACKJOB", "FAILED", shorten(failure)] if failure else ["ACKJOB"]
+
+
+def on_decode_error(handle: Callable[[Any, Exception], None], message: Any, error: Exception) -> None:
+    """End a message whose arguments cannot be decoded as failed. Celery would acknowledge it."""
+    held = getattr(message.channel, "qos", None)
+    if isinstance(held, Held):
+        held.finish(message.delivery_tag, *_acknowledgement(describe(error)))
+    handle(message, error)

@@ -1,0 +1,18 @@
+package cluster
+
+// votersPrefix begins the line of nodes.conf that has the voters of cluster-require-majority. Package quorum reads the rest.
+const votersPrefix = "vars voters "
+
+// Voters returns what SetVoters has last saved.
+func (i *Identity) Voters() string {
+	if voters := i.voters.Load(); voters != nil {
+		return *voters
+	}
+	return ""
+}
+
+// SetVoters saves a line of text in nodes.conf, in the background.
+func (c *Cluster) SetVoters(voters string) {
+	c.o.Identity.voters.Store(&voters)
+	signal(c.saveNow)
+}

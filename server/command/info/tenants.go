@@ -1,0 +1,45 @@
+package info
+
+import (
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// For a tenant, INFO counts only its queues and their jobs.
+
+func visibleJobs(s *session.Session) (jobs int) {
+	if !s.User().Tenant() {
+		return s.Node.Shards.Jobs()
+	}
+	for _, n := range visibleCounts(s).Jobs {
+		jobs += n
+	}
+	return jobs
+}
+
+func visibleQueues(s *session.Session) (queues int) {
+	if !s.User().Tenant() {
+		return s.Node.Shards.Queues()
+	}
+	eachVisibleQueue(s, false, func(*store.QueueStat) { queues++ })
+	return queues
+}
+
+func visibleCounts(s *session.Session) (sum store.Counts) {
+	if !s.User().Tenant() {
+		return s.Node.Shards.Counts()
+	}
+	eachVisibleQueue(s, true, func(q *store.QueueStat) { sum.Add(&q.Counts) })
+	return sum
+}
+
+// eachVisibleQueue calls do with the queues that the user may access. See node.ScanQueues for all.
+func eachVisibleQueue(s *session.Session, all bool, do func(*store.QueueStat)) {
+	u := s.User()
+	s.Node.Shards.QueuesWith(u.Prefixes(""), all, func(q store.QueueStat) bool {
+		if u.Queue(q.Name) {
+			do(&q)
+		}
+		return true
+	})
+}

@@ -1,0 +1,71 @@
+package jobs
+
+import (
+	"unicode/utf8"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// ACKJOB id[:token] [id[:token] ...]
+// ACKJOB id[:token] RESULT text
+// ACKJOB id[:token] FAILED reason
+func AckJob(s *session.Session, args [][]byte) {
+	at := 1
+	for at < len(args) && !arg.Is(args[at], "RESULT") && !arg.Is(args[at], "FAILED") {
+		at++
+	}
+	switch {
+	case at >= len(args):
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck}, IDs: args[1:]})
+	case arg.Is(args[at], "FAILED") && at == 2 && len(args) == 4:
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Failed: true, Text: cutReason(args[3])}, IDs: args[1:2]})
+	case arg.Is(args[at], "FAILED"):
+		s.Reply.Error("ERR FAILED belongs to one job, and takes one text: ACKJOB id FAILED reason")
+	case at != 2 || len(args) != 4:
+		s.Reply.Error("ERR RESULT belongs to one job, and takes one text: ACKJOB id RESULT text")
+	case len(args[3]) > wire.MaxResult:
+		s.Errorf("ERR a result of %d bytes exceeds the limit of %d, so the job was not acknowledged; store it elsewhere, and send its location",
+			len(args[3]), wire.MaxResult)
+	default:
+		result := args[3]
+		if result == nil {
+			result = []byte{}
+		}
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Text: result}, IDs: args[1:2]})
+	}
+}
+
+// AckIsNew is route.Traits.IsNew for ACKJOB. A leader of version 0.3 hears of a failure like any other holder.
+func AckIsNew(args [][]byte) bool { return len(args) > 2 && arg.Is(args[2], "FAILED") }
+
+// cutReason shortens a reason to its limit, without splitting a character. Refusing it would make the job run again.
+func cutReason(text []byte) []byte {
+	if len(text) <= wire.MaxReason {
+		return text
+	}
+	end := wire.MaxReason
+	for end > wire.MaxReason-utf8.UTFMax+1 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end]
+}
+
+// WAITJOB id ms-timeout [WITHRESULT]
+func WaitJob(s *session.Session, args [][]byte) {
+	id, ok, err := jobid.Parse(args[1])
+	timeout, withResult := int64(0), len(args) > 3
+	if err == nil {
+		timeout, err = arg.ParseTimeout(args[2])
+	}
+	switch {
+	case err != nil:
+		s.Fail(err)
+	case !ok: // no node can have made this id
+		s.ReplyOutcome("gone", nil, withResult)
+	default:
+		s.WaitJob(&id, timeout, withResult)
+	}
+}

@@ -1,0 +1,25 @@
+package jobs
+
+import (
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/session"
+)
+
+// ADDJOB queue body ms-timeout [REPLICATE n] [SYNC n] [DELAY s] [RETRY s] [TTL s] [MAXLEN n] [PRIORITY n] [MAXTRIES n]
+// [BACKOFF base max] [UNIQUE key] [FOR s] [KEEP s] [GROUP key] [FOLLOWUP] [ASYNC]
+func AddJob(s *session.Session, args [][]byte) {
+	var req newjob.Request
+	if err := req.Parse(args, &s.Attributes, s.Config.Get(), s.Node.Rules.Book().For(args[1]), s.Node.Queues.DefaultCopies()); err != nil {
+		s.Fail(err)
+	} else {
+		req.Spec.ByConsumer = s.User().MayConsume()
+		s.Add(&req.Spec, req.Timeout, req.Async)
+	}
+	s.Attributes.Group = nil // it would keep the client's input from being freed
+}
+
+func TimeoutOfAddJob(args [][]byte, _ *config.Config) (int64, error) {
+	return arg.ParseTimeout(args[3])
+}

@@ -1,0 +1,190 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/command/scan"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/node/search"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// replyForm is the value of the option REPLY.
+type replyForm uint8
+
+const (
+	replyID replyForm = iota
+	replyAll
+	replyFull
+	replyReasons
+)
+
+var replyForms = map[string]replyForm{"id": replyID, "all": replyAll, "full": replyFull, "reasons": replyReasons}
+
+// reasonsCount is the default of COUNT with REPLY reasons. The reply is short however many jobs it covers.
+const reasonsCount = 10_000
+
+// jScanArgs has the arguments of JSCAN.
+type jScanArgs struct {
+	scan.Options
+	filter  store.Filter
+	pattern []byte // nil: any body
+	reply   replyForm
+}
+
+func parseJScan(s *session.Session, args [][]byte) (a jScanArgs, err error) {
+	err = a.Parse("JSCAN", args, func(word []byte, rest [][]byte) (int, error) {
+		if len(rest) == 0 {
+			return 0, nil
+		}
+		return a.parseOption(s, word, rest[0])
+	})
+	switch states := &a.filter.States; {
+	case err != nil:
+	case a.reply == replyReasons && *states&^store.Dead.Of() != 0:
+		err = fault.Reply("ERR REPLY reasons counts dead jobs only; leave STATE out")
+	case a.reply == replyReasons:
+		if *states = store.Dead.Of(); !a.Counted {
+			a.Count = reasonsCount
+		}
+	case *states == 0 && a.Cluster: // an acknowledged job has ended, and waits only until its holders know
+		*states = store.AllStates &^ store.Acked.Of()
+	case *states == 0:
+		*states = store.AllStates
+	}
+	return a, err
+}
+
+// parseOption returns 1 if a word is an option that only JSCAN has, else 0.
+func (a *jScanArgs) parseOption(s *session.Session, word, value []byte) (int, error) {
+	var once *[]byte
+	switch {
+	case arg.Is(word, "QUEUE"):
+		a.filter.Queue = append([]byte{}, s.FullName(value)...)
+	case arg.Is(word, "STATE"):
+		state, ok := store.ParseState(arg.Lower(value))
+		if arg.Is(value, store.Delayed.String()) {
+			state, ok = store.Delayed, true
+		}
+		if !ok {
+			return 0, fault.WithAdvice("ERR Invalid job state name", value, "try queued, active, delayed, dead, finished, acked or wait-repl")
+		}
+		a.filter.States |= state.Of()
+	case arg.Is(word, "REPLY"):
+		var ok bool
+		if a.reply, ok = replyForms[arg.Lower(value)]; !ok {
+			return 0, fault.Reply("ERR Invalid REPLY type, try ID or ALL, or FULL or REASONS")
+		}
+	case arg.Is(word, "MATCH") && len(value) > glob.MaxPattern:
+		return 0, fault.Reply(fmt.Sprintf("ERR a pattern of %d bytes exceeds %d; search for a part of the text", len(value), glob.MaxPattern))
+	case arg.Is(word, "MATCH"):
+		once = &a.pattern
+	case arg.Is(word, "UNIQUE") && len(value) == 0:
+		return 0, fault.Reply("ERR UNIQUE needs a key that is not empty")
+	case arg.Is(word, "UNIQUE"):
+		once = &a.filter.Key
+	case arg.Is(word, "REASON"):
+		once = &a.filter.Reason
+	default:
+		return 0, nil
+	}
+	if once != nil {
+		if *once != nil {
+			return 0, fault.Reply("ERR " + string(word) + " may be given only once")
+		}
+		*once = append([]byte{}, value...)
+	}
+	return 1, nil
+}
+
+// search returns a search for the jobs that the arguments select and the user may see.
+func (a *jScanArgs) search(s *session.Session) *search.Query {
+	q := &search.Query{Filter: a.filter, Visible: scan.VisibleTo(s)}
+	if a.pattern != nil {
+		q.Body = glob.NewMatcher(string(a.pattern))
+	}
+	return q
+}
+
+// JSCAN shows the jobs in the queues that the user may access.
+//
+// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern] [UNIQUE key] [REASON text] [REPLY id|all|full|reasons] [CLUSTER]
+func JScan(s *session.Session, args [][]byte) {
+	a, err := parseJScan(s, args)
+	switch {
+	case err != nil:
+		s.Fail(err)
+	case a.Cluster:
+		jScanCluster(s, &a, args)
+	case a.reply == replyReasons:
+		scanReasons(s, &a)
+	default:
+		q := a.search(s)
+		scan.Reply(s, &a.Options, func(cursor uint64, steps int, more func() bool) uint64 {
+			return s.Node.Searcher.ScanJobs(q, cursor, steps, !a.Busyloop, func(j *store.Job) bool {
+				switch a.reply {
+				case replyAll:
+					showJob(s, j, true, showPlain)
+				case replyFull:
+					showFull(s, j)
+				default:
+					session.WriteIDStatus(&s.Reply, &j.ID)
+				}
+				return more()
+			})
+		})
+	}
+}
+
+// scanReasons is JSCAN ... REPLY reasons at this node.
+func scanReasons(s *session.Session, a *jScanArgs) {
+	var reasons reasonCounts
+	steps, enough := a.Steps()
+	limit := s.ReplyLimit()
+	next := s.Node.Searcher.ScanJobs(a.search(s), a.Cursor, steps, !a.Busyloop, func(j *store.Job) bool {
+		reasons.add(j.Reason())
+		enough--
+		return enough != 0 && reasons.bytes < limit
+	})
+	if a.Busyloop && reasons.bytes >= limit {
+		s.Fail(reply.TooLarge(s, scan.AdviceForBusyloop))
+		return
+	}
+	from := len(s.Reply.B)
+	scan.InsertHead(s, from, next, reasons.write(s))
+}
+
+// reasonCounts counts dead jobs by their reason. The zero value is empty.
+type reasonCounts struct {
+	jobs  map[string]*int64
+	bytes int // at most the size of the elements that write writes
+}
+
+func (c *reasonCounts) add(reason []byte) {
+	n := c.jobs[string(reason)]
+	if n == nil {
+		if c.jobs == nil {
+			c.jobs = map[string]*int64{}
+		}
+		n = new(int64)
+		c.jobs[string(reason)], c.bytes = n, c.bytes+len(reason)+len("$0\r\n\r\n:1\r\n")
+	}
+	*n++
+}
+
+// write writes each reason and its count, the most frequent one first, and returns the number of elements.
+func (c *reasonCounts) write(s *session.Session) (elements int) {
+	byCount := func(a, b string) int { return cmp.Or(cmp.Compare(*c.jobs[b], *c.jobs[a]), cmp.Compare(a, b)) }
+	for _, reason := range slices.SortedFunc(maps.Keys(c.jobs), byCount) {
+		s.Reply.BulkString(reason)
+		s.Reply.Int(*c.jobs[reason])
+	}
+	return 2 * len(c.jobs)
+}

@@ -1,0 +1,168 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// kickArgs has the arguments of KICK.
+type kickArgs struct {
+	queue   []byte
+	count   int
+	reason  []byte // nil: any
+	cluster bool
+}
+
+func parseKick(args [][]byte) (a kickArgs, err error) {
+	a.queue, a.count = args[1], math.MaxInt32
+	counted := false
+	for i := 2; i < len(args); i++ {
+		switch word, hasValue := args[i], i+1 < len(args); {
+		case arg.Is(word, "CLUSTER") && !a.cluster:
+			a.cluster = true
+		case arg.Is(word, "COUNT") && hasValue && !counted:
+			i++
+			n, ok := arg.ParseInt(args[i])
+			if !ok || n <= 0 {
+				return a, fault.Reply("ERR COUNT must be a number greater than zero")
+			}
+			a.count, counted = int(min(n, math.MaxInt32)), true
+		case arg.Is(word, "REASON") && hasValue && a.reason == nil:
+			i++
+			a.reason = append([]byte{}, args[i]...)
+		default:
+			return a, arg.UsageError(fault.ErrSyntax, "KICK", args, i)
+		}
+	}
+	return a, nil
+}
+
+// KICK queue [COUNT n] [REASON text] [CLUSTER]
+func Kick(s *session.Session, args [][]byte) {
+	a, err := parseKick(args)
+	kicked := 0
+	switch {
+	case err != nil:
+	case a.cluster:
+		var q *session.Inquiry
+		if q, err = s.Inquire(); err == nil {
+			kicked, err = a.kickAt(s, q)
+		}
+	case a.reason != nil:
+		kicked, err = a.kickAt(s, s.InquireHere())
+	default:
+		kicked, err = s.Node.Queues.Kick(a.queue, a.count, &s.Logged)
+	}
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Int(int64(kicked))
+}
+
+// kickAt kicks the dead jobs that some nodes hold, batch by batch and the oldest first. A job that dies again meanwhile is behind the
+// next batch, so it is not kicked twice.
+func (a *kickArgs) kickAt(s *session.Session, q *session.Inquiry) (kicked int, err error) {
+	for page := (deadPage{Place: store.Place{Created: math.MinInt64}, More: true}); page.More && kicked < a.count; {
+		if s.Stopping() {
+			return 0, withProgress(fault.ErrLeaving, kicked, "kicked")
+		}
+		var ids []jobid.ID
+		if ids, page, err = a.nextDead(q, page.Place, min(a.count-kicked, inquiry.Batch)); err != nil {
+			return 0, withProgress(err, kicked, "kicked")
+		}
+		n, err := a.kickBatch(s, q, ids)
+		if kicked += n; err != nil {
+			return 0, withProgress(err, kicked, "kicked")
+		}
+	}
+	if !q.Complete() {
+		return 0, q.Incomplete(fmt.Sprintf("%d jobs are known to be kicked", kicked))
+	}
+	return kicked, nil
+}
+
+// deadPage is the record that says up to which place a list of dead jobs is complete.
+type deadPage struct {
+	store.Place
+	More bool // there may be jobs after it
+}
+
+// nextDead returns up to limit jobs after a place that are dead at some node, the oldest first.
+func (a *kickArgs) nextDead(q *session.Inquiry, after store.Place, limit int) (ids []jobid.ID, page deadPage, err error) {
+	args := [][]byte{a.queue, inquiry.Pack(after), inquiry.Pack(uint32(limit))}
+	if a.reason != nil {
+		args = append(args, a.reason)
+	}
+	answers, err := q.AskAll("dead-jobs", args...)
+	if err != nil {
+		return nil, page, err
+	}
+	var places []store.Place
+	for _, answer := range answers {
+		found, texts, err := inquiry.ReadRecords[store.Place](answer, 0, 1)
+		if err != nil {
+			return nil, page, err
+		}
+		end, err := inquiry.Unpack[deadPage](texts[0], 1)
+		stuck := err == nil && end[0].More && end[0].Compare(after) <= 0
+		if err != nil || stuck {
+			return nil, page, inquiry.ErrBadRecords
+		}
+		places = append(places, found...)
+		endsSooner := !page.More || end[0].Compare(page.Place) < 0
+		if end[0].More && endsSooner {
+			page = end[0]
+		}
+	}
+	slices.SortFunc(places, store.Place.Compare)
+	for _, p := range slices.Compact(places) {
+		if page.More && p.Compare(page.Place) > 0 {
+			break
+		}
+		if ids = append(ids, p.ID); len(ids) == limit {
+			return ids, deadPage{p, true}, nil
+		}
+	}
+	return ids, page, nil
+}
+
+// kickBatch kicks those of some jobs that are dead for the given reason. The holder that has listed a job may be behind the others.
+func (a *kickArgs) kickBatch(s *session.Session, q *session.Inquiry, ids []jobid.ID) (kicked int, err error) {
+	jobs, err := inquiry.Locate(q, ids)
+	if err != nil {
+		return 0, err
+	}
+	jobs = slices.DeleteFunc(jobs, func(j inquiry.Job) bool {
+		otherReason := a.reason != nil && string(j.Reason) != string(a.reason)
+		return j.State != store.Dead || otherReason
+	})
+	kicked, _, err = change{op: wire.OpKick, direct: s.Node.Peers.HasOutdated(), part: "kickjob"}.runAtOwners(q, jobs)
+	return kicked, err
+}
+
+// DeadJobs is the part "dead-jobs queue after limit [reason]". The records are places, and the text is a deadPage.
+func DeadJobs(s *session.Session, args [][]byte) {
+	after, err := inquiry.Unpack[store.Place](args[2], 1)
+	limit, badLimit := inquiry.Unpack[uint32](args[3], 1)
+	if err = cmp.Or(err, badLimit); err != nil {
+		s.Fail(err)
+		return
+	}
+	var reason []byte
+	if len(args) > 4 {
+		reason = append([]byte{}, args[4]...)
+	}
+	found, until, more := s.Node.Searcher.DeadJobs(args[1], reason, after[0], int(min(limit[0], inquiry.Batch)))
+	inquiry.ReplyRecords(s, found, inquiry.Pack(deadPage{until, more}))
+}

@@ -1,0 +1,133 @@
+package jobs
+
+import (
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// showPlain is the number of elements in the reply to SHOW.
+const showPlain = 30
+
+// field is a name with its value in a reply: an int64, a string, bytes, or nil.
+type field struct {
+	name  string
+	value any
+}
+
+// showFull writes all fields of a job, including its attributes.
+func showFull(s *session.Session, j *store.Job) {
+	defer showWorker(s, j, len(s.Reply.B))
+	fields := fullFields(j)
+	showJob(s, j, true, showPlain+2*len(fields))
+	for _, f := range fields {
+		s.Reply.BulkString(f.name)
+		switch v := f.value.(type) {
+		case int64:
+			s.Reply.Int(v)
+		case string:
+			s.Reply.BulkString(v)
+		case []byte:
+			s.Reply.Bulk(v)
+		default:
+			s.Reply.Null()
+		}
+	}
+}
+
+// fullFields returns the fields that FULL adds. Those after the reason exist only if they apply.
+func fullFields(j *store.Job) []field {
+	a := wire.Attributes{Priority: wire.DefaultPriority}
+	if j.Attributes != nil {
+		a = *j.Attributes
+	}
+	fields := []field{
+		{"priority", int64(a.Priority)},
+		{"max-tries", int64(a.MaxTries)},
+		{"tries", int64(a.Tries)},
+		{"backoff-base", int64(a.BackoffFirst)},
+		{"backoff-max", int64(a.BackoffMax)},
+		{"backing-off", int64(reply.Bit(a.BackingOff))},
+		{"generation", int64(a.Generation)},
+		{"reason", bytesIf(len(a.Reason) > 0, a.Reason)},
+	}
+	if j.Key != "" {
+		fields = append(fields, field{"unique", j.Key})
+	}
+	if a.Keep != 0 {
+		fields = append(fields, field{"keep", int64(a.Keep)})
+	}
+	if a.DiedAt != 0 {
+		fields = append(fields, field{"died-at", a.DiedAt})
+	}
+	if len(a.Group) > 0 {
+		fields = append(fields, field{"group", a.Group})
+	}
+	if e := j.End; e != nil {
+		hasResult := e.Result != nil && e.Fate != wire.Failed
+		fields = append(fields, field{"outcome", e.Fate.String()}, field{"ended-at", e.At}, field{"result", bytesIf(hasResult, e.Result)})
+	}
+	return fields
+}
+
+// bytesIf returns the value of a field that may be null.
+func bytesIf(present bool, b []byte) any {
+	if !present {
+		return nil
+	}
+	return b
+}
+
+// showJob writes the fields of a job in the same order as Disque. elements is the length of the array; the caller may
+// add more fields. known is false if the node has only the acknowledgement of the job. Queue and body are then null.
+func showJob(s *session.Session, j *store.Job, known bool, elements int) {
+	content := func(write func()) {
+		if known {
+			write()
+		} else {
+			s.Reply.Null()
+		}
+	}
+	now := s.Node.Clock.Now()
+	r := &s.Reply
+	r.Array(elements)
+	r.BulkString("id")
+	session.WriteID(r, &j.ID)
+	r.BulkString("queue")
+	content(func() { r.BulkString(s.ShownName(j.Queue)) })
+	r.BulkString("state")
+	r.BulkString(j.State.String())
+	for _, f := range [...]struct {
+		name  string
+		value int64
+	}{
+		{"repl", int64(j.Repl)},
+		{"ttl", max(0, (j.Expires-now+999)/1000)},
+		{"ctime", j.Created},
+		{"delay", int64(j.Delay)},
+		{"retry", int64(j.Retry)},
+		{"nacks", int64(j.Nacks)},
+		{"additional-deliveries", int64(j.Redeliveries)},
+	} {
+		r.BulkString(f.name)
+		r.Int(f.value)
+	}
+	r.BulkString("nodes-delivered")
+	reply.Nodes(s, j.Holders)
+	r.BulkString("nodes-confirmed")
+	reply.Nodes(s, j.Confirmed)
+	requeue := j.Requeue(now)
+	r.BulkString("next-requeue-within")
+	awake := j.Expires
+	if requeue == 0 {
+		r.Null()
+	} else {
+		r.Int(max(0, requeue-now))
+		awake = min(awake, requeue)
+	}
+	r.BulkString("next-awake-within")
+	r.Int(max(0, awake-now))
+	r.BulkString("body")
+	content(func() { r.Bulk(j.Body) })
+}

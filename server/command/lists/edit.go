@@ -1,0 +1,127 @@
+package lists
+
+import (
+	"math"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// The commands of Redis that change the middle of a list.
+
+const (
+	errNoKey fault.Reply = "ERR no such key"
+	errIndex fault.Reply = "ERR index out of range"
+)
+
+// newElement returns the push of an element to a list. If there is no space for it, it replies with an error.
+func newElement(s *session.Session, list, body []byte) (p *queueing.Push, ok bool) {
+	p = &queueing.Push{Bodies: [][]byte{body}}
+	newjob.DescribeElements(&p.Spec, s.Node, list, store.Right)
+	err := newjob.CheckSize(body, s.Config.Get())
+	if err == nil {
+		err = s.CheckMemoryFor(p)
+	}
+	if err != nil {
+		s.RefuseList(err)
+	}
+	return p, err == nil
+}
+
+// LINSERT list BEFORE|AFTER pivot element
+func LInsert(s *session.Session, args [][]byte) {
+	gap := store.Gap{At: -1, Side: store.Left}
+	if arg.Is(args[2], "AFTER") {
+		gap.Side = store.Right
+	} else if !arg.Is(args[2], "BEFORE") {
+		s.Fail(fault.ErrSyntax)
+		return
+	}
+	p, ok := newElement(s, args[1], args[4])
+	if !ok {
+		return
+	}
+	s.Atomically(args[1:2], true, func() {
+		s.Node.Queues.Find(args[1], args[3], store.Left, math.MaxInt32, func(at int) bool {
+			gap.At = at
+			return false
+		})
+		switch length := s.Node.Shards.QueueLen(args[1]); {
+		case length == 0:
+			s.Reply.Int(0)
+		case gap.At < 0:
+			s.Reply.Int(-1)
+		default:
+			s.AddElements(p, func() (waiting int, err error) {
+				if waiting, err = s.Node.Queues.Insert(p, gap); err == nil {
+					s.Reply.Int(int64(length + 1))
+				}
+				return waiting, err
+			})
+		}
+	})
+}
+
+// LSET list position element
+func LSet(s *session.Session, args [][]byte) {
+	p, ok := newElement(s, args[1], args[3])
+	if !ok {
+		return
+	}
+	s.Atomically(args[1:2], true, func() {
+		length := int64(s.Node.Shards.QueueLen(args[1]))
+		at, ok := arg.StrictInt(args[2])
+		if at < 0 {
+			at += length
+		}
+		switch {
+		case length == 0:
+			s.Fail(errNoKey)
+		case !ok:
+			s.Fail(fault.ErrNotInteger)
+		case at < 0 || at >= length:
+			s.Fail(errIndex)
+		default:
+			s.AddElements(p, func() (waiting int, err error) {
+				if waiting, err = s.Node.Queues.Set(p, int(at)); err == nil {
+					s.Reply.Status("OK")
+				}
+				return waiting, err
+			})
+		}
+	})
+}
+
+// Rename returns the function of RENAME or RENAMENX.
+//
+// RENAME list name
+func Rename(onlyNew bool) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		if !validNames(s, args[2:]) {
+			return
+		}
+		s.Atomically(args[1:], true, func() {
+			if s.Node.Shards.QueueLen(args[1]) == 0 {
+				s.Fail(errNoKey)
+				return
+			}
+			stays := string(args[1]) == string(args[2]) || onlyNew && s.Node.Shards.QueueLen(args[2]) > 0
+			if !stays {
+				if err := s.Node.Queues.Rename(args[1], args[2]); err != nil {
+					s.RefuseList(err)
+					return
+				}
+			}
+			if onlyNew {
+				reply.Bool(s, !stays)
+			} else {
+				s.Reply.Status("OK")
+			}
+		})
+	}
+}

@@ -1,0 +1,143 @@
+package lists
+
+import (
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/session"
+)
+
+// The commands of Redis for keys. A key is a queue with queued jobs, so each key is a list.
+
+// DEL list [list ...]
+func Del(s *session.Session, args [][]byte) {
+	s.Atomically(args[1:], true, func() {
+		deleted, err := s.Node.Queues.DeleteLists(args[1:])
+		replyRemoved(s, deleted, err)
+	})
+}
+
+// EXISTS list [list ...]
+func Exists(s *session.Session, args [][]byte) {
+	s.Atomically(args[1:], false, func() {
+		n := int64(0)
+		for _, name := range args[1:] {
+			if s.ListLen(name) > 0 {
+				n++
+			}
+		}
+		s.Reply.Int(n)
+	})
+}
+
+// AllLists returns the function of a command that looks at all lists at once.
+func AllLists(run func(*session.Session, [][]byte)) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) { s.Atomically(nil, false, func() { run(s, args) }) }
+}
+
+// eachList calls yield with the name of each list of the cluster that has one of the prefixes, and of some others, until
+// yield returns false.
+func eachList(s *session.Session, prefixes []string, yield func(full string) bool) {
+	more := true
+	s.Node.Shards.ListsWith(prefixes, func(full string) bool {
+		more = yield(full)
+		return more
+	})
+	if more {
+		s.EachOtherList(yield)
+	}
+}
+
+// Flush returns the function of FLUSHDB or FLUSHALL.
+//
+// FLUSHDB [ASYNC|SYNC]
+func Flush(all bool) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		unknownOption := len(args) == 2 && !arg.Is(args[1], "ASYNC") && !arg.Is(args[1], "SYNC")
+		if len(args) > 2 || unknownOption {
+			s.Fail(fault.ErrSyntax)
+			return
+		}
+		s.Atomically(nil, true, func() {
+			var lists [][]byte
+			prefix := ""
+			if !all {
+				prefix = string(s.FullName(nil))
+			}
+			s.Node.Shards.ListsWith([]string{prefix}, func(full string) bool {
+				if _, own := s.InDatabase(full); own || all {
+					lists = append(lists, []byte(full))
+				}
+				return true
+			})
+			if _, err := s.Node.Queues.DeleteLists(lists); err != nil {
+				s.RefuseList(err)
+				return
+			}
+			s.Reply.Status("OK")
+		})
+	}
+}
+
+// TYPE list
+func Type(s *session.Session, args [][]byte) {
+	if s.ListLen(args[1]) > 0 {
+		s.Reply.Status("list")
+	} else {
+		s.Reply.Status("none")
+	}
+}
+
+// DBSIZE. For a tenant, it counts only its own lists.
+func DBSize(s *session.Session, _ [][]byte) {
+	n, u := int64(s.ListsInDatabase()), s.User()
+	s.EachOtherList(func(full string) bool {
+		if _, own := s.InDatabase(full); own && u.Counts(full) {
+			n++
+		}
+		return true
+	})
+	s.Reply.Int(n)
+}
+
+// KEYS pattern. It shows the lists that the user may access.
+func Keys(s *session.Session, args [][]byte) {
+	pattern, u := glob.Simplify(string(args[1])), s.User()
+	from := len(s.Reply.B)
+	n, err := reply.Whole(s, "use SCAN", func(more func() bool) {
+		eachList(s, SelectForKeys(s, args).Prefixes, func(full string) bool {
+			name, own := s.InDatabase(full)
+			if !own || !u.Queue(full) || !matchesKey(pattern, name) {
+				return true
+			}
+			s.Reply.BulkString(name)
+			return more()
+		})
+	})
+	if err != nil {
+		s.RefuseList(err)
+		return
+	}
+	reply.InsertHead(s, from, func(head *resp.Reply) { head.Array(n) })
+}
+
+// matchesKey matches the name of a list with a pattern. Only the pattern * matches the empty name.
+func matchesKey(pattern, name string) bool { return pattern == "*" || glob.Match(pattern, name) }
+
+// SelectForDBSize is session.Command.Selects for DBSIZE. A user without any queue counts them all.
+func SelectForDBSize(s *session.Session, _ [][]byte) session.Selection {
+	if s.User().Tenant() {
+		return session.Selection{Prefixes: s.Prefixes("")}
+	}
+	return session.Selection{Prefixes: []string{string(s.FullName(nil))}}
+}
+
+// prefixMax limits what other nodes are sent of the pattern of KEYS, in bytes.
+const prefixMax = 256
+
+// SelectForKeys is session.Command.Selects for KEYS.
+func SelectForKeys(s *session.Session, args [][]byte) session.Selection {
+	return session.Selection{Prefixes: s.Prefixes(glob.Prefix(string(args[1][:min(len(args[1]), prefixMax)])))}
+}

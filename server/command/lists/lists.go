@@ -1,0 +1,326 @@
+package lists
+
+import (
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// The commands of Redis for lists. A list is a queue, and its elements are the queued jobs. Replies and errors are the
+// same as in Redis. pops.go has the commands that take elements.
+
+// Push returns the function of LPUSH, RPUSH, LPUSHX or RPUSHX.
+//
+// LPUSH list element [element ...]
+func Push(side store.Side, existing bool) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		cfg := s.Config.Get()
+		err := arg.CheckQueueName(args[1], cfg)
+		for _, body := range args[2:] {
+			if err == nil {
+				err = newjob.CheckSize(body, cfg)
+			}
+		}
+		if err != nil {
+			s.RefuseList(err)
+			return
+		}
+		var p queueing.Push
+		p.Bodies, p.Existing = args[2:], existing
+		newjob.DescribeElements(&p.Spec, s.Node, args[1], side)
+		s.Push(&p)
+	}
+}
+
+// LLEN list
+func LLen(s *session.Session, args [][]byte) { s.Reply.Int(int64(s.ListLen(args[1]))) }
+
+// LRANGE list start stop. It measures the reply first, so a refusal copies nothing.
+func LRange(s *session.Session, args [][]byte) {
+	first, last, ok := parseRange(s, args)
+	if !ok {
+		return
+	}
+	s.Atomically(args[1:2], false, func() {
+		found := s.Surveyed(ReadOfLRange, args)
+		from, n := survey.Within(first, last, s.Node.Shards.QueueLen(args[1]))
+		if found != nil {
+			n = len(found.Bodies)
+		}
+		limit, size := s.ReplyLimit(), n*emptyElement
+		if size <= limit {
+			eachElement(s, found, args[1], from, n, func(body []byte) bool {
+				size += len(body) + digits(len(body)) - 1
+				return size <= limit
+			})
+		}
+		surveyTooLarge := found != nil && found.TooLarge
+		if size > limit || surveyTooLarge {
+			s.RefuseList(reply.TooLarge(s, "ask for fewer elements"))
+			return
+		}
+		if err := s.ReserveReply(size + len("*\r\n") + digits(n)); err != nil {
+			s.RefuseList(err)
+			return
+		}
+		s.Reply.Array(n)
+		eachElement(s, found, args[1], from, n, func(body []byte) bool {
+			s.Reply.Bulk(body)
+			return true
+		})
+	})
+}
+
+// eachElement calls yield with the elements that a survey has found, or else with n elements of a list, until yield returns false.
+func eachElement(s *session.Session, found *survey.ReadResult, list []byte, from, n int, yield func(body []byte) bool) {
+	if found != nil {
+		slices.Values(found.Bodies)(yield)
+		return
+	}
+	s.Node.Queues.List(list, store.Left, from, n, func(j *store.Job) bool { return yield(j.Body) })
+}
+
+func ReadOfLRange(args [][]byte) []survey.Read { return readOfRange(args[1], args[2], args[3]) }
+
+func ReadOfLIndex(args [][]byte) []survey.Read { return readOfRange(args[1], args[2], args[2]) }
+
+// readOfRange reads the elements between two positions. If one is invalid, only the length matters.
+func readOfRange(list, start, stop []byte) []survey.Read {
+	first, validFirst := arg.StrictInt(start)
+	last, validLast := arg.StrictInt(stop)
+	if !validFirst || !validLast {
+		return []survey.Read{{Queue: string(list)}}
+	}
+	return []survey.Read{{Queue: string(list), Kind: survey.ReadRange, First: first, Last: last}}
+}
+
+// emptyElement is the size of an element without bytes in a reply.
+const emptyElement = len("$0\r\n\r\n")
+
+// digits returns the number of decimal digits of n.
+func digits(n int) (count int) {
+	for count = 1; n >= 10; n /= 10 {
+		count++
+	}
+	return count
+}
+
+// parseRange parses the positions start and stop in args[2] and args[3]. If one is invalid, it replies with an error.
+func parseRange(s *session.Session, args [][]byte) (first, last int64, ok bool) {
+	first, ok = arg.StrictInt(args[2])
+	if ok {
+		last, ok = arg.StrictInt(args[3])
+	}
+	if !ok {
+		s.Fail(fault.ErrNotInteger)
+	}
+	return first, last, ok
+}
+
+// LINDEX list position
+func LIndex(s *session.Session, args [][]byte) {
+	at, ok := arg.StrictInt(args[2])
+	if !ok {
+		if s.ListLen(args[1]) > 0 { // Redis checks the position last
+			s.Fail(fault.ErrNotInteger)
+		} else {
+			s.Reply.Null()
+		}
+		return
+	}
+	if found := s.Surveyed(ReadOfLIndex, args); found != nil {
+		if len(found.Bodies) == 0 {
+			s.Reply.Null()
+		} else {
+			s.Reply.Bulk(found.Bodies[0])
+		}
+		return
+	}
+	side := store.Left
+	if at < 0 {
+		side, at = store.Right, -(at + 1)
+	}
+	found := false
+	if at < math.MaxInt32 {
+		s.Node.Queues.List(args[1], side, int(at), 1, func(j *store.Job) bool {
+			s.Reply.Bulk(j.Body)
+			found = true
+			return false
+		})
+	}
+	if !found {
+		s.Reply.Null()
+	}
+}
+
+// parseLPos returns the options of LPOS. count is -1 without COUNT.
+func parseLPos(args [][]byte) (rank, count, longest int64, err error) {
+	rank, count = 1, -1
+	for i := 3; i < len(args); i += 2 {
+		if i+1 == len(args) {
+			return 0, 0, 0, fault.ErrSyntax
+		}
+		n, ok := arg.StrictInt(args[i+1])
+		var refusal fault.Reply
+		switch {
+		case arg.Is(args[i], "RANK"):
+			if rank = n; ok && n == 0 {
+				refusal = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"
+			} else if n == math.MinInt64 {
+				refusal = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
+			}
+		case arg.Is(args[i], "COUNT"):
+			if count = n; !ok || n < 0 {
+				refusal, ok = "ERR COUNT can't be negative", true
+			}
+		case arg.Is(args[i], "MAXLEN"):
+			if longest = n; !ok || n < 0 {
+				refusal, ok = "ERR MAXLEN can't be negative", true
+			}
+		default:
+			refusal, ok = fault.ErrSyntax, true
+		}
+		if !ok {
+			refusal = fault.ErrNotInteger
+		}
+		if refusal != "" {
+			return 0, 0, 0, refusal
+		}
+	}
+	if longest == 0 || longest > math.MaxInt32 {
+		longest = math.MaxInt32
+	}
+	return rank, count, longest, nil
+}
+
+func ReadOfLPos(args [][]byte) []survey.Read {
+	rank, count, longest, err := parseLPos(args)
+	if err != nil {
+		return nil
+	}
+	count = wantedPositions(count, math.MaxInt32)
+	return []survey.Read{{Queue: string(args[1]), Kind: survey.ReadPositions, Body: string(args[2]), Rank: rank, Count: count, MaxLen: longest}}
+}
+
+// LPOS list element [RANK n] [COUNT n] [MAXLEN n]
+func LPos(s *session.Session, args [][]byte) {
+	rank, count, longest, err := parseLPos(args)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	var found []int
+	most := int64(s.ReplyLimit() / positionBytes)
+	s.Atomically(args[1:2], false, func() {
+		if surveyed := s.Surveyed(ReadOfLPos, args); surveyed != nil {
+			found = surveyed.Positions
+		} else {
+			found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest)
+		}
+	})
+	switch {
+	case int64(len(found)) > most:
+		s.RefuseList(reply.TooLarge(s, "use a smaller COUNT"))
+	case count >= 0:
+		s.Reply.Array(len(found))
+		for _, at := range found {
+			s.Reply.Int(int64(at))
+		}
+	case len(found) > 0:
+		s.Reply.Int(int64(found[0]))
+	default:
+		s.Reply.Null()
+	}
+}
+
+// positionBytes is the largest size of a position in a reply.
+const positionBytes = len(":2147483647\r\n")
+
+// wantedPositions returns how many positions LPOS looks for, at most limit. count is -1 without COUNT.
+func wantedPositions(count, limit int64) int64 {
+	switch {
+	case count < 0:
+		return 1
+	case count == 0:
+		return limit
+	}
+	return min(count, limit)
+}
+
+// positions returns up to count places where a list has an element. It skips as many matches as rank says, from the end
+// if rank is negative, and visits up to longest elements.
+func positions(n *node.Node, list, element []byte, rank, count, longest int64) (found []int) {
+	side, skip, length := store.Left, rank-1, 0
+	if rank < 0 {
+		side, skip, length = store.Right, -rank-1, n.Shards.QueueLen(list)
+	}
+	n.Queues.Find(list, element, side, int(longest), func(at int) bool {
+		if skip > 0 {
+			skip--
+			return true
+		}
+		if side == store.Left {
+			found = append(found, at)
+		} else {
+			found = append(found, length-1-at)
+		}
+		return int64(len(found)) < count
+	})
+	return found
+}
+
+// LREM list count element
+func LRem(s *session.Session, args [][]byte) {
+	n, ok := arg.StrictInt(args[2])
+	if !ok {
+		s.Fail(fault.ErrNotInteger)
+		return
+	}
+	side, most := store.Left, n
+	switch {
+	case n == 0:
+		most = math.MaxInt64
+	case n < 0:
+		side, most = store.Right, -max(n, -math.MaxInt64)
+	}
+	s.Atomically(args[1:2], true, func() {
+		deleted, err := s.Node.Queues.RemoveEqual(args[1], args[3], side, int(min(most, math.MaxInt32)))
+		replyRemoved(s, deleted, err)
+	})
+}
+
+// replyRemoved replies with the result of a command that removes something.
+func replyRemoved(s *session.Session, n int, err error) {
+	if err != nil {
+		s.RefuseList(err)
+		return
+	}
+	s.Reply.Int(int64(n))
+}
+
+// LTRIM list start stop
+func LTrim(s *session.Session, args [][]byte) {
+	first, last, ok := parseRange(s, args)
+	if !ok {
+		return
+	}
+	s.Atomically(args[1:2], true, func() {
+		length := s.Node.Shards.QueueLen(args[1])
+		from, n := survey.Within(first, last, length)
+		s.Node.Queues.Touch(args[1]) // as in Redis, even if nothing is removed
+		if err := s.Node.Queues.Trim(args[1], from, length-from-n); err != nil {
+			s.RefuseList(err)
+			return
+		}
+		s.Reply.Status("OK")
+	})
+}

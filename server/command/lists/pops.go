@@ -1,0 +1,234 @@
+package lists
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// The commands of Redis that take elements from a list, or move them to another one.
+
+const (
+	errNotPositive  fault.Reply = "ERR value is out of range, must be positive"
+	errTimeout      fault.Reply = "ERR timeout is not a float or out of range"
+	errTimeoutBelow fault.Reply = "ERR timeout is negative"
+	errNumKeys      fault.Reply = "ERR numkeys should be greater than 0"
+	errCount        fault.Reply = "ERR count should be greater than 0"
+)
+
+// Pop returns the function of LPOP or RPOP.
+//
+// LPOP list [count]
+func Pop(side store.Side) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		p := session.Pop{Queues: args[1:2], Side: side, Count: 1}
+		var err error
+		if len(args) == 3 {
+			p.Shape = session.Elements
+			p.Count, err = parseCount(args[2])
+		}
+		switch {
+		case len(args) > 3:
+			s.Errorf("ERR wrong number of arguments for '%cpop' command", side.String()[0])
+		case err != nil:
+			s.Fail(err)
+		case p.Count > 0:
+			take(s, &p)
+		case s.Node.Shards.QueueLen(args[1]) > 0:
+			s.Reply.Array(0)
+		default:
+			s.Reply.NullArray()
+		}
+	}
+}
+
+// take replies with elements, if the names of the lists are valid.
+func take(s *session.Session, p *session.Pop) {
+	if validSources(s, p.Queues) {
+		s.Pop(p)
+	}
+}
+
+// longestSource is the highest value of max-queue-name.
+const longestSource = math.MaxUint16
+
+// validSources is validNames for lists that only lose elements. Their names may exceed max-queue-name: such a list is
+// empty, or it was filled before the limit was lowered.
+func validSources(s *session.Session, lists [][]byte) bool {
+	i := slices.IndexFunc(lists, func(name []byte) bool { return len(name) > longestSource })
+	return i < 0 || validNames(s, lists[i:])
+}
+
+// validNames replies with an error if the name of a list is too long.
+func validNames(s *session.Session, lists [][]byte) bool {
+	cfg := s.Config.Get()
+	for _, name := range lists {
+		if err := arg.CheckQueueName(name, cfg); err != nil {
+			s.RefuseList(err)
+			return false
+		}
+	}
+	return true
+}
+
+// BlockingPop returns the function of BLPOP or BRPOP.
+//
+// BLPOP list [list ...] seconds
+func BlockingPop(side store.Side) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		last := len(args) - 1
+		timeout, err := parseSeconds(args[last])
+		if err != nil {
+			s.Fail(err)
+			return
+		}
+		take(s, &session.Pop{Queues: args[1:last], Side: side, Count: 1, Shape: session.NamedElement, Blocks: true, Timeout: timeout})
+	}
+}
+
+// LMPOP numkeys list [list ...] LEFT|RIGHT [COUNT n]
+func LMPop(s *session.Session, args [][]byte) {
+	if p, err := parsePopMany(args, 1); err != nil {
+		s.Fail(err)
+	} else {
+		take(s, &p)
+	}
+}
+
+// BLMPOP seconds numkeys list [list ...] LEFT|RIGHT [COUNT n]
+func BLMPop(s *session.Session, args [][]byte) {
+	p, err := parsePopMany(args, 2)
+	if p.Blocks = true; err == nil {
+		p.Timeout, err = parseSeconds(args[1])
+	}
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	take(s, &p)
+}
+
+// parsePopMany parses the arguments from numkeys on, which is args[at].
+func parsePopMany(args [][]byte, at int) (p session.Pop, err error) {
+	p.Count, p.Shape = 1, session.NamedElements
+	if p.Queues, err = numberedQueues(args, at); err != nil {
+		return p, err
+	}
+	rest := args[at+1+len(p.Queues):]
+	if p.Side = parseSide(rest[0]); p.Side == 0 {
+		return p, fault.ErrSyntax
+	}
+	for rest, counted := rest[1:], false; len(rest) > 0; rest, counted = rest[2:], true {
+		if len(rest) < 2 || counted || !arg.Is(rest[0], "COUNT") {
+			return p, fault.ErrSyntax
+		}
+		n, ok := arg.StrictInt(rest[1])
+		if !ok || n <= 0 {
+			return p, errCount
+		}
+		p.Count = int(min(n, math.MaxInt32))
+	}
+	return p, nil
+}
+
+// numberedQueues returns the queues after their number, which is args[at]. At least one more argument follows them.
+func numberedQueues(args [][]byte, at int) ([][]byte, error) {
+	n, ok := arg.StrictInt(args[at])
+	switch {
+	case !ok || n <= 0:
+		return nil, errNumKeys
+	case n >= int64(len(args)-at-1):
+		return nil, fault.ErrSyntax
+	}
+	return args[at+1 : at+1+int(n)], nil
+}
+
+func QueuesOfLMPop(args [][]byte, _ *config.Config) ([][]byte, error) { return numberedQueues(args, 1) }
+
+func QueuesOfBLMPop(args [][]byte, _ *config.Config) ([][]byte, error) {
+	return numberedQueues(args, 2)
+}
+
+// LMOVE from to LEFT|RIGHT LEFT|RIGHT
+func LMove(s *session.Session, args [][]byte) {
+	move(s, args, parseSide(args[3]), parseSide(args[4]), nil)
+}
+
+// BLMOVE from to LEFT|RIGHT LEFT|RIGHT seconds
+func BLMove(s *session.Session, args [][]byte) {
+	move(s, args, parseSide(args[3]), parseSide(args[4]), args[5])
+}
+
+// RPOPLPUSH from to
+func RPopLPush(s *session.Session, args [][]byte) { move(s, args, store.Right, store.Left, nil) }
+
+// BRPOPLPUSH from to seconds
+func BRPopLPush(s *session.Session, args [][]byte) { move(s, args, store.Right, store.Left, args[3]) }
+
+// move moves an element from the list args[1] to the list args[2], and replies with it. With seconds, it waits for one.
+func move(s *session.Session, args [][]byte, from, to store.Side, seconds []byte) {
+	var timeout int64
+	var err error
+	switch {
+	case from == 0 || to == 0:
+		err = fault.ErrSyntax
+	case seconds != nil:
+		timeout, err = parseSeconds(seconds)
+	}
+	if err != nil {
+		s.Fail(err)
+	} else if validSources(s, args[1:2]) && validNames(s, args[2:3]) {
+		s.Move(&store.Move{From: args[1], Side: from, To: args[2], ToSide: to}, seconds != nil, timeout)
+	}
+}
+
+// parseCount parses the number of elements that LPOP takes.
+func parseCount(b []byte) (int, error) {
+	n, ok := arg.StrictInt(b)
+	if !ok || n < 0 {
+		return 0, errNotPositive
+	}
+	return int(min(n, math.MaxInt32)), nil
+}
+
+// parseSide parses LEFT or RIGHT. It returns 0 for other words.
+func parseSide(b []byte) store.Side {
+	switch {
+	case arg.Is(b, "LEFT"):
+		return store.Left
+	case arg.Is(b, "RIGHT"):
+		return store.Right
+	}
+	return 0
+}
+
+// parseSeconds parses a timeout in seconds, and returns it in milliseconds. Redis reads it with strtold of C, which takes
+// hexadecimal numbers without an exponent, and no underscores.
+func parseSeconds(b []byte) (int64, error) {
+	text := string(b)
+	if strings.ContainsAny(text, "xX") && !strings.ContainsAny(text, "pP") {
+		text += "p0"
+	}
+	x, err := strconv.ParseFloat(text, 64)
+	switch ms := math.Ceil(x * 1000); {
+	case err != nil || math.IsNaN(x) || strings.Contains(text, "_") || ms >= math.MaxInt64:
+		return 0, errTimeout
+	case ms < 0:
+		return 0, errTimeoutBelow
+	default:
+		return int64(min(ms, arg.MaxTimeout)), nil
+	}
+}
+
+func TimeoutOfBLMPop(args [][]byte, _ *config.Config) (int64, error) { return parseSeconds(args[1]) }
+
+func TimeoutAtEnd(args [][]byte, _ *config.Config) (int64, error) {
+	return parseSeconds(args[len(args)-1])
+}

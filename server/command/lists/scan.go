@@ -1,0 +1,119 @@
+package lists
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/scan"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// The cursor of SCAN is a store.QueuePosition, which means the same at all nodes. So the leader asks its followers only for one
+// page, and a scan misses no list that moves between nodes.
+
+// scanning has the arguments of SCAN.
+type scanning struct {
+	scan.Options
+	pattern string
+	lists   bool // TYPE selects them
+}
+
+func parseScan(args [][]byte) (*scanning, error) {
+	cursor, ok := scan.ParseCursor(args[1])
+	if !ok {
+		return nil, fault.Reply("ERR invalid cursor")
+	}
+	a := &scanning{scan.Options{Cursor: cursor, Count: 10}, "*", true}
+	for i := 2; i < len(args); i += 2 {
+		switch {
+		case i+1 == len(args):
+			return nil, fault.ErrSyntax
+		case arg.Is(args[i], "MATCH"):
+			a.pattern = glob.Simplify(string(args[i+1]))
+		case arg.Is(args[i], "COUNT"):
+			n, ok := arg.StrictInt(args[i+1])
+			if !ok {
+				return nil, fault.ErrNotInteger
+			}
+			if n < 1 {
+				return nil, fault.ErrSyntax
+			}
+			a.Count = min(n, math.MaxInt32/10)
+		case arg.Is(args[i], "TYPE"):
+			a.lists = arg.Is(args[i+1], "LIST")
+		default:
+			return nil, fault.ErrSyntax
+		}
+	}
+	return a, nil
+}
+
+// shows reports whether the client may and wants to see a list.
+func (a *scanning) shows(s *session.Session, full string) bool {
+	name, own := s.InDatabase(full)
+	return a.lists && own && s.User().Queue(full) && matchesKey(a.pattern, name)
+}
+
+func (a *scanning) page(s *session.Session) session.Selection {
+	steps, count := a.Steps()
+	return s.Node.Shards.PageFrom(a.Cursor, steps, count, func(full string) bool { return a.shows(s, full) })
+}
+
+// SelectForScan is session.Command.Selects for SCAN. Wrong arguments select nothing, and Scan refuses them.
+func SelectForScan(s *session.Session, args [][]byte) session.Selection {
+	if a, err := parseScan(args); err == nil {
+		return a.page(s)
+	}
+	return session.Selection{}
+}
+
+// scanned is a list in a page.
+type scanned struct {
+	name     string
+	position uint64
+}
+
+// listsIn returns the lists of the cluster that a page shows, in order.
+func (a *scanning) listsIn(s *session.Session, page session.Selection) (found []scanned) {
+	add := func(full string) {
+		if at := store.QueuePosition(full); page.From <= at && at < page.To && a.shows(s, full) {
+			found = append(found, scanned{s.ShownName(full), at})
+		}
+	}
+	s.Node.Shards.Selected(page, add)
+	for full := range s.EachOtherList {
+		add(full)
+	}
+	slices.SortFunc(found, func(a, b scanned) int { return cmp.Compare(a.position, b.position) })
+	return found
+}
+
+// SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It shows the lists that the user may access.
+func Scan(s *session.Session, args [][]byte) {
+	a, err := parseScan(args)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	page, asked := s.AskedPage()
+	if !asked {
+		page = a.page(s)
+	}
+	// COUNT has decided where the page ends. Only the size of the reply ends it earlier.
+	scan.Reply(s, &scan.Options{Count: -1}, func(_ uint64, _ int, more func() bool) uint64 {
+		found, fits := a.listsIn(s, page), true
+		for i, list := range found {
+			if !fits && list.position != found[i-1].position {
+				return list.position
+			}
+			s.Reply.BulkString(list.name)
+			fits = more()
+		}
+		return page.Next()
+	})
+}

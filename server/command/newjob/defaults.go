@@ -1,0 +1,60 @@
+package newjob
+
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Default values for ADDJOB, in seconds.
+const (
+	defaultTTL   = 86_400
+	defaultRetry = 300 // or a tenth of the TTL, if that is less
+)
+
+// given says which options a producer has set, where 0 is a value too.
+type given struct{ retry, maxTries, keep bool }
+
+// applyDefaults completes a job with the defaults of its queue, and then with those of all queues. r may be nil. ttl is the usual
+// TTL. The job may refer to a afterwards.
+func applyDefaults(spec *store.Spec, a *wire.Attributes, set given, r *store.Rules, ttl uint32) {
+	if r != nil {
+		d := &r.Defaults
+		spec.TTL = cmp.Or(spec.TTL, d.TTL)
+		if !set.retry && d.HasRetry {
+			if spec.Retry, set.retry = d.Retry, true; d.Retry == 0 {
+				spec.Repl = cmp.Or(spec.Repl, 1)
+			}
+		}
+		mayFail := !set.retry || spec.Retry > 0
+		if mayFail && !set.maxTries {
+			a.MaxTries = d.MaxTries
+		}
+		if mayFail && a.BackoffFirst == 0 {
+			a.BackoffFirst, a.BackoffMax = d.BackoffFirst, d.BackoffMax
+		}
+		if !set.keep {
+			a.Keep = d.Keep
+		}
+	}
+	if spec.TTL == 0 {
+		spec.TTL = ttl
+	}
+	if !set.retry {
+		spec.Retry = max(1, min(defaultRetry, spec.TTL/10))
+	}
+	if !a.Plain() {
+		spec.Attributes = a
+	}
+}
+
+// DescribeElements fills an empty spec with what all new elements of a list have in common.
+func DescribeElements(spec *store.Spec, n *node.Node, list []byte, side store.Side) {
+	spec.Queue, spec.Side, spec.TTL, spec.Retry = list, side, store.Forever, defaultRetry
+	if r := n.Rules.Book().For(list); r != nil {
+		spec.TTL = 0
+		applyDefaults(spec, &wire.Attributes{Priority: wire.DefaultPriority}, given{}, r, store.Forever)
+	}
+}

@@ -1,9 +1,0 @@
-//go:build !unix
-
-package command
-
-// On other systems these statistics are not available.
-
-func cpuTimes() processTimes { return processTimes{} }
-
-func residentBytes() int64 { return 0 }

@@ -1,0 +1,47 @@
+package departure
+
+import (
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// A node that leaves the cluster gives its jobs to other nodes. The upkeep does this in small steps.
+
+const (
+	drainDelay   = 3000 // milliseconds in which consumers can go to another node before the jobs follow
+	drainBatch   = 64   // jobs that are visited before the shard's lock is released for a moment
+	drainPerTurn = 4096 // jobs that one upkeep visits
+)
+
+// SetLeaving starts or stops the leaving of the cluster.
+func (d *Departure) SetLeaving(on bool) {
+	d.peers.Self.SetLeaving(on)
+	d.since.Store(0)
+	if on {
+		d.since.Store(d.clock.Now())
+	}
+	d.node.UpdateView()
+}
+
+// DrainStep gives some jobs to other nodes if this one leaves.
+func (d *Departure) DrainStep() {
+	if since := d.since.Load(); since == 0 || d.clock.Now()-since < drainDelay {
+		return
+	}
+	for visited := 0; visited < drainPerTurn && !d.peers.View().Linked.Empty(); visited += drainBatch {
+		sh := d.shards.All()[d.shard]
+		err := d.shards.Apply(sh, shards.ForJobs(drainBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			d.pos = s.Drain(now, d.pos, drainBatch, fx)
+		})
+		if err != nil {
+			return
+		}
+		d.node.UpdateView() // so that a peer gets no more jobs if its outbox is half full
+		if d.pos < 0 {
+			d.pos, d.shard = 0, (d.shard+1)%len(d.shards.All())
+			if d.shard == 0 {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,262 @@
+package departure
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/recovery"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Before its process ends, a node hands its jobs over, so that the other nodes continue with them at once: see
+// store/PROTOCOL.md.
+
+const (
+	handOverPause   = 10 * time.Millisecond // pause between two calls of HandOverSome
+	handOverTimeout = 3 * time.Second       // HandOver gives up after this time without progress
+	partTimeout     = time.Second           // limit for sending the last messages: a frozen peer never reads them
+)
+
+// Node is what the package needs from the rest of the node.
+type Node interface {
+	// UpdateView makes a new view of the cluster.
+	UpdateView()
+	// KeepsJobs reports whether the node will have its jobs again after a restart.
+	KeepsJobs() bool
+}
+
+// Departure says how far a node is with giving its jobs away.
+type Departure struct {
+	node     Node
+	clock    clock.Clock
+	peers    *peers.Peers
+	shards   *shards.Shards
+	recovery *recovery.Recovery
+
+	since atomic.Int64 // when the node began to leave the cluster, ms; 0 if it does not leave
+	shard int          // the next shard and position that DrainStep visits
+	pos   int64
+
+	// HandOver visits all jobs in rounds, until a round finds nothing left to do.
+	round      handOverRound
+	laterRound bool        // the first round is complete
+	stay       nodeset.Set // the peers that stay, as known when the latest round began
+	roll       rollCall    // the only part that other goroutines use
+	askedAgain bool        // the roll call was repeated after a round without remaining jobs
+	copies     store.LastCopies
+	keys       store.KeyRound
+	sessions   uint64 // the sum of those of the links to the peers that may stay
+	brokeAt    int64  // since when such a link is down, or 0
+}
+
+// New returns the Departure of a node.
+func New(n Node, c clock.Clock, p *peers.Peers, ss *shards.Shards, rc *recovery.Recovery) *Departure {
+	return &Departure{node: n, clock: c, peers: p, shards: ss, recovery: rc}
+}
+
+// handOverRound says how far a round is.
+type handOverRound struct {
+	begun     bool
+	rollOver  bool // when it began, the peers had said whether they stay
+	shard     int  // next shard and position to visit
+	pos       int64
+	keyShard  int // next shard whose keys are sent
+	remaining int // jobs that are not handed over yet
+}
+
+// Retire announces that the node's process is about to end. From now on, the node takes no jobs from its peers and lets
+// no consumer wait. Call HandOver next.
+func (d *Departure) Retire() {
+	d.peers.Self.SetEnding()
+	d.node.UpdateView()
+}
+
+// HandOver lets the peers continue with the jobs of a retired node. It returns when the peers have all jobs and have
+// read all messages, when ctx ends, or after some time without progress. It returns how many jobs are not handed over
+// although there are peers.
+//
+// Only one goroutine may call it. Afterwards, the node sends nothing to its peers.
+func (d *Departure) HandOver(ctx context.Context) (remaining int) {
+	if d.peers.Links == nil {
+		return 0
+	}
+	d.awaitRollCall()
+	tick := time.NewTicker(handOverPause)
+	defer tick.Stop()
+	for least, progressAt := math.MaxInt, time.Now(); ctx.Err() == nil; {
+		var complete bool
+		if remaining, complete = d.HandOverSome(); complete && remaining < least {
+			least, progressAt = remaining, time.Now()
+		}
+		doneOrStuck := remaining == 0 || time.Since(progressAt) > handOverTimeout
+		if complete && doneOrStuck {
+			break
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+	d.TakeBack()
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
+	d.peers.Links.CloseWhenRead(ctx)
+	return remaining
+}
+
+// HandOverSome does one round of HandOver. It stops earlier if the outbox of a peer is half full. The next call then
+// continues the round. It returns how many jobs of the round are not handed over yet, and whether the round is
+// complete. It is not while the node waits to hear which peers stay. The owner of a Manual node calls it until a complete
+// round has no remaining jobs.
+func (d *Departure) HandOverSome() (remaining int, complete bool) {
+	r, keeps := &d.round, d.node.KeepsJobs()
+	if d.recovery.RunPeerPurges() { // the peers have purged already, and would keep these jobs
+		return r.remaining, false
+	}
+	if !r.begun {
+		r.begun = true
+		d.stay, r.rollOver = d.callRoll()
+	}
+	if d.awaitsLink() {
+		remaining, d.round = r.remaining, handOverRound{}
+		return remaining, false
+	}
+	keysReturn := keeps && d.since.Load() == 0 // a node that leaves the cluster does not come back
+	if !d.handOverJobs(keeps) {
+		return r.remaining, false
+	}
+	if r.rollOver && !keysReturn && !d.handOverKeys() {
+		return r.remaining, false
+	}
+	remaining, complete = r.remaining, r.rollOver
+	if complete && d.mustAskAgain(keeps) {
+		d.roll.repeat()
+		d.askedAgain, complete = d.askedAgain || remaining == 0, false
+	}
+	d.round, d.laterRound, d.keys.Sent = handOverRound{}, true, 0
+	return remaining, complete
+}
+
+// awaitsLink reports whether the link to a peer that may stay has broken, and may come back in a moment. Keys have no
+// receipts, so they are all sent again over a new link.
+func (d *Departure) awaitsLink() bool {
+	d.node.UpdateView()
+	now := d.clock.Now()
+	v, sessions, down := d.peers.View(), uint64(0), false
+	for number := range d.roll.mayStay().And(v.Reachable).Minus(v.Gone).Each {
+		link := d.peers.Link(number)
+		sessions, down = sessions+link.Session, down || !link.Up
+	}
+	if !down {
+		d.brokeAt = 0
+	} else if d.brokeAt = cmp.Or(d.brokeAt, now); now-d.brokeAt < rollCallWait {
+		return true
+	}
+	if sessions != d.sessions && d.keys.Attempt > 0 {
+		d.keys.NextAttempt(d.keys.Nodes)
+		d.round.keyShard = 0
+	}
+	d.sessions = sessions
+	return false
+}
+
+// mustAskAgain reports whether what a round has done is certain only after another roll call. A keeper of keys may have
+// begun to stop before they came. And other nodes that stop name holders that may not have their copy: this node has
+// asked those, and their answers come before that to the roll call.
+func (d *Departure) mustAskAgain(keeps bool) bool {
+	if d.keys.Sent > 0 {
+		return true
+	}
+	onlySomeStay := !d.stay.Empty() && !d.peers.View().Known.In(d.stay)
+	return keeps && onlySomeStay && d.round.remaining == 0 && !d.askedAgain
+}
+
+// handOverJobs goes on with the jobs of a round, and reports whether it has visited all.
+func (d *Departure) handOverJobs(keeps bool) bool {
+	r := &d.round
+	for r.shard < len(d.shards.All()) {
+		d.node.UpdateView()
+		anyPeer, capacity := d.peers.Capacity(!d.laterRound)
+		switch {
+		case !anyPeer:
+			r.remaining, r.shard = 0, len(d.shards.All()) // no peer can take the jobs: end the round
+			continue
+		case !capacity:
+			return false
+		}
+		err := d.shards.Apply(d.shards.All()[r.shard], shards.ForJobs(drainBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			next, left := s.Retire(now, r.pos, drainBatch, keeps, !d.laterRound, fx)
+			if keeps && r.rollOver {
+				left = max(left, s.LeaveCopies(now, r.pos, drainBatch, d.stay, &d.copies, fx)) // a job may wait for both
+			}
+			r.pos, r.remaining = next, r.remaining+left
+		})
+		switch {
+		case err != nil: // the AOF has no space: end the round, and try again in the next one
+			r.remaining, r.shard = r.remaining+1, len(d.shards.All())
+		case r.pos < 0:
+			r.pos, r.shard = 0, r.shard+1
+		}
+	}
+	return true
+}
+
+// handOverKeys goes on with sending the keys that FOR keeps to peers that stay. It reports whether it has visited all.
+func (d *Departure) handOverKeys() bool {
+	r := &d.round
+	keepers := d.recovery.KeyKeepers(d.stay)
+	if keepers.Empty() {
+		return true
+	}
+	if d.keys.Attempt == 0 || !d.keys.Nodes.In(d.stay) {
+		d.keys.NextAttempt(keepers)
+		r.keyShard = 0
+	}
+	for r.keyShard < len(d.shards.All()) {
+		if _, capacity := d.peers.Capacity(false); !capacity || !d.peers.HaveRoom(keepers) {
+			return false
+		}
+		if d.recovery.SendKeys(r.keyShard, &d.keys) {
+			r.keyShard++
+		}
+	}
+	return true
+}
+
+// onlyHereBatch is how many jobs JobsOnlyHere visits before it releases the shard's lock for a moment.
+const onlyHereBatch = 4096
+
+// JobsOnlyHere returns how many jobs a node takes along when it stops: no peer that stays holds them. Call it after
+// HandOver, or in its place.
+func (d *Departure) JobsOnlyHere() (sum int) {
+	stay := d.stay
+	if !d.peers.Self.Ending() {
+		stay = d.peers.View().Reachable
+	}
+	for _, sh := range d.shards.All() {
+		for pos, jobs := int64(0), 0; pos >= 0; sum += jobs {
+			sh.Read(func(s *store.Shard) { pos, jobs = s.OnlyHere(pos, onlyHereBatch, stay) })
+		}
+	}
+	return sum
+}
+
+// TakeBack keeps the jobs that were given to nodes that have not answered. It is the end of HandOver.
+func (d *Departure) TakeBack() {
+	for _, sh := range d.shards.All() {
+		for pos := int64(0); pos >= 0; {
+			if d.shards.Apply(sh, shards.ForJobs(drainBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+				pos = s.TakeBack(now, pos, drainBatch, fx)
+			}) != nil {
+				return // the AOF has no space
+			}
+		}
+	}
+}

@@ -1,0 +1,10 @@
+package node
+
+import (
+	"github.com/disqo/disqo/server/schedule"
+	"github.com/disqo/disqo/server/stats"
+)
+
+func (n *Node) ForSchedules() schedule.Node { return scheduleNode{Node: n} }
+
+func (n *Node) ForStats() stats.Node { return statsNode{n} }

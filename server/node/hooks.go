@@ -1,0 +1,99 @@
+package node
+
+import (
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// hooks implements the interfaces named Node of the parts, which document the methods.
+type hooks struct{ *Node }
+
+// For package peers.
+
+func (n hooks) Memory() (used, limit int64) { return n.Shards.Memory() }
+
+func (n hooks) MembersChanged() { n.Leader.SyncMembers() }
+
+func (n hooks) LinkOpened(id nodeset.ID, restarted nodeset.Set) {
+	if n.Leader.NoteLink(id, !restarted.Empty()); !restarted.Empty() {
+		n.Stats.Restarted(id)
+		n.Recovery.FindOwnerless(restarted)
+	}
+}
+
+func (n hooks) NewSession(peer uint16) {
+	n.Shards.OnEach(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(peer) })
+}
+
+func (n hooks) ViewChanges(old, v *store.View, answering nodeset.Set) {
+	n.Lookups.SetPeers(v.Known, answering)
+	n.Recovery.NoteView(old, v)
+}
+
+// For package leader.
+
+func (n hooks) KnowsClusterTime() bool { return n.Time.Compared() }
+
+// For package persistence.
+
+func (n hooks) Replayed() { n.Rules.Load() } // for jobs that have expired
+
+func (n hooks) Loaded(jobs int) {
+	if jobs > 0 {
+		n.Recovery.NoteLoaded()
+	}
+	n.loadSchedules()
+	n.Peers.ExpectPeers()
+	n.Rules.Load()
+}
+
+// For packages rulebook and departure.
+
+func (n hooks) NewLimits(revision uint64, entries []string) { n.Leader.Regather(revision, entries) }
+
+func (n hooks) KeepsJobs() bool { return n.AOF.KeepsJobs() }
+
+// For package shards.
+
+func (n hooks) DefaultCopies() int { return n.Queues.DefaultCopies() }
+
+func (n hooks) Moved(m store.Moved) { n.Queues.AnnounceMove(m) }
+
+func (n hooks) Thawed(silent bool) {
+	if silent {
+		n.Leader.NoteThaw()
+	}
+	n.Recovery.RequestTakeover()
+}
+
+// Settle reports ended jobs and changed entries, adds jobs whose keys are free, and moves jobs for waiting clients.
+func (n hooks) Settle(r *shards.RareOutcome) {
+	for i := range r.Ended {
+		n.options.OnEnd(&r.Ended[i])
+	}
+	for _, name := range r.Scheduled {
+		n.Scheduler.Changed(name)
+	}
+	if len(r.Ruled) > 0 {
+		n.rulesChanged(r.Ruled)
+	}
+	if len(r.Expired) > 0 {
+		n.noteExpired(r.Expired)
+	}
+	for i := range r.Claimed {
+		n.Queues.AddClaimed(&r.Claimed[i])
+	}
+	for _, t := range r.Movers {
+		n.Queues.ServeMover(t)
+	}
+}
+
+// rulesChanged is called when entries have changed.
+func (n *Node) rulesChanged(names []string) {
+	changes := n.Rules.Apply(names, max(n.Clock.Now(), n.Peers.View().TookOverAt+1))
+	n.UpdateView()
+	for _, s := range changes {
+		_ = n.Rules.Redeclare(s.Pattern, false) // without space in the AOF, that waits for the next start or reload
+	}
+}

@@ -1,0 +1,112 @@
+package intake
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Only consumers can empty a full cluster. So a node that takes no new copies still takes the jobs that peers hand over
+// for its consumers (YOURJOB):
+//
+//   - If it holds a copy of the job, that needs no memory and little of the AOF.
+//   - It takes other jobs up to maxmemory.
+//   - Above maxmemory, or if its disk is full, it takes them from a small reserve.
+//
+// The shard refuses a job that no consumer needs, unless its sender stops. Such a job is a new copy like any other.
+
+const (
+	handoverReserveBytes = 4 << 20 // the reserve; the last job may exceed it
+	handoverReserveJobs  = 4096
+	handoverLeewayShare  = 4 // the reserve is at most this part of the space that a full AOF keeps for acknowledgements
+)
+
+// handoverReserve has the jobs that were taken from the reserve, and may not be done yet.
+type handoverReserve struct {
+	mu    sync.Mutex // taken before the lock of a shard
+	jobs  []reservedJob
+	bytes int
+}
+
+type reservedJob struct {
+	id    jobid.ID
+	bytes int
+}
+
+// takeHandover lets a shard receive a YOURJOB. It returns false if the node has no space for the job, or leaves.
+func (in *Intake) takeHandover(sh *shards.Shard, from uint16, e wire.Envelope, m *wire.YourJob) bool {
+	if m.ForLeader && in.leader.Leads() && in.isOrdered(&m.Copy) { // a gap would break the order
+		return in.takeElement(sh, from, e, &m.Copy)
+	}
+	if in.peers.Self.Leaving() {
+		return false
+	}
+	need := forCopy(&m.Copy)
+	fitsForConsumer := !m.Stopping && in.shards.Pressure() != store.MemoryExceeded
+	if fitsForConsumer || in.shards.MemoryLevel() == 0 {
+		taken, err := in.receiveCopy(sh, from, e, need, false)
+		if err == nil || !errors.As(err, new(*aof.FullError)) {
+			return taken
+		}
+	}
+	if taken, err := in.receiveCopy(sh, from, e, shards.Reservation{Bytes: need.Bytes - len(m.Job.Body), Class: aof.Urgent}, true); taken || err != nil {
+		return taken
+	}
+	return !m.Stopping && in.takeFromReserve(sh, from, e, need)
+}
+
+// isOrdered reports whether a job is in a list, or in an ORDERED queue.
+func (in *Intake) isOrdered(c *wire.Copy) bool {
+	return c.Job.Pushed != 0 || in.rules.Book().For([]byte(c.Job.Queue)).Ordered()
+}
+
+// takeFromReserve is takeHandover for a job that needs the reserve.
+func (in *Intake) takeFromReserve(sh *shards.Shard, from uint16, e wire.Envelope, need shards.Reservation) bool {
+	limit := handoverReserveBytes
+	if j := in.shards.Journal(); j != nil {
+		limit = min(limit, int(j.Log.Sizes().Leeway/handoverLeewayShare))
+	}
+	if need.Bytes <= limit {
+		need.Class = aof.Urgent
+	}
+	r := &in.handoverReserve
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.usedUp(limit) {
+		r.release(in.hasFinished)
+	}
+	if r.usedUp(limit) {
+		return false
+	}
+	r.jobs, r.bytes = append(r.jobs, reservedJob{e.ID, need.Bytes}), r.bytes+need.Bytes
+	taken, _ := in.receiveCopy(sh, from, e, need, false)
+	return taken
+}
+
+func (r *handoverReserve) usedUp(limit int) bool {
+	return r.bytes >= limit || len(r.jobs) >= handoverReserveJobs
+}
+
+// release gives back the space of finished jobs.
+func (r *handoverReserve) release(finished func(*jobid.ID) bool) {
+	r.jobs = slices.DeleteFunc(r.jobs, func(j reservedJob) bool {
+		if !finished(&j.id) {
+			return false
+		}
+		r.bytes -= j.bytes
+		return true
+	})
+}
+
+// hasFinished reports whether the node does not have the body of a job any more.
+func (in *Intake) hasFinished(id *jobid.ID) bool {
+	finished := true
+	in.shards.Get(id, func(j *store.Job) { finished = j.State == store.Acked || j.State == store.Finished })
+	return finished
+}

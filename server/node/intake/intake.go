@@ -1,0 +1,173 @@
+package intake
+
+import (
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/rulebook"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Leader is what the intake needs from package leader, which documents the methods.
+type Leader interface {
+	Leads() bool
+	NoteIncomplete()
+}
+
+// Intake admits the messages of peers. All methods are safe for concurrent use.
+type Intake struct {
+	peers  *peers.Peers
+	shards *shards.Shards
+	rules  *rulebook.Rules
+	leader Leader
+
+	handoverReserve handoverReserve
+}
+
+// New returns the Intake of a node.
+func New(p *peers.Peers, ss *shards.Shards, rules *rulebook.Rules, l Leader) *Intake {
+	return &Intake{peers: p, shards: ss, rules: rules, leader: l}
+}
+
+// Receive lets a shard receive a message, or refuse it if the node has no space for what it asks.
+//
+// Invariant: the shard either receives the message or refuses it, also on a full disk.
+func (in *Intake) Receive(sh *shards.Shard, from uint16, e wire.Envelope) {
+	if !in.takeMessage(sh, from, e) {
+		in.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.Refuse(now, from, e.Message, fx) })
+	}
+}
+
+// takeMessage lets a shard receive a message. It returns false if the node has no space for what it asks.
+func (in *Intake) takeMessage(sh *shards.Shard, from uint16, e wire.Envelope) (taken bool) {
+	switch m := e.Message.(type) {
+	case *wire.ReplJob:
+		if m.ForLeader && in.leader.Leads() {
+			return in.takeElement(sh, from, e, &m.Copy)
+		}
+		if !in.peers.Self.Leaving() && in.shards.MemoryLevel() == 0 {
+			taken, _ = in.receiveCopy(sh, from, e, forCopy(&m.Copy), false)
+		}
+		return taken
+	case *wire.YourJob:
+		return in.takeHandover(sh, from, e, m)
+	}
+	need, ok := in.spaceFor(e.Message)
+	return ok && in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { _ = s.Receive(now, from, e, fx) }) == nil
+}
+
+// receiveCopy lets a shard receive a message that brings a job: with onlyHeld, a YOURJOB whose body the shard has already.
+// An error says that the AOF has no space.
+//
+// Invariant: no job arrives after the node has begun to leave. Only the shard's lock makes that certain.
+func (in *Intake) receiveCopy(sh *shards.Shard, from uint16, e wire.Envelope, need shards.Reservation, onlyHeld bool) (taken bool, err error) {
+	err = in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if taken = !in.peers.Self.Leaving(); taken && onlyHeld {
+			taken = s.HasBody(&e.Message.(*wire.YourJob).Copy)
+		}
+		if taken {
+			_ = s.Receive(now, from, e, fx) // the shard itself tells the sender if it does not take the job
+		}
+	})
+	return taken, err
+}
+
+// spaceFor returns what a message without a job may write to the AOF. ok is false if this node has no memory for it.
+func (in *Intake) spaceFor(message wire.Message) (need shards.Reservation, ok bool) {
+	need, ok = shards.ForJobs(1), true
+	switch m := message.(type) {
+	case *wire.NeedJobs:
+		need = shards.ForJobs(store.MostGiven)
+	case *wire.Pause:
+		need.Bytes += 2 * len(m.Queue) // the pause of this node, and the entry of the table
+		ok = len(m.Queue) <= store.LongName || in.shards.MemoryLevel() == 0
+	case *wire.List:
+		need.Bytes += 2 * len(m.Queue)
+	case *wire.RateUse:
+		need.Bytes += len(m.Queue)
+	case *wire.Rules:
+		need.Bytes += len(m.Name) + len(m.Text)
+	case *wire.Schedule:
+		need.Bytes += len(m.Name) + len(m.Text)
+	case *wire.Queued:
+		need.Bytes += reasonSize(m.Attributes)
+	case *wire.Leased:
+		need.Bytes += reasonSize(m.Attributes)
+	case *wire.Revised:
+		need = shards.ForBody(len(m.Job.Queue) + len(m.Job.Body))
+	case *wire.SetAck:
+		need.Bytes += resultSize(m.End)
+	case *wire.OrphanAck:
+		need.Bytes += resultSize(m.End)
+	case *wire.Update:
+		need.Bytes += reasonSize(m.Attributes)
+	case *wire.GotUpdate:
+		need.Bytes += reasonSize(m.Attributes)
+	}
+	return need, ok
+}
+
+// forCopy returns the reservation for a job that a peer sends.
+func forCopy(c *wire.Copy) shards.Reservation {
+	return shards.Reservation{Bytes: store.CopySize(c) + aof.RecordOverhead + shards.ChangeSize + len(c.Job.Queue), Class: aof.Ordinary}
+}
+
+func resultSize(end *wire.End) int {
+	if end == nil {
+		return 0
+	}
+	return len(end.Result)
+}
+
+func reasonSize(a *wire.Attributes) int {
+	if a == nil {
+		return 0
+	}
+	return len(a.Reason)
+}
+
+// ReceiveFinished keeps a finished job for a peer. Without space in the AOF it is dropped, as it is without memory.
+//
+// Invariant: it never uses the space that a full AOF keeps for acknowledgements.
+func (in *Intake) ReceiveFinished(sh *shards.Shard, m *wire.Finished) {
+	need := shards.Reservation{Bytes: store.FinishedSize(m) + aof.RecordOverhead, Class: aof.Ordinary}
+	_ = in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveFinished(now, m, fx) })
+}
+
+// takeElement lets a shard receive a copy that the leader needs, however much memory the node uses.
+func (in *Intake) takeElement(sh *shards.Shard, from uint16, e wire.Envelope, c *wire.Copy) (taken bool) {
+	var refused error
+	err := in.shards.Apply(sh, forCopy(c), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { refused = s.Receive(now, from, e, fx) })
+	if err != nil || refused != nil {
+		in.leader.NoteIncomplete()
+	}
+	return err == nil
+}
+
+// ReceiveBundle handles the messages of a bundle. Neighbours in the same shard share one change.
+//
+// Invariant: the messages keep their order, and each is received or refused as if it had come alone.
+func (in *Intake) ReceiveBundle(from uint16, messages []wire.Envelope) {
+	for len(messages) > 0 {
+		sh, k := in.shards.ByHash(messages[0].Hash), 0
+		need := shards.ForJobs(0)
+		for ; k < len(messages) && in.shards.ByHash(messages[k].Hash) == sh; k++ {
+			one, _ := in.spaceFor(messages[k].Message)
+			need.Bytes += one.Bytes
+		}
+		batch := messages[:k]
+		messages = messages[k:]
+		err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			for i := range batch {
+				s.Expect(&batch[i].ID)
+			}
+			for _, e := range batch {
+				_ = s.Receive(now, from, e, fx) // only messages with a job or a pause have errors
+			}
+		})
+		for i := 0; err != nil && i < len(batch); i++ { // the AOF may have space for some
+			in.Receive(sh, from, batch[i])
+		}
+	}
+}

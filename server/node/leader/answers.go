@@ -1,0 +1,274 @@
+package leader
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A follower answers the questions of its leader in small steps, as fast as the link allows.
+
+const (
+	offerBatches = 8        // changes whose ids share a message
+	namesBatch   = 1024     // queues whose names do
+	namesBytes   = 64 << 10 // and the size at which they stop
+
+	// transitWait is how long a node that is asked for a queue waits for jobs in transit, in milliseconds. Their producers
+	// expect the leader to have the jobs when they get a reply.
+	transitWait = 250
+)
+
+// answers has the work that the leader waits for.
+type answers struct {
+	mu     sync.Mutex
+	tasks  []*task
+	wanted [][]jobid.ID // of which the leader needs copies
+}
+
+// task is a question that is being answered.
+type task struct {
+	from     uint16 // the leader, which may be this node
+	epoch    uint64
+	askedAt  int64
+	question wire.Gather
+	shard    int
+	pos      int64
+	unsent   []string // the rest of the answer to a census
+}
+
+// mayAsk reports whether a node may ask this one.
+func (l *Leader) mayAsk(from uint16) bool {
+	v := l.peers.View()
+	if from == nodeset.Self {
+		return true
+	}
+	follows := v.Role == store.Follower || v.Role == store.Joining
+	return follows && v.Leader == from
+}
+
+// answer begins to answer a question. A node that does not follow its sender any more has told it so.
+func (l *Leader) answer(from uint16, question *wire.Gather) {
+	t, a := &task{from: from, epoch: l.Epoch(), askedAt: l.clock.Now(), question: *question}, &l.answers
+	if !l.mayAsk(from) {
+		return
+	}
+	if question.Step == wire.AskQueues && l.yield(t) {
+		l.sendAnswered(t, nil)
+		return
+	}
+	for i, name := range t.question.Names {
+		t.question.Names[i] = slices.Clone(name) // the message's memory is reused
+	}
+	a.mu.Lock()
+	if question.Step == wire.Want {
+		a.wanted = append(a.wanted, question.IDs)
+	} else {
+		a.tasks = append(a.tasks, t)
+	}
+	a.mu.Unlock()
+	l.workSoon()
+}
+
+func (l *Leader) sendAnswered(t *task, j *shards.Journal) {
+	l.sendToAsker(t, &wire.Gather{Step: wire.Answered, Round: t.question.Round}, j)
+}
+
+func (l *Leader) sendToAsker(t *task, m *wire.Gather, j *shards.Journal) {
+	if t.from == nodeset.Self {
+		l.receiveAnswer(nodeset.Self, m)
+	} else {
+		l.sendGather(nodeset.Of(t.from), m, j)
+	}
+}
+
+// mustWaitFor reports whether the link to the leader is too busy for the next step.
+func (l *Leader) mustWaitFor(leader uint16) bool {
+	hasBodies := l.hasWanted()
+	for _, sh := range l.shards.All() {
+		hasBodies = hasBodies || sh.HasMisplaced()
+	}
+	lacksRoom := hasBodies && !l.peers.HaveRoom(nodeset.Of(leader))
+	return lacksRoom || l.peers.Backlogged(leader)
+}
+
+// answerStep takes one step with each kind of work. It reports whether it has done something, and whether work is left
+// that must wait.
+func (l *Leader) answerStep() (worked, waits bool) {
+	a, v := &l.answers, l.peers.View()
+	if v.Leader != 0 && l.mustWaitFor(v.Leader) {
+		return false, true
+	}
+	passes, sends := l.passMisplaced(), l.sendWanted()
+	a.mu.Lock()
+	tasks := a.tasks
+	a.tasks = nil
+	a.mu.Unlock()
+	tasks = slices.DeleteFunc(tasks, func(t *task) bool {
+		if t.epoch != l.Epoch() {
+			return true
+		}
+		done, went := l.taskStep(t, passes, sends)
+		if worked = worked || went; done {
+			l.sendChangeCounts(t)
+			l.sendAnswered(t, l.shards.Journal())
+		}
+		return done
+	})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.tasks = append(tasks, a.tasks...)
+	return worked || passes || sends, len(a.tasks) > 0
+}
+
+// taskStep goes on with a task. passes and sends say that jobs and copies are still being sent.
+func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
+	switch step := t.question.Step; {
+	case step == wire.AskQueues:
+		return l.yield(t), false
+	case step == wire.AskCopies:
+		return !sends && !l.hasWanted(), false
+	case t.shard == len(l.shards.All()):
+		return !passes && !l.passMisplaced(), false
+	case step == wire.AskNames:
+		l.nameQueues(t)
+	case l.running.Load() > 0: // this node has just resigned
+		return false, false
+	case t.shard == 0 && t.pos == 0 && l.clock.Now() < t.askedAt+transitWait && l.shards.Withholds(): // the leader would queue those jobs again
+		return false, false
+	default:
+		l.offer(t)
+	}
+	if t.pos < 0 {
+		t.shard, t.pos = t.shard+1, 0
+	}
+	return false, true
+}
+
+// yield goes on with handing over the queues of a question, and reports whether the leader has all that it can get.
+func (l *Leader) yield(t *task) bool {
+	if l.recovery.MayFindJobs() {
+		return false // the upkeep may find jobs to take over
+	}
+	var left [][]byte
+	for _, name := range t.question.Names {
+		done := true // also if the AOF has no space
+		_ = l.shards.Apply(l.shards.ByQueue(name), shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			done = s.Yield(now, name, t.question.Keep, fx) && !slices.ContainsFunc(fx.Outbox.Mail, func(m store.Mail) bool { return m.Safe })
+			if !done && l.peers.Self.Ending() {
+				t.askedAt = now // the jobs are still to be given away
+			}
+			done = done && !(s.MayHaveJobsInTransit(now, name) && now < t.askedAt+transitWait)
+		})
+		if !done {
+			left = append(left, name)
+		}
+	}
+	t.question.Names = left
+	return len(left) == 0
+}
+
+func (l *Leader) nameQueues(t *task) {
+	m, bytes := &wire.Gather{Step: wire.Named, Round: t.question.Round}, 0
+	add := func(name string) bool {
+		m.Names, bytes = append(m.Names, []byte(name)), bytes+len(name)
+		return bytes < namesBytes
+	}
+	if t.question.Keep {
+		l.shards.All()[t.shard].Read(func(s *store.Shard) { t.pos, _ = s.ScanListsInTransit(l.clock.Now(), t.pos, namesBatch, add) })
+	} else {
+		l.nameSelected(t, add)
+	}
+	if len(m.Names) > 0 {
+		l.sendToAsker(t, m, nil)
+	}
+}
+
+// nameSelected passes the next names of a census to add, until that returns false.
+func (l *Leader) nameSelected(t *task, add func(name string) bool) {
+	if t.unsent == nil {
+		l.shards.Selected(shards.ParseSelection(t.question.Names), func(name string) { t.unsent = append(t.unsent, name) })
+	}
+	for more := true; more && len(t.unsent) > 0; t.unsent = t.unsent[1:] {
+		more = add(t.unsent[0])
+	}
+	if len(t.unsent) == 0 {
+		t.shard = len(l.shards.All())
+	}
+}
+
+// offer offers some elements. If the AOF has no space for that, it skips the shard, and the leader asks again later.
+func (l *Leader) offer(t *task) {
+	m, sh := &wire.Gather{Step: wire.Offer, Round: t.question.Round}, l.shards.All()[t.shard]
+	for i := 0; i < offerBatches && t.pos >= 0; i++ {
+		err := l.shards.Apply(sh, shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			t.pos, m.IDs = s.Offer(now, t.pos, gatherBatch, &t.question, m.IDs, fx)
+		})
+		if err != nil {
+			t.pos = -1
+			l.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, _ *store.Effects) { s.NoteMissed(t.from) })
+		}
+	}
+	if len(m.IDs) > 0 {
+		l.sendGather(nodeset.Of(t.from), m, nil)
+	}
+}
+
+func (l *Leader) hasWanted() bool {
+	a := &l.answers
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.wanted) > 0
+}
+
+// sendWanted sends the leader some copies, and reports whether it has.
+func (l *Leader) sendWanted() bool {
+	a := &l.answers
+	a.mu.Lock()
+	var ids []jobid.ID
+	if len(a.wanted) > 0 {
+		ids = a.wanted[0]
+	}
+	a.mu.Unlock()
+	if len(ids) > 0 {
+		sh, batch := l.shards.FirstBatch(ids)
+		l.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { ids = ids[s.SendWanted(now, batch, fx):] })
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.wanted) == 0 || ids == nil {
+		return false
+	}
+	if a.wanted[0] = ids; len(ids) == 0 {
+		a.wanted[0], a.wanted = nil, a.wanted[1:]
+	}
+	return true
+}
+
+// passMisplaced hands some queued jobs of lists over to the leader, and reports whether it can go on.
+func (l *Leader) passMisplaced() (more bool) {
+	for _, sh := range l.shards.All() {
+		if sh.HasMisplaced() {
+			_ = l.shards.Apply(sh, shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+				more = s.PassMisplaced(now, fx) || more
+			})
+		}
+	}
+	return more
+}
+
+// sendChangeCounts is called when a question is answered. If the leader gathers all lists, it gets their versions too.
+func (l *Leader) sendChangeCounts(t *task) {
+	if t.question.Step != wire.AskAll {
+		return
+	}
+	m := &wire.Gather{Step: wire.Counted}
+	for _, sh := range l.shards.All() {
+		sh.Read(func(s *store.Shard) { m.Names = append(m.Names, s.ChangeCounts()) })
+	}
+	l.sendGather(nodeset.Of(t.from), m, nil)
+}

@@ -1,0 +1,204 @@
+package leader
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+
+	"github.com/disqo/disqo/server/election"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// One node, the leader, serves all lists. Package election decides which. This file gives it the facts, tells the peers, and
+// turns the result into the role of this node.
+
+// Times in milliseconds.
+const (
+	askStatusEvery = 500 // a peer is asked for its status if it has not sent one
+	joinWait       = 500 // after a start, ADDJOB waits this long at most to hear of a leader, and then to be noticed by it
+)
+
+// term identifies the time in which a node leads.
+type term struct {
+	leader nodeset.ID
+	since  int64
+}
+
+// ID returns the id of the node that serves lists. ok is false if there is none at the moment.
+func (l *Leader) ID() (id string, ok bool) {
+	if leader := l.leader.Load(); leader != nil {
+		return *leader, true
+	}
+	return "", false
+}
+
+// SetSick says whether the node cannot work. Such a node neither leads nor follows.
+func (l *Leader) SetSick(sick bool) {
+	l.sick.Store(sick)
+	l.node.UpdateView()
+}
+
+func (l *Leader) fitness(v *store.View) wire.Fitness {
+	switch {
+	case l.sick.Load() || v.Minority:
+		return wire.Sick
+	case l.resigns.Load() || l.peers.Self.Ending():
+		return wire.Ending
+	case l.peers.Self.Leaving():
+		return wire.Leaving
+	case l.shards.MemoryLevel() > 0:
+		return wire.Full
+	}
+	return wire.Fit
+}
+
+// elect runs the election, and completes a draft with its result. It reports whether clients must look at the leader
+// again. The caller holds Leader.mu.
+func (l *Leader) elect(now int64, old *store.View, d *peers.Draft) (changed bool) {
+	v := d.View
+	facts := l.electionFacts(now, v)
+	l.election.Update(&facts)
+	own := l.election.Status()
+	if next := (term{own.Leader, own.Term}); next != l.term {
+		l.term, l.serving, changed = next, false, true
+		l.since.Store(next.since)
+		l.epoch.Add(1)
+		l.gather.endTerm(now, l.members)
+	}
+	l.followed = cmp.Or(own.Leader, l.followed)
+	l.takeRole(&facts, d)
+	v.Starting = l.isStarting(&facts, v.Role)
+	hastened := l.reviewRulesWait(now, v)
+	if v.TookOverAt = old.TookOverAt; changed || v.Role != old.Role {
+		v.TookOverAt = now
+	}
+	limitsReachable := forwards(v) && !forwards(old) && l.rules.Book().HasLimits()
+	changed = l.aimStreams(v) || changed || v.Role != old.Role || limitsReachable
+	if changed {
+		l.noteLeader(now, v)
+	}
+	return changed || hastened
+}
+
+// electionFacts brings what is known about the peers up to date, and returns it. The result is valid until the next call.
+func (l *Leader) electionFacts(now int64, v *store.View) election.Facts {
+	f := election.Facts{Now: now, ID: l.peers.Self.NodeID(), Zone: l.peers.Bus.Zone, Fitness: l.fitness(v), Slow: l.stalls.Slow(now), Members: len(l.members)}
+	l.candidates = slices.Grow(l.candidates, len(l.members))
+	f.Peers = l.candidates
+	if l.peers.Links != nil {
+		f.Timeout = l.peers.Bus.Timeout().Milliseconds()
+	}
+	for _, m := range l.members {
+		if l.reviewPeer(m); m.Up {
+			v.Current = v.Current.With(m.Number)
+		}
+		switch m.Verdict {
+		case verdict.Absent:
+			f.Absent++
+		case verdict.Gone:
+			f.Gone++
+		}
+	}
+	leads := func(m *member) bool { return m.isInTouch() && m.status.Leader == m.ID }
+	for _, m := range l.members {
+		// A link may only be slow. So the node stays with its leader unless it meets another one.
+		staysLeader := m.ID == l.term.leader && m.status != nil && !slices.ContainsFunc(l.members, leads)
+		if m.isInTouch() || staysLeader {
+			f.Peers = append(f.Peers, l.candidate(m, f.Slow))
+		}
+	}
+	if m := l.byID[l.followed]; m != nil {
+		if f.LeaderLives = m.Verdict < verdict.Absent && !m.isInTouch(); !f.LeaderLives {
+			l.followed = nodeset.ID{}
+		}
+	}
+	return f
+}
+
+// takeRole says in a view what the node does in the present term.
+func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
+	v := d.View
+	switch leads := l.term.leader == f.ID; {
+	case leads && len(l.members) == 0:
+		v.Role, l.serving = store.Standalone, false
+		l.gather.endTerm(f.Now, l.members)
+		l.gather.began = 0
+	case leads:
+		if l.gather.review(f.Now, l.term, l.members, v) {
+			l.workSoon()
+		}
+		if v.ByMajority {
+			l.leadByMajority(f.Now, d)
+		}
+		if v.Role = store.Elect; l.serving || planted.Is(planted.EagerLeader) {
+			v.Role = store.Leader
+		}
+		v.Successors = l.election.Successors(f.Peers)
+	case l.term.leader == nodeset.ID{}:
+		v.Role = store.Undecided
+	default:
+		leader := l.byID[l.term.leader]
+		if v.Role, v.Leader = store.Joining, leader.Number; leader.status.Serves {
+			v.Role = store.Follower
+		}
+		v.LeaderEnds = leader.status.Fitness == wire.Ending
+	}
+}
+
+// isStarting reports whether the node has just heard of its first leader, which does not serve it yet.
+func (l *Leader) isStarting(f *election.Facts, role store.Role) bool {
+	hasLeader := func(p election.Node) bool { return p.Status.Leader != nodeset.ID{} }
+	switch {
+	case role >= store.Follower:
+		l.joinBy = f.Now
+	case l.joinBy == 0 && slices.ContainsFunc(f.Peers, hasLeader):
+		l.joinBy = f.Now + joinWait
+	}
+	return f.Now < l.joinBy
+}
+
+// aimStreams lets new streams go to the leader, and reports whether that has changed anything. The streams to an earlier
+// leader stay open if it has resigned, because it says which commands it has not run.
+func (l *Leader) aimStreams(v *store.View) (changed bool) {
+	target := uint16(0)
+	if v.Role == store.Follower && v.Current.Has(v.Leader) {
+		target = v.Leader
+	}
+	if target == l.target {
+		return false
+	}
+	if id := l.peers.Index.ID(l.target); l.target != 0 {
+		if m := l.byID[id]; m == nil || m.status == nil || m.status.Serves {
+			l.streams.Break(l.target)
+		}
+	}
+	l.target = target
+	l.streams.SetTarget(target)
+	return true
+}
+
+// noteLeader sets the results of Leader and VacantSince.
+func (l *Leader) noteLeader(now int64, v *store.View) {
+	id := l.peers.Self.ID()
+	if l.target != 0 || v.Role == store.Leader || v.Role == store.Standalone {
+		l.vacantAt.Store(0)
+	} else {
+		l.vacantAt.CompareAndSwap(0, now)
+	}
+	if v.Role == store.Follower || v.Role == store.Joining {
+		id = hex.EncodeToString(l.term.leader[:])
+	}
+	if v.Role != store.Undecided && v.Role != store.Joining {
+		l.unsettled.Store(v.Role != store.Follower)
+	}
+	if v.Role == store.Undecided {
+		l.leader.Store(nil)
+	} else {
+		l.leader.Store(&id)
+	}
+}

@@ -1,0 +1,369 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The leader gathers the elements of all lists when its term begins, and whenever a follower comes or goes.
+// store/protocol_gather.go says how. This file says when, and how fast.
+
+const (
+	followerWait = 2000 // milliseconds for which a new leader waits for peers that do not follow it yet
+	gatherTries  = 3    // so often a new leader begins again because a link has failed, before it serves with what it has
+	gatherRetry  = 5000 // milliseconds until it gathers again, if it had no space for an element
+
+	gatherBatch = 256 // jobs that one change visits
+	workSteps   = 64  // steps of one call of Work
+	workPoll    = 2   // milliseconds until work goes on that had to wait
+)
+
+// gatherer is the leader's state. It is under Leader.mu.
+type gatherer struct {
+	began     int64       // when the term began, or the first peer came; ms
+	answering nodeset.Set // followers that are asked
+	expected  bool        // a peer may be about to follow
+	again     bool        // the elements must be gathered
+	retryAt   int64       // the same from this time on; 0: never
+
+	// Rules that give queues a gate have a revision. The leader must gather the jobs of those queues.
+	rulesKnown, rulesGathered uint64
+	newRules                  []string // the entries that the next pass sends first, because a follower may not have them yet
+
+	rounds     map[uint64]*Round
+	lastRound  uint64
+	firstRound uint64 // see store.View
+
+	pass    *pass // nil between two
+	givenUp int   // passes in a row that have ended early, because a follower came meanwhile
+}
+
+// pass is one gathering. Only the goroutine of the timers changes it, apart from the fields under Leader.mu.
+type pass struct {
+	step  wire.Step // of the round; 0: the elements are being claimed
+	round *Round
+	tries int
+	rules uint64 // gatherer.rulesKnown when it began
+	shard int
+	pos   int64
+
+	// Under Leader.mu.
+	asked      nodeset.Set // followers that have answered all rounds so far
+	wanted     bool        // this round has found elements that the leader did not know
+	incomplete bool        // it had no space for something
+
+	// Several followers may offer an element that the leader lacks. It asks one, and keeps the other offers in case that sends nothing.
+	requested map[jobid.ID]bool
+	reserve   []offer
+}
+
+// offer has elements that a follower holds.
+type offer struct {
+	from uint16
+	ids  []jobid.ID
+}
+
+// request returns those of some wanted elements that no other follower was asked for.
+func (ps *pass) request(from uint16, wanted []jobid.ID) (first []jobid.ID) {
+	if ps.requested == nil {
+		ps.requested = map[jobid.ID]bool{}
+	}
+	later := offer{from: from}
+	for _, id := range wanted {
+		if ps.requested[id] {
+			later.ids = append(later.ids, id)
+		} else {
+			ps.requested[id], first = true, append(first, id)
+		}
+	}
+	if len(later.ids) > 0 {
+		ps.reserve = append(ps.reserve, later)
+	}
+	ps.wanted = true
+	return first
+}
+
+// endTerm forgets what the followers have answered.
+func (g *gatherer) endTerm(now int64, members []*member) {
+	for _, r := range g.rounds {
+		r.failed = true
+	}
+	for _, m := range members {
+		m.follows, m.answers, m.gathered, m.served = false, false, false, false
+	}
+	g.began, g.answering, g.again, g.retryAt, g.pass, g.firstRound = now, nodeset.Set{}, true, 0, nil, g.lastRound+1
+}
+
+// disturb is called when messages to or from a peer may be lost.
+func (g *gatherer) disturb(m *member) {
+	for _, r := range g.rounds {
+		r.failed = r.failed || r.waiting.Has(m.Number)
+	}
+	if m.follows {
+		g.again, g.firstRound = true, g.lastRound+1
+	}
+}
+
+// review notes which peers follow, and completes a view. It reports whether there is work to do.
+func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (work bool) {
+	if g.began == 0 {
+		g.began = now
+	}
+	g.answering, g.expected = nodeset.Set{}, false
+	for _, m := range members {
+		follows := m.status != nil && m.status.Leader == t.leader && m.status.Term == t.since
+		answers := follows && peers.Working(v).Has(m.Number)
+		if answers && !m.answers {
+			g.again, g.firstRound = true, g.lastRound+1
+		}
+		if m.follows, m.answers = follows, answers; answers {
+			g.answering = g.answering.With(m.Number)
+		} else {
+			g.leaveOut(m.Number)
+		}
+		m.gathered, m.served = m.gathered && follows, m.served && follows
+		if answers && m.served {
+			v.Gathered = v.Gathered.With(m.Number)
+		}
+		sick := m.status != nil && m.status.Fitness == wire.Sick
+		mayFollow := !m.gone && !sick && !(follows && m.Up)
+		awaited := mayFollow && now-g.began < followerWait
+		g.expected = g.expected || awaited
+	}
+	if g.retryAt != 0 && now >= g.retryAt {
+		g.again, g.retryAt = true, 0
+	}
+	if g.again || g.pass != nil {
+		v.Gathered = nodeset.Set{}
+	}
+	v.FirstRound, v.Gathering, v.GatheredRules = g.firstRound, g.pass != nil, g.rulesGathered
+	return g.again && g.pass == nil
+}
+
+// leaveOut lets no round wait for a node any more.
+func (g *gatherer) leaveOut(node uint16) {
+	for _, r := range g.rounds {
+		r.waiting = r.waiting.Without(node)
+	}
+	if g.pass != nil {
+		g.pass.asked = g.pass.asked.Without(node)
+	}
+}
+
+// IsGathering reports whether the node leads and collects elements. Meanwhile it hands no job of a list over.
+func (l *Leader) IsGathering() bool { return l.peers.View().Gathering }
+
+// workSoon makes the timers call Work.
+func (l *Leader) workSoon() {
+	l.due.Store(1)
+	l.alarm.WakeAt(0)
+}
+
+// Work goes on with gathering, and with the answers to the leader. It runs on the goroutine of the timers.
+func (l *Leader) Work() {
+	l.due.Store(clock.Never)
+	l.giveBackWaiting()
+	l.endIdleRounds()
+	for range workSteps {
+		gathers := l.gatherStep()
+		answers, waits := l.answerStep()
+		if !gathers && !answers {
+			if waits {
+				l.due.CompareAndSwap(clock.Never, l.clock.Now()+workPoll)
+			}
+			return
+		}
+	}
+	l.due.Store(1)
+}
+
+// gatherStep takes the next step of a pass, or begins one. It reports false if there is nothing to do now.
+func (l *Leader) gatherStep() bool {
+	g := &l.gather
+	l.mu.Lock()
+	ps := g.pass
+	hasWaited := l.serving || !g.expected
+	begin := ps == nil && g.again && l.Leads() && hasWaited
+	var newcomers, followers nodeset.Set
+	var newRules []string
+	if begin {
+		ps = &pass{rules: g.rulesKnown}
+		g.pass, followers, newRules, g.newRules = ps, g.answering, g.newRules, nil
+		for _, m := range l.members {
+			if m.answers && !m.served {
+				newcomers = newcomers.With(m.Number)
+			}
+		}
+	}
+	l.mu.Unlock()
+	switch {
+	case begin:
+		l.Refresh() // no shard hands an element over from now on
+		l.shards.AwaitChanges()
+		l.sendRules(followers.Minus(newcomers), newRules)
+		l.sendRules(newcomers, l.entriesFor(newcomers))
+		if !newcomers.Empty() { // they deliver once they are served, so pauses and purges cannot wait for the upkeep
+			l.recovery.Relink()
+			l.recovery.CatchUp()
+		}
+		l.nextRound(ps)
+	case ps == nil:
+		return false
+	case ps.step == 0:
+		return l.claimStep(ps)
+	case ps.round.Done():
+		l.useReserve(ps)
+		l.nextRound(ps)
+	default:
+		return false
+	}
+	return true
+}
+
+// useReserve is called at the end of a round. If the copies that were asked for should be here, it asks other followers for those
+// that are not.
+func (l *Leader) useReserve(ps *pass) {
+	l.mu.Lock()
+	var reserve []offer
+	switch {
+	case ps.round.failed: // all offer again
+		ps.requested, ps.reserve = nil, nil
+	case ps.step == wire.AskCopies:
+		reserve, ps.requested, ps.reserve = ps.reserve, nil, nil
+		reserve = slices.DeleteFunc(reserve, func(o offer) bool { return !ps.asked.Has(o.from) })
+	}
+	l.mu.Unlock()
+	for _, o := range reserve {
+		l.receiveOffer(o.from, &wire.Gather{IDs: o.ids})
+	}
+}
+
+// nextRound asks the next question of a pass, or goes on to claiming.
+func (l *Leader) nextRound(ps *pass) {
+	g := &l.gather
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if g.pass != ps {
+		return
+	}
+	switch {
+	case ps.round == nil, ps.round.failed && ps.tries < gatherTries:
+		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, g.rulesKnown != ps.rules
+	case ps.round.failed:
+		ps.step, ps.incomplete = 0, true
+	case ps.wanted:
+		ps.step = wire.AskCopies
+	case ps.step == wire.AskCopies: // other followers may know that some of those elements are finished
+		ps.step = wire.AskAgain
+	default:
+		ps.step = 0
+	}
+	if ps.wanted = false; ps.step == 0 {
+		if !g.answering.In(ps.asked) && g.givenUp < gatherTries { // a new follower may have delivered what this pass would queue
+			g.pass, g.again, g.givenUp = nil, true, g.givenUp+1
+		}
+		return
+	}
+	ps.round = &Round{wake: l.workSoon}
+	g.open(l.clock.Now(), ps.round, ps.asked)
+	for _, m := range l.members {
+		question := &wire.Gather{Step: ps.step, Round: ps.round.number}
+		if ps.step == wire.AskAll && m.gathered && ps.tries == 1 {
+			question.Step = wire.AskMisplaced
+		}
+		if ps.asked.Has(m.Number) {
+			m.gathered = false
+			l.sendGather(nodeset.Of(m.Number), question, nil)
+		}
+	}
+	l.due.Store(1) // the round may wait for nobody
+}
+
+// receiveOffer asks a follower for the elements that this node does not know.
+//
+// Invariant: a pass asks only one follower at a time for an element. If the AOF has no space, another pass follows.
+func (l *Leader) receiveOffer(from uint16, m *wire.Gather) {
+	var wanted []jobid.ID
+	var failed error
+	for ids := m.IDs; len(ids) > 0 && l.Leads(); {
+		sh, batch := l.shards.FirstBatch(ids)
+		ids = ids[len(batch):]
+		failed = shards.FirstError(failed, l.shards.Apply(sh, shards.ForJobs(len(batch)), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			wanted = s.Wanted(now, from, batch, wanted, fx)
+		}))
+	}
+	if failed != nil {
+		l.NoteIncomplete()
+	}
+	if len(wanted) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ps := l.gather.pass; ps != nil && ps.step != 0 {
+		wanted = ps.request(from, wanted)
+	}
+	if len(wanted) > 0 {
+		l.sendGather(nodeset.Of(from), &wire.Gather{Step: wire.Want, IDs: wanted}, nil)
+	}
+}
+
+// NoteIncomplete is called when the leader had no space for an element.
+func (l *Leader) NoteIncomplete() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ps := l.gather.pass; ps != nil {
+		ps.incomplete = true
+	}
+}
+
+// claimStep queues some elements, and ends the pass after the last. It reports false if the AOF has no space.
+func (l *Leader) claimStep(ps *pass) bool {
+	if ps.shard == len(l.shards.All()) {
+		l.endPass(ps)
+		return true
+	}
+	return l.shards.Apply(l.shards.All()[ps.shard], shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if ps.pos >= 0 {
+			ps.pos = s.Claim(now, ps.pos, gatherBatch, fx)
+		} else if !s.ServeLists(now, gatherBatch, fx) {
+			ps.shard, ps.pos = ps.shard+1, 0
+		}
+	}) == nil
+}
+
+// endPass lets the leader serve, and the followers that have answered.
+func (l *Leader) endPass(ps *pass) {
+	g := &l.gather
+	l.mu.Lock()
+	if g.pass == ps {
+		g.pass, g.givenUp, g.rulesGathered, l.serving = nil, 0, ps.rules, true
+		for _, m := range l.members {
+			if ps.asked.Has(m.Number) {
+				m.gathered, m.served = !ps.incomplete, true
+			}
+		}
+		if ps.incomplete {
+			g.retryAt = l.clock.Now() + gatherRetry
+		}
+	}
+	l.mu.Unlock()
+	l.Refresh()
+	l.recovery.ServeNodes()
+}
+
+// receiveChangeCounts takes over the change counts of a follower, which may have been the leader.
+//
+// Invariant: they come before the end of the follower's answer, so the leader has them when its pass ends.
+func (l *Leader) receiveChangeCounts(counts [][]byte) {
+	for i := range min(len(counts), len(l.shards.All())) {
+		l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, _ int64, _ *store.Effects) { s.MergeChangeCounts(counts[i]) })
+	}
+}

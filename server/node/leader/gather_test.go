@@ -1,0 +1,65 @@
+package leader_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/node/leader"
+	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// Two followers hold the elements that a new leader lacks. Only one of them sends each.
+func TestLeaderGathersEachElementOnce(t *testing.T) {
+	t.Parallel()
+	const elements = 20
+	c := nodetest.NewCluster(t, 4)
+	c.Run(10 * time.Second)
+	leader := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Leader.Leads() })]
+	push := &queueing.Push{Spec: store.Spec{Queue: []byte("list"), Side: store.Right, Retry: 300}}
+	push.Bodies = slices.Repeat([][]byte{make([]byte, nodetest.LargeBody)}, elements)
+	_, _, err := leader.Queues.Push(push, &shards.AOFPos{})
+	require.NoError(t, err)
+	c.Run(5 * time.Second)
+
+	spare := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Shards.Jobs() == 0 })]
+	for _, m := range c.Nodes {
+		if m != spare && m != leader {
+			m.Shards.SetMaxMemory(1) // so it is less fit to lead
+		}
+	}
+	c.Run(time.Second)
+	leader.Stopped, leader.Refuses, c.Bytes = true, true, 0
+	c.Run(20 * time.Second)
+	require.True(t, spare.Leader.Leads())
+	require.Equal(t, elements, spare.Shards.Jobs())
+	require.Less(t, c.Bytes, elements*nodetest.LargeBody*11/10)
+}
+
+// A follower that has come during a pass may have delivered an element. So the leader queues nothing before it has asked that one, too.
+func TestPassWithoutAFollowerClaimsNothing(t *testing.T) {
+	t.Parallel()
+	c, m, _ := nodetest.ElectedCluster(t)
+	for try := range leader.GatherTries + 1 {
+		require.Equal(t, try == leader.GatherTries, m.Leader.EndRoundWithOneFollower(), "it does not begin again forever")
+	}
+	c.Run(time.Second)
+	require.False(t, m.Leader.IsGathering())
+	require.Zero(t, m.Leader.PassesGivenUp())
+}
+
+func TestLeaderThatKeepsStallingResigns(t *testing.T) {
+	t.Parallel()
+	c, leader, followers := nodetest.ElectedCluster(t)
+	for range 16 {
+		leader.Stopped = !leader.Stopped
+		c.Run(900 * time.Millisecond)
+	}
+	require.False(t, leader.Leader.Leads())
+	require.True(t, followers[0].Leader.Leads() || followers[1].Leader.Leads())
+}

@@ -1,0 +1,201 @@
+package leader
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The leader asks its followers questions in rounds. answers.go has their side.
+
+// Round is a question to all followers.
+type Round struct {
+	number  uint64
+	askedAt int64
+	names   [][]byte // the queues that the followers mark
+	wake    func()
+
+	// Under Leader.mu, until the round is done.
+	waiting nodeset.Set
+	failed  bool // an answer may be lost, or the term has ended
+	named   map[string]bool
+
+	done atomic.Bool
+}
+
+// Done reports whether the round is over.
+func (r *Round) Done() bool { return r.done.Load() }
+
+// Failed reports whether a round that is done must be repeated.
+func (r *Round) Failed() bool { return r.failed }
+
+// Named returns the result of a census that is done, in order.
+func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
+
+// Gathered reports whether the leader has all queued jobs of a list. If not, call Gather.
+func (l *Leader) Gathered(name []byte) bool {
+	if l.rules.Book().For(name).Limited() { // the followers keep none of its jobs
+		return true
+	}
+	var ok, renew bool
+	l.shards.ByQueue(name).Read(func(s *store.Shard) { ok, renew = s.Gathered(l.clock.Now(), l.peers.View().FirstRound, name) })
+	if renew {
+		l.Gather([][]byte{name}, func() {})
+	}
+	return ok
+}
+
+// Gather makes the followers hand over the queued jobs of some queues. wake is called when the round is done, unless it is
+// done at once.
+func (l *Leader) Gather(names [][]byte, wake func()) *Round {
+	question := &wire.Gather{Step: wire.AskQueues, Keep: true}
+	for _, name := range names {
+		question.Names = append(question.Names, slices.Clone(name))
+		l.shards.ByQueue(name).Read(func(s *store.Shard) { question.Keep = question.Keep && s.MayMark() })
+	}
+	r := &Round{wake: wake, waiting: nodeset.Of(nodeset.Self)} // it may be taking over jobs itself
+	if question.Keep {
+		r.names = question.Names
+	}
+	l.openRound(r, question)
+	l.answer(nodeset.Self, question)
+	return r
+}
+
+// Census asks the followers which of the selected queues have jobs. Those of version 0.3 name all their queues. For wake, see Gather.
+func (l *Leader) Census(sel shards.Selection, wake func()) *Round {
+	r := &Round{wake: wake, named: map[string]bool{}}
+	l.openRound(r, &wire.Gather{Step: wire.AskNames, Names: sel.Words()})
+	return r
+}
+
+// CensusForFlush is a Census of all queues. It adds those whose jobs are moving, and those of this node, whose jobs may move next.
+func (l *Leader) CensusForFlush(wake func()) *Round {
+	r := &Round{wake: wake, named: map[string]bool{}, waiting: nodeset.Of(nodeset.Self)}
+	question := &wire.Gather{Step: wire.AskNames, Keep: true}
+	l.openRound(r, question)
+	l.answer(nodeset.Self, question)
+	return r
+}
+
+// openRound begins a round.
+func (l *Leader) openRound(r *Round, question *wire.Gather) {
+	g := &l.gather
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g.open(l.clock.Now(), r, g.answering)
+	r.failed, question.Round = !l.Leads(), r.number
+	l.sendGather(g.answering, question, nil)
+	if r.waiting.Empty() {
+		delete(g.rounds, r.number)
+		r.done.Store(true)
+	}
+}
+
+// open numbers a round, and lets it wait for nodes.
+func (g *gatherer) open(now int64, r *Round, nodes nodeset.Set) {
+	if g.rounds == nil {
+		g.rounds = map[uint64]*Round{}
+	}
+	g.lastRound++
+	r.number, r.askedAt, r.waiting = g.lastRound, now, r.waiting.Or(nodes)
+	g.rounds[r.number] = r
+}
+
+// sendGather sends a message to peers, if j is not nil after all that waits for the AOF.
+func (l *Leader) sendGather(to nodeset.Set, m *wire.Gather, j *shards.Journal) {
+	l.peers.Send(to, wire.KindGather, m.Append, j.WhenSafe())
+}
+
+// ReceiveGather handles a question or an answer.
+//
+// Invariant: a node answers only the leader that it follows, and drops unfinished answers when the term ends.
+func (l *Leader) ReceiveGather(from uint16, payload []byte) error {
+	m, err := wire.DecodeGather(payload)
+	switch {
+	case err != nil:
+	case m.Step == wire.Offer:
+		l.receiveOffer(from, &m)
+	case m.Step == wire.Counted:
+		l.receiveChangeCounts(m.Names)
+	case m.Step == wire.Named || m.Step == wire.Answered:
+		l.receiveAnswer(from, &m)
+	default:
+		l.answer(from, &m)
+	}
+	return err
+}
+
+// receiveAnswer notes the answer of a follower, or of this node.
+//
+// Invariant: a round ends once, and its waiter is woken without Leader.mu.
+func (l *Leader) receiveAnswer(from uint16, m *wire.Gather) {
+	g := &l.gather
+	l.mu.Lock()
+	r, over := g.rounds[m.Round], false
+	switch {
+	case r == nil:
+	case m.Step == wire.Answered:
+		if r.waiting = r.waiting.Without(from); r.waiting.Empty() {
+			delete(g.rounds, r.number)
+			over = true
+		}
+	case r.named != nil:
+		for _, name := range m.Names {
+			r.named[string(name)] = true
+		}
+	}
+	l.mu.Unlock()
+	if over {
+		l.endRound(r)
+	}
+}
+
+// endIdleRounds ends the rounds that wait for nobody any more, because followers have gone or the term has ended.
+func (l *Leader) endIdleRounds() {
+	g := &l.gather
+	var over []*Round
+	l.mu.Lock()
+	for _, number := range slices.Sorted(maps.Keys(g.rounds)) {
+		if r := g.rounds[number]; r.waiting.Empty() || r.failed {
+			over = append(over, r)
+			delete(g.rounds, number)
+		}
+	}
+	l.mu.Unlock()
+	for _, r := range over {
+		l.endRound(r)
+	}
+}
+
+func (l *Leader) endRound(r *Round) {
+	for i := 0; i < len(r.names) && !r.failed; i++ {
+		l.shards.ApplyUnlogged(l.shards.ByQueue(r.names[i]), func(s *store.Shard, _ int64, _ *store.Effects) { s.NoteGathered(r.names[i], r.number, r.askedAt) })
+	}
+	r.done.Store(true)
+	r.wake()
+}
+
+// renewBatch is how many queues of a shard one upkeep looks at.
+const renewBatch = 64
+
+// renewMarks keeps the followers' marks of lists that no command uses.
+func (l *Leader) renewMarks() {
+	v := l.peers.View()
+	var names [][]byte
+	for i := 0; i < len(l.shards.All()) && v.Role == store.Leader; i++ {
+		if sh := l.shards.All()[i]; sh.HasLists() {
+			l.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) {
+				names = append(names, s.UnmarkedLists(now, renewBatch)...)
+			})
+		}
+	}
+	if len(names) > 0 {
+		l.Gather(names, func() {})
+	}
+}

@@ -1,0 +1,396 @@
+package lookup
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+const (
+	lookupWait   = time.Second // how long FindQueues waits for a batch
+	lookupBatch  = 1024        // questions of one caller that are on their way at the same time
+	lookupRounds = 2
+
+	// Times in milliseconds.
+	lookupRepeat = 250       // between two questions to a node that has not answered
+	lookupLasts  = 5000      // a lookup that nobody needs is forgotten after it
+	deferLasts   = 3_600_000 // the same for a lookup with deferred actions; acknowledgements of unknown jobs last as long
+
+	lookupsMax  = 1 << 16 // some 300 bytes each
+	deferredMax = 1 << 14 // less than lookupsMax, so that a node that is down does not stop the lookups of other jobs
+)
+
+// ErrTooManyLookups is the error of FindQueues and WhenFound.
+var ErrTooManyLookups = errors.New("node: too many lookups of jobs are open")
+
+// Found is what the cluster has said about the queue of a job.
+type Found struct {
+	// Queues has the job's queue. It is empty if no node has said that it knows the job. Callers must not change it.
+	Queues []string
+	// Open says that a node has not answered yet, so Queues proves nothing.
+	Open bool
+}
+
+// Lookups are the questions of this node about the queues of jobs.
+type Lookups struct {
+	*state
+	shards *shards.Shards
+}
+
+// state is what Lookups shares with the results of Through.
+type state struct {
+	clock   clock.Clock
+	waits   *clock.Waits
+	peers   *peers.Peers
+	watched func(*jobid.ID) bool
+
+	mu        sync.Mutex // no other lock is taken while it is held
+	byID      map[jobid.ID]*lookup
+	deferred  int         // actions in all lookups
+	known     nodeset.Set // all peers, reachable or not
+	answering nodeset.Set
+	renewAt   int64
+}
+
+// New returns the Lookups of a node.
+func New(c clock.Clock, w *clock.Waits, p *peers.Peers, ss *shards.Shards, watched func(*jobid.ID) bool) Lookups {
+	return Lookups{&state{clock: c, waits: w, peers: p, watched: watched}, ss}
+}
+
+// Through returns the Lookups for the shards of a Hold or a Replacement.
+func (ls *Lookups) Through(ss *shards.Shards) Lookups { return Lookups{ls.state, ss} }
+
+// lookup is the question about one job.
+type lookup struct {
+	Found
+	id      jobid.ID
+	round   uint8
+	absent  nodeset.Set   // nodes that have said in this round that they do not know the job
+	settled chan struct{} // closed when no further answer is expected soon
+	keep    bool          // it stays while a client waits for the end of the job
+	actions []func(queues []string) error
+
+	askedAt, until int64
+}
+
+// question is a LOOKUP that must be sent.
+type question struct {
+	id    jobid.ID
+	round uint8
+	to    nodeset.Set
+}
+
+// FindQueues returns the queue of each job. It waits for other nodes, except in a Hold. With keep, the
+// results stay available to WhenFound while clients wait for the ends of the jobs.
+func (ls *Lookups) FindQueues(ids []jobid.ID, keep bool) ([]Found, error) {
+	found, late := make([]Found, 0, len(ids)), ls.shards.Held()
+	for batch := range slices.Chunk(ids, lookupBatch) {
+		open := make([]*lookup, len(batch))
+		for i := range batch {
+			var err error
+			if open[i], err = ls.lookUp(&batch[i], keep); err != nil {
+				return nil, err
+			}
+		}
+		late = late || !ls.awaitLookups(open)
+		for _, l := range open {
+			found = append(found, ls.foundSoFar(l))
+		}
+	}
+	return found, nil
+}
+
+// lookUp returns the lookup of a job. It begins one if there is none.
+func (ls *Lookups) lookUp(id *jobid.ID, keep bool) (*lookup, error) {
+	queue, here := ls.shards.QueueOf(id)
+	alone := ls.peers.Size() == 1
+	switch {
+	case here && alone, here && !keep:
+		return &lookup{Found: Found{Queues: []string{queue}}}, nil
+	case alone:
+		return &lookup{}, nil
+	}
+	now := ls.clock.Now()
+	ls.mu.Lock()
+	l, err := ls.open(id)
+	if err != nil {
+		ls.mu.Unlock()
+		return nil, err
+	}
+	l.keep, l.until = l.keep || keep, max(l.until, now+lookupLasts)
+	var q question
+	if !here && l.askedAt == 0 {
+		q = ls.advance(l, now)
+	}
+	ls.mu.Unlock()
+	if here {
+		ls.endLookup(l, []string{queue})
+	}
+	ls.ask(q)
+	return l, nil
+}
+
+// open returns the lookup of a job, or a new one.
+func (t *state) open(id *jobid.ID) (*lookup, error) {
+	if l := t.byID[*id]; l != nil {
+		return l, nil
+	}
+	if len(t.byID) >= lookupsMax {
+		return nil, ErrTooManyLookups
+	}
+	if t.byID == nil {
+		t.byID = map[jobid.ID]*lookup{}
+	}
+	l := &lookup{Found: Found{Open: true}, id: *id, round: 1, settled: make(chan struct{})}
+	t.byID[*id] = l
+	return l, nil
+}
+
+// advance begins the next round if all nodes that can answer have done so. It returns who must be asked.
+func (t *state) advance(l *lookup, now int64) question {
+	if t.answering.In(l.absent) && l.round < lookupRounds {
+		l.round, l.absent = l.round+1, nodeset.Set{}
+	}
+	l.askedAt = now
+	to := t.answering.Minus(l.absent)
+	if to.Empty() {
+		l.settle()
+	}
+	return question{l.id, l.round, to}
+}
+
+// settle ends the waits for a lookup. The caller holds Lookups.mu.
+func (l *lookup) settle() {
+	select {
+	case <-l.settled:
+	default:
+		close(l.settled)
+	}
+}
+
+// ask sends a question. It needs no space in the AOF.
+func (ls *Lookups) ask(q question) {
+	if !q.to.Empty() {
+		ls.shards.ApplyUnlogged(ls.shards.ByHash(q.id.Hash()),
+			func(s *store.Shard, now int64, fx *store.Effects) { s.AskQueue(q.to, &q.id, q.round, fx) })
+	}
+}
+
+// awaitLookups waits until lookups are settled. It reports false if that takes longer than lookupWait.
+func (ls *Lookups) awaitLookups(list []*lookup) bool {
+	deadline := ls.waits.DeadlineIn(lookupWait)
+	for _, l := range list {
+		if l.settled == nil { // this node knew the answer
+			continue
+		}
+		if _, settled := clock.ReceiveBy(deadline, l.settled); !settled {
+			return false
+		}
+	}
+	return true
+}
+
+// foundSoFar returns the present result of a lookup.
+func (ls *Lookups) foundSoFar(l *lookup) Found {
+	if l.settled == nil {
+		return l.Found
+	}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return l.Found
+}
+
+// Answer handles a LOOKUP.
+//
+// Invariant: it changes no job, so it also answers on a full disk.
+func (ls *Lookups) Answer(sh *shards.Shard, from uint16, m *wire.Lookup) {
+	ls.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, fx *store.Effects) { s.AnswerQueue(from, m, fx) })
+}
+
+// Receive handles the answer to a LOOKUP.
+//
+// Invariant: a job counts as unknown only when all peers have denied it in the last round.
+func (ls *Lookups) Receive(from uint16, m *wire.Found) {
+	ls.mu.Lock()
+	l := ls.byID[m.ID]
+	var q question
+	var queues []string
+	ends := false
+	switch {
+	case l == nil || !l.Open:
+	case m.Known:
+		queues, ends = []string{string(m.Queue)}, true
+	case m.Round == l.round:
+		l.absent = l.absent.With(from)
+		if ends = ls.nobodyKnows(l); !ends && ls.answering.In(l.absent) {
+			q = ls.advance(l, ls.clock.Now())
+		}
+	}
+	ls.mu.Unlock()
+	if ends {
+		ls.endLookup(l, queues)
+	}
+	ls.ask(q)
+}
+
+// nobodyKnows reports whether all other nodes have said in the last round that they do not know the job.
+func (t *state) nobodyKnows(l *lookup) bool {
+	return l.round == lookupRounds && t.known.In(l.absent)
+}
+
+// endLookup sets the result of a lookup, unless it has one, and runs its actions. Those that fail run again later.
+func (ls *Lookups) endLookup(l *lookup, queues []string) {
+	if queue, here := ls.shards.QueueOf(&l.id); here { // the job may have come here meanwhile
+		queues = []string{queue}
+	}
+	ls.mu.Lock()
+	if l.Open {
+		l.Found = Found{Queues: queues}
+		l.settle()
+	}
+	queues, actions := l.Queues, l.actions
+	l.actions = nil
+	ls.deferred -= len(actions)
+	if !l.keep || len(queues) == 0 {
+		ls.forget(l)
+	}
+	ls.mu.Unlock()
+	ls.runActions(l, queues, actions...)
+}
+
+// runActions runs the actions of a lookup that has ended. They may change jobs, so they wait for the end of a Hold.
+func (ls *Lookups) runActions(l *lookup, queues []string, actions ...func(queues []string) error) {
+	if ls.shards.Held() {
+		plain := ls.Through(ls.shards.Plain())
+		ls.shards.AfterHold(func() { plain.runActions(l, queues, actions...) })
+		return
+	}
+	for _, do := range actions {
+		if do(queues) != nil {
+			ls.retryAction(l, do)
+		}
+	}
+}
+
+// retryAction keeps an action that has failed, so that Renew runs it again.
+func (ls *Lookups) retryAction(l *lookup, do func(queues []string) error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.byID[l.id] == nil {
+		ls.byID[l.id] = l
+	}
+	kept := ls.byID[l.id]
+	kept.actions, kept.until = append(kept.actions, do), max(kept.until, l.until)
+	ls.deferred++
+}
+
+// forget removes a lookup with its actions.
+func (t *state) forget(l *lookup) {
+	if t.byID[l.id] == l {
+		delete(t.byID, l.id)
+		t.deferred -= len(l.actions)
+		l.actions = nil
+	}
+}
+
+// LooksUp reports whether the node has a lookup of a job, open or kept.
+func (ls *Lookups) LooksUp(id *jobid.ID) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.byID[*id] != nil
+}
+
+// WhenFound calls do with Found.Queues when the lookup of a job is no longer open: at once, or from any goroutine within
+// an hour. do must not wait for other nodes. If it fails, it is called again. Nothing of this outlasts a restart.
+func (ls *Lookups) WhenFound(id *jobid.ID, do func(queues []string) error) error {
+	now := ls.clock.Now()
+	ls.mu.Lock()
+	l, err := ls.open(id)
+	switch {
+	case err != nil:
+	case !l.Open:
+		queues := l.Queues
+		ls.mu.Unlock()
+		ls.runActions(l, queues, do)
+		return nil
+	case ls.deferred >= deferredMax:
+		err = ErrTooManyLookups
+	default:
+		l.actions, l.until = append(l.actions, do), now+deferLasts
+		ls.deferred++
+	}
+	ls.mu.Unlock()
+	return err
+}
+
+// SetPeers sets the nodes that lookups ask.
+func (ls *Lookups) SetPeers(known, answering nodeset.Set) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if !answering.In(ls.answering) || known.Empty() {
+		ls.renewAt = 0 // a node that is back must learn of an acknowledgement before it queues the job
+	}
+	ls.known, ls.answering = known, answering
+}
+
+// Renew repeats open questions, ends the lookups that need no further answer, and forgets old ones.
+func (ls *Lookups) Renew() {
+	now := ls.clock.Now()
+	var questions []question
+	var ended, expired []*lookup
+	ls.mu.Lock()
+	if now < ls.renewAt {
+		ls.mu.Unlock()
+		return
+	}
+	ls.renewAt = now + lookupRepeat
+	for _, l := range ls.byID {
+		if now >= l.until || ls.known.Empty() {
+			expired = append(expired, l)
+		}
+		if l.Open && now-l.askedAt >= lookupRepeat {
+			if q := ls.advance(l, now); !q.to.Empty() {
+				questions = append(questions, q)
+			}
+		}
+		switch {
+		case l.Open && ls.nobodyKnows(l), !l.Open && len(l.actions) > 0:
+			ended = append(ended, l)
+		}
+	}
+	ls.mu.Unlock()
+	for _, q := range questions {
+		ls.ask(q)
+	}
+	for _, l := range ended {
+		ls.endLookup(l, nil)
+	}
+	ls.expireLookups(now, expired)
+}
+
+// expireLookups forgets lookups whose time is over, unless a client waits for the end of their job.
+func (ls *Lookups) expireLookups(now int64, list []*lookup) {
+	for _, l := range list {
+		watched := ls.watched(&l.id)
+		ls.mu.Lock()
+		switch {
+		case ls.known.Empty(): // upkeep does not come here again
+			ls.forget(l)
+		case now < l.until: // it was used again
+		case watched && l.keep:
+			l.until = now + lookupLasts
+		default:
+			ls.forget(l)
+		}
+		ls.mu.Unlock()
+	}
+}

@@ -1,0 +1,257 @@
+package nodetest
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Cluster has nodes whose messages arrive in the next tick.
+type Cluster struct {
+	T     testing.TB
+	Now   int64
+	Nodes []*Node
+	Wire  []func()
+	Sent  int // STATS messages
+	Other int // all other messages
+	Bytes int
+
+	Timeout time.Duration
+	Broken  map[[2]*Node]int64 // links that carry nothing, and since when
+}
+
+// Node is a node of a Cluster, with the state of its machine.
+type Node struct {
+	*node.Node
+	Cluster   *Cluster
+	Receive   func(from nodeset.ID, session uint64, typ byte, payload []byte)
+	Kinds     uint8  // the highest kind of message that it knows
+	Boot      uint64 // how often it was started
+	Resets    uint64 // how often the links to it were closed and opened again
+	Stopped   bool
+	Cut       bool // the links to it are down, and lose what is on its way
+	Refuses   bool // its machine refuses connections
+	Waiting   int  // bytes in the outboxes of other nodes for this one
+	Unread    int  // bytes that other nodes have sent to this one, and that fill their windows
+	Congested bool // these outboxes are half full
+
+	ScheduledJob func(add [][]byte) (*store.Spec, error)
+	RunsStarted  int
+	ClockAhead   int64 // milliseconds
+	Joins        bool  // the node looks for peers when it starts
+}
+
+// NewCluster returns nodes that know each other.
+func NewCluster(t testing.TB, size int) *Cluster {
+	c := &Cluster{T: t, Now: 1_700_000_000_000, Timeout: 5 * time.Second, Broken: map[[2]*Node]int64{}}
+	var list []peers.Peer
+	for i := range size {
+		list = append(list, peers.Peer{ID: fmt.Sprintf("%040x", 0x1234567*(i+1))})
+	}
+	for i, p := range list {
+		m := &Node{Cluster: c, Kinds: uint8(wire.LastKind), ScheduledJob: PlainJob}
+		m.Start(p.ID, uint64(i))
+		c.Nodes = append(c.Nodes, m)
+	}
+	for i, m := range c.Nodes {
+		m.SetPeers(slices.Concat(list[:i], list[i+1:]))
+	}
+	return c
+}
+
+// Start starts a node without jobs.
+func (m *Node) Start(id string, seed uint64) {
+	m.Boot++
+	var err error
+	m.Node, err = node.New(node.Options{
+		ID: id, Shards: 2, Manual: true, Rand: rand.New(rand.NewPCG(seed, m.Boot)).Uint64, Clock: clock.Clock{Now: func() int64 { return m.Cluster.Now + m.ClockAhead }},
+		ScheduledJob: func(add [][]byte) (*store.Spec, error) {
+			m.RunsStarted++
+			return m.ScheduledJob(add)
+		},
+		Bus: &peers.Bus{
+			Address:    func() (string, int, int) { return "", 0, 0 },
+			Timeout:    func() time.Duration { return m.Cluster.Timeout },
+			SaveVoters: func(string) {},
+			Joins:      m.Joins,
+			Links: func(o replication.Options) peers.Links {
+				m.Receive = o.Receive
+				return Links{m}
+			},
+		},
+	})
+	require.NoError(m.Cluster.T, err)
+	for _, o := range m.Cluster.Nodes {
+		o.Peers.NoteLink(peers.ParseID(id), m.Boot)
+	}
+}
+
+// Run lets time pass.
+func (c *Cluster) Run(d time.Duration) {
+	for end := c.Now + d.Milliseconds(); c.Now < end; c.Now += 50 {
+		wire := c.Wire
+		c.Wire = nil
+		for _, arrive := range wire {
+			arrive()
+		}
+		for _, m := range c.Nodes {
+			if !m.Stopped {
+				m.RunDue()
+			}
+		}
+	}
+}
+
+// Add adds a job with three copies.
+func (m *Node) Add(queue string, delay uint32) jobid.ID {
+	id, _, err := m.Queues.Add(&store.Spec{Queue: []byte(queue), Body: []byte("b"), Delay: delay, Retry: 300, TTL: 3600, Repl: 3, Sync: 1}, false, &shards.AOFPos{})
+	require.NoError(m.Cluster.T, err)
+	return id
+}
+
+// Fetch fetches exactly count jobs.
+func (m *Node) Fetch(queue string, count int) (ids []jobid.ID) {
+	got, err := m.Queues.Fetch([][]byte{[]byte(queue)}, store.Taking{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
+		ids = append(ids, j.ID)
+		return true
+	})
+	require.NoError(m.Cluster.T, err)
+	require.Equal(m.Cluster.T, count, got)
+	return ids
+}
+
+func (m *Node) peer(id nodeset.ID) *Node {
+	i := slices.IndexFunc(m.Cluster.Nodes, func(o *Node) bool { return o.Self.ID() == hex.EncodeToString(id[:]) })
+	return m.Cluster.Nodes[i]
+}
+
+// Links are the links of a Node.
+type Links struct{ *Node }
+
+// State implements peers.Links.
+func (m Links) State(id nodeset.ID) replication.LinkState {
+	o := m.peer(id)
+	if since, broken := m.Cluster.Broken[[2]*Node{m.Node, o}]; broken {
+		return replication.LinkState{Pong: since}
+	}
+	return replication.LinkState{Up: !o.Stopped && !o.Cut, Pong: m.Cluster.Now + m.ClockAhead, Session: o.Boot + o.Resets, Boot: o.Boot, Kinds: o.Kinds, Outbox: o.Waiting, Refused: o.Refuses}
+}
+
+// PostBatched implements peers.Links.
+func (m Links) PostBatched(to nodeset.ID, frames []byte, wait replication.LogWait) bool {
+	return m.Post(to, frames, wait)
+}
+
+// Post implements peers.Links.
+func (m Links) Post(to nodeset.ID, frames []byte, _ replication.LogWait) bool {
+	o, data := m.peer(to), slices.Clone(frames)
+	typ := data[replication.FrameOverhead-1]
+	if typ == byte(wire.KindStats) {
+		m.Cluster.Sent++
+	} else if typ != byte(wire.KindClock) {
+		m.Cluster.Other++
+	}
+	m.Cluster.Bytes += len(data)
+	require.LessOrEqual(m.Cluster.T, typ, o.Kinds)
+	m.Cluster.Wire = append(m.Cluster.Wire, func() {
+		if !o.Stopped && !o.Cut && m.Cluster.Broken[[2]*Node{m.Node, o}] == 0 {
+			o.Receive(m.Self.NodeID(), 1, typ, data[replication.FrameOverhead:])
+		}
+	})
+	return true
+}
+
+// SetPeers implements peers.Links.
+func (m Links) SetPeers([]nodeset.ID) {}
+
+// Room implements peers.Links.
+func (m Links) Room(to nodeset.ID) int { return 1<<20 - m.peer(to).Unread }
+
+// HasCapacity implements peers.Links.
+func (m Links) HasCapacity(to nodeset.ID) bool { return !m.peer(to).Congested }
+
+// Stats implements peers.Links.
+func (m Links) Stats() (a, b, c, d int64) { return }
+
+// CloseWhenRead implements peers.Links.
+func (m Links) CloseWhenRead(ctx context.Context) {}
+
+// Close implements peers.Links.
+func (m Links) Close() {}
+
+// Consumer waits for jobs that do not come.
+type Consumer struct{}
+
+// Claim implements shards.Waiter.
+func (Consumer) Claim() bool { return true }
+
+// Deliver implements shards.Waiter.
+func (Consumer) Deliver(*store.Job) {}
+
+// Wake implements shards.Waiter.
+func (Consumer) Wake() {}
+
+// Await implements shards.Waiter.
+func (Consumer) Await(shards.AOFPos) {}
+
+// AddAlone adds a job of which no other node gets a copy.
+func (m *Node) AddAlone(queue string) jobid.ID {
+	id, _, err := m.Queues.Add(&store.Spec{Queue: []byte(queue), Body: []byte("b"), Retry: 300, TTL: 86400, Repl: 1, Sync: 1}, false, &shards.AOFPos{})
+	require.NoError(m.Cluster.T, err)
+	return id
+}
+
+// AddBacklog adds jobs to the queue q, with so many copies. retry 0 makes them at-most-once jobs.
+func (m *Node) AddBacklog(count, size int, copies uint16, retry uint32) {
+	for range count {
+		s := Spec("q", strings.Repeat("x", size))
+		s.Repl, s.Sync, s.Retry = copies, 1, retry
+		Add(m.Cluster.T, m.Node, s)
+	}
+	m.Cluster.Run(time.Second)
+}
+
+// Poll fetches jobs of the queue q for some time, and returns how many it got. ack says whether it acknowledges them.
+func (m *Node) Poll(d time.Duration, ack bool) (got int) {
+	for ; d > 0; d -= 50 * time.Millisecond {
+		var jobs []queueing.Delivered
+		_, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 100, &shards.AOFPos{}, func(j *store.Job) bool {
+			jobs = append(jobs, queueing.Delivered{ID: j.ID})
+			return true
+		})
+		require.NoError(m.Cluster.T, err)
+		if got += len(jobs); ack {
+			_, err = m.Queues.AckAll(jobs, &shards.AOFPos{})
+			require.NoError(m.Cluster.T, err)
+		}
+		m.Cluster.Run(50 * time.Millisecond)
+	}
+	return got
+}
+
+// ElectedCluster returns a cluster of three nodes, its leader and its followers.
+func ElectedCluster(t *testing.T) (c *Cluster, leader *Node, followers []*Node) {
+	c = NewCluster(t, 3)
+	c.Run(8 * time.Second)
+	leads := func(m *Node) bool { return m.Leader.Leads() }
+	leader = c.Nodes[slices.IndexFunc(c.Nodes, leads)]
+	return c, leader, slices.DeleteFunc(slices.Clone(c.Nodes), leads)
+}

@@ -1,0 +1,196 @@
+package peers
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/quorum"
+	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Under cluster-require-majority, a node works only while a majority backs it. A peer backs it for BackingLasts after each ping that
+// the peer answers, and calls it absent only after verdict.AbsentAfter. Any two majorities share a node. So a node has stopped before a
+// majority can agree to replace it.
+
+// BackingLasts is in milliseconds. The shards notice its end one upkeep later, so the node stops within two seconds.
+const BackingLasts = 1900
+
+// majority is the state of the majority rule.
+type majority struct {
+	until  atomic.Int64 // when the backing ends, ms; 0 without the rule
+	voting atomic.Int32 // the number of voters; 0 without the rule
+
+	// Under Peers.mu.
+	required bool
+	voters   quorum.Voters
+	text     string // of voters
+	resets   int    // calls of forgetVoters
+}
+
+// vote says when a peer backs this node, in milliseconds.
+type vote struct {
+	backsFrom, backsUntil int64
+}
+
+// LacksMajority reports whether the majority rule forbids the node to work now.
+func (p *Peers) LacksMajority() bool {
+	until := p.majority.until.Load()
+	return until != 0 && p.clock.Now() >= until
+}
+
+// Voters returns of how many nodes this one needs a majority. It returns 0 without the majority rule.
+func (p *Peers) Voters() int { return int(p.majority.voting.Load()) }
+
+// RequireMajority switches the majority rule on or off. Either way, the node forgets the voters that it had.
+func (p *Peers) RequireMajority(on bool) {
+	p.mu.Lock()
+	changed := p.majority.required != on
+	if p.majority.required = on; changed {
+		p.forgetVoters()
+	}
+	p.mu.Unlock()
+	if changed {
+		p.node.UpdateView()
+	}
+}
+
+// loadVoters is called at the start. If the saved voters are damaged, the node counts its members until a peer sends them.
+func (p *Peers) loadVoters() {
+	mj := &p.majority
+	mj.voters, _ = quorum.Parse(p.Bus.Voters)
+	mj.text = mj.voters.String()
+	if mj.required = p.Bus.RequiresMajority; mj.required && p.Bus.Joins {
+		mj.until.Store(1)
+	}
+}
+
+// IsMajority reports whether this node and some peers are a majority of the voters.
+func (d *Draft) IsMajority(peers []nodeset.ID) bool {
+	return d.Voters.IsMajority(d.peers.withSelf(peers)) || planted.Is(planted.WorkingMinority)
+}
+
+// StepVoters lets the leader take the next step toward the wanted voters; see [quorum.Voters.Step]. Both lists are without this node.
+func (d *Draft) StepVoters(wanted, informed []nodeset.ID, term int64) {
+	p := d.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.majority.resets != d.resets { // the draft's voters were forgotten meanwhile
+		return
+	}
+	if next, ok := d.Voters.Step(p.withSelf(wanted), p.withSelf(informed), term); ok {
+		p.setVoters(next)
+		d.Voters, d.VotersText = next, p.majority.text
+	}
+}
+
+// The functions below run under Peers.mu.
+
+func (p *Peers) setVoters(voters quorum.Voters) {
+	mj := &p.majority
+	mj.voters = voters
+	if text := voters.String(); text != mj.text {
+		mj.text = text
+		p.Bus.SaveVoters(text)
+	}
+}
+
+// forgetVoters lets the node begin again with the members that it has.
+func (p *Peers) forgetVoters() {
+	p.setVoters(quorum.Voters{})
+	p.majority.resets++
+	p.readiness.expectsPeers = false
+}
+
+// learnVoters adopts the latest voters that a peer has. Until there are any, all members count.
+func (p *Peers) learnVoters(members []*member) {
+	mj := &p.majority
+	if !mj.required {
+		p.setVoters(quorum.Voters{})
+		return
+	}
+	seen := []string{mj.text} // most peers have the same
+	for _, m := range members {
+		if status := m.status; status != nil && !slices.Contains(seen, status.Voters) {
+			seen = append(seen, status.Voters)
+			if voters, err := quorum.Parse(status.Voters); err == nil && voters.Replaces(mj.voters) {
+				p.setVoters(voters)
+			}
+		}
+	}
+	if mj.voters.Version == 0 {
+		mj.voters = quorum.Of(p.withSelf(idsOf(members)))
+	}
+}
+
+func idsOf(members []*member) []nodeset.ID {
+	ids := make([]nodeset.ID, 0, len(members))
+	for _, m := range members {
+		ids = append(ids, m.id)
+	}
+	return ids
+}
+
+func (p *Peers) withSelf(peers []nodeset.ID) []nodeset.ID {
+	return append(slices.Clip(peers), p.Index.ID(nodeset.Self))
+}
+
+// isMajority reports whether this node and some peers are a majority.
+func (p *Peers) isMajority(peers []nodeset.ID) bool {
+	return p.majority.voters.IsMajority(p.withSelf(peers)) || planted.Is(planted.WorkingMinority)
+}
+
+// countVotes finds out until when a majority backs this node, and reports whether it lacks one now.
+func (p *Peers) countVotes(now int64, members []*member) (minority bool) {
+	mj, self := &p.majority, p.Index.ID(nodeset.Self)
+	for _, m := range members {
+		m.renewVote(now, &self)
+	}
+	if mj.voting.Store(int32(len(mj.voters.New))); !mj.required {
+		mj.until.Store(0)
+		return false
+	}
+	until := p.backedUntil(members)
+	if len(members) == 0 && p.readiness.expectsPeers && mj.voters.Version == 0 { // it must not found a second cluster
+		until = 1
+	}
+	mj.until.Store(until)
+	return now >= until
+}
+
+// renewVote notes until when a peer backs this node. A peer that may have called this node absent does so only when that report
+// no longer counts anywhere. The peer may have counted a longer silence than this node, and its pong may overtake its report.
+func (m *member) renewVote(now int64, self *nodeset.ID) {
+	denies := m.status == nil || m.contact >= wire.ContactAbsent || now-m.link.Pong+SilenceMargin > verdict.AbsentAfter
+	if !denies {
+		contact, _ := m.contactWith(nodeset.Self, self)
+		denies = contact >= wire.ContactAbsent
+	}
+	switch {
+	case denies:
+		m.vote = vote{}
+	case m.backsFrom == 0:
+		m.backsFrom = now + verdict.QuietAfter
+	case now >= m.backsFrom:
+		m.backsUntil = m.link.Pong - m.link.RTT.Milliseconds() + BackingLasts
+	}
+}
+
+// backedUntil returns when the votes that this node has are no majority any more. The result is above 0.
+func (p *Peers) backedUntil(members []*member) int64 {
+	if p.isMajority(nil) {
+		return clock.Never
+	}
+	backers := slices.Clone(members)
+	slices.SortFunc(backers, func(a, b *member) int { return cmp.Compare(b.backsUntil, a.backsUntil) })
+	ids := idsOf(backers)
+	if last := sort.Search(len(ids), func(i int) bool { return p.isMajority(ids[:i+1]) }); last < len(ids) {
+		return max(1, backers[last].backsUntil)
+	}
+	return 1
+}

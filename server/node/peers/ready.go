@@ -1,0 +1,68 @@
+package peers
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Times in milliseconds.
+const (
+	aloneWait  = 15_000 // after its start, a node that reaches none of its peers is unready for this time
+	cutOffWait = 2000   // a node is unready if it has not reached a living leader for this time
+)
+
+// readiness has the reasons for which clients should use other nodes. Times are in milliseconds; 0 means that a reason does not apply.
+type readiness struct {
+	aloneUntil   atomic.Int64
+	cutOffSince  atomic.Int64
+	expectsPeers bool // it was started with peers or join, and has reached none; under Peers.mu
+}
+
+// Unready returns why the node cannot serve clients for lack of other nodes, or "" if it can.
+func (p *Peers) Unready() string {
+	r, now := &p.readiness, p.clock.Now()
+	switch cutOff := r.cutOffSince.Load(); {
+	case p.LacksMajority():
+		return NoMajority
+	case now < r.aloneUntil.Load() && p.Size() > 1:
+		return "it has not reached any other node since its start"
+	case cutOff != 0 && now-cutOff >= cutOffWait:
+		return "it cannot reach the leader, which is alive"
+	}
+	return ""
+}
+
+// NoMajority explains LacksMajority to users.
+const NoMajority = "it does not reach a majority of the nodes, and cluster-require-majority is on"
+
+// ExpectPeers is called when the node begins to look for its peers.
+func (p *Peers) ExpectPeers() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.readiness.expectsPeers = p.Bus.Joins; p.Bus.Joins {
+		p.readiness.aloneUntil.Store(p.clock.Now() + aloneWait)
+	}
+}
+
+// review is called with each new view, under Peers.mu.
+func (r *readiness) review(now int64, members []*member, v *store.View) {
+	if slices.ContainsFunc(members, func(m *member) bool { return m.contact == wire.ContactLinked }) {
+		r.expectsPeers = false
+		r.aloneUntil.Store(0)
+	}
+	hidesLeader := func(m *member) bool {
+		mayLead := v.Role == store.Undecided || m.number == v.Leader
+		return mayLead && m.isDistant()
+	}
+	if slices.ContainsFunc(members, hidesLeader) {
+		r.cutOffSince.CompareAndSwap(0, now)
+	} else {
+		r.cutOffSince.Store(0)
+	}
+}
+
+// AloneUntil returns until when the node is unready if it reaches no peer, in milliseconds; 0 if it has reached one.
+func (p *Peers) AloneUntil() int64 { return p.readiness.aloneUntil.Load() }

@@ -1,0 +1,252 @@
+package peers
+
+import (
+	"cmp"
+	"math/bits"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Package verdict decides who is gone. This file collects the evidence, and puts the verdicts into the view. Its private functions
+// run under Peers.mu.
+
+// Times in milliseconds.
+const (
+	probeSoon   = 50  // between probes of a peer that has just stopped answering
+	probeEvery  = 400 // between later ones
+	reportEvery = 50  // contacts change together, so the peers get them at most this often
+)
+
+// standing is the evidence about a peer, and what follows from it.
+type standing struct {
+	refusedAt int64 // see verdict.Evidence
+	probedAt  int64
+	gossipAt  atomic.Int64
+	missed    atomic.Int32
+	ending    bool // its last status said that it stops
+
+	contact  wire.Contact
+	stale    bool // see verdict.Evidence.IsStale
+	verdict  verdict.Verdict
+	absentAt int64 // since when the verdict is Absent; 0: it is not
+
+	reported []reported // by node number: what contactWith has found in its status
+}
+
+// reported is a peer's contact with another node.
+type reported struct {
+	contact wire.Contact
+	known   bool // the node is among its peers
+	cached  bool
+}
+
+// contactWith returns what the status of a peer says about a node. Each view may ask about each pair of peers, so the result is cached.
+func (m *member) contactWith(number uint16, id *nodeset.ID) (contact wire.Contact, known bool) {
+	if missing := int(number) + 1 - len(m.reported); missing > 0 {
+		m.reported = append(m.reported, make([]reported, missing)...)
+	}
+	r := &m.reported[number]
+	if !r.cached {
+		r.contact, r.known = m.status.Contacts.With(*id)
+		r.cached = true
+	}
+	return r.contact, r.known
+}
+
+// report is what this node tells the others about its peers.
+type report struct {
+	contacts wire.Contacts
+	madeAt   int64
+	outdated bool
+}
+
+// judgePeers reads the links, and reaches a verdict on each peer.
+func (p *Peers) judgePeers(now int64, members []*member) {
+	timeout := p.Bus.Timeout().Milliseconds()
+	p.noteOwnStall(now, timeout)
+	for _, m := range members {
+		m.link = p.Links.State(m.id)
+		m.suspect = now-max(m.link.Pong, m.timeoutFrom) > timeout
+		e := p.evidenceOf(now, timeout, m)
+		contact := e.Contact()
+		p.report.outdated = p.report.outdated || contact != m.contact
+		m.contact, m.stale = contact, e.IsStale()
+		p.probe(&e, m)
+	}
+	for _, m := range members {
+		c := verdict.Case{Last: m.verdict, Own: m.contact, Reports: p.reportsOn(m, members)}
+		if p.majority.required {
+			c.IsMajority = p.isMajority
+		}
+		if m.verdict = verdict.Judge(c); m.verdict == verdict.Absent {
+			m.absentAt = cmp.Or(m.absentAt, now)
+		} else {
+			m.absentAt = 0
+		}
+	}
+	p.report.update(now, members)
+}
+
+// noteOwnStall gives the peers time to answer if this process has not run for a while, and so could not hear them.
+func (p *Peers) noteOwnStall(now, timeout int64) {
+	pause := now - p.viewTime
+	if p.viewTime = now; pause > MinFreeze {
+		p.awakeSince = now
+	}
+	if pause > timeout/2 {
+		for _, m := range p.members {
+			if m.timeoutFrom = now; m.failedAt != 0 {
+				m.failedAt = now
+			}
+		}
+	}
+}
+
+func (p *Peers) evidenceOf(now, timeout int64, m *member) verdict.Evidence {
+	if m.refusedAt = cmp.Or(m.refusedAt, now); !m.link.Refused {
+		m.refusedAt = 0
+	}
+	e := verdict.Evidence{
+		Now: now, Timeout: timeout, TimeoutFrom: m.timeoutFrom, AwakeSince: max(p.awakeSince, m.timeoutFrom),
+		Linked: m.link.Up, PongAt: m.link.Pong, RTT: m.link.RTT.Milliseconds(), HelloAt: m.heardAt, RefusedAt: m.refusedAt,
+		Probed: p.probes(m) && !m.isEnding(), GossipAt: m.gossipAt.Load(), Missed: int(m.missed.Load()),
+	}
+	if p.majority.required { // a peer works for as long as its links give it a majority, whatever gossip or a firewall says
+		e.Timeout = max(timeout, verdict.AbsentAfter)
+		if now-max(e.PongAt, e.TimeoutFrom) < verdict.AbsentAfter {
+			e.RefusedAt = 0
+		}
+	}
+	return e
+}
+
+// probes reports whether this node asks gossip about a peer.
+func (p *Peers) probes(m *member) bool {
+	return p.Bus.Probe != nil && !m.link.Unfit && !p.majority.required
+}
+
+// isEnding reports whether a peer's answers to gossip come from a process that has said that it stops. An answer long after the end of
+// its link comes from the next process, which a firewall may keep from linking.
+func (m *member) isEnding() bool {
+	return m.ending && m.gossipAt.Load() < m.link.Pong+verdict.AbsentAfter
+}
+
+// probe asks gossip about a peer whose link does not answer.
+func (p *Peers) probe(e *verdict.Evidence, m *member) {
+	if e.Linked && e.Now-e.PongAt < min(slowPing, e.Timeout/2) {
+		m.missed.Store(0)
+		return
+	}
+	now, pause := e.Now, min(probeEvery, e.Timeout/4)
+	if m.contact == wire.ContactQuiet {
+		pause = probeSoon
+	}
+	if !p.probes(m) || now-m.probedAt < pause {
+		return
+	}
+	m.probedAt = now
+	m.missed.Add(1)
+	p.Bus.Probe(m.ID, func() {
+		m.gossipAt.Store(max(now, m.gossipAt.Load()))
+		m.missed.Store(0)
+	})
+}
+
+// reportsOn returns what the other peers say about one that this node has no working link to. The result is valid until the next call.
+func (p *Peers) reportsOn(about *member, members []*member) []verdict.Report {
+	if about.contact == wire.ContactLinked {
+		return nil
+	}
+	reports := p.reports[:0]
+	for _, m := range members {
+		if !p.isWitness(m) {
+			continue
+		}
+		if contact, ok := m.contactWith(about.number, &about.id); ok {
+			reports = append(reports, verdict.Report{Witness: m.id, Contact: contact})
+			if contact <= wire.ContactHeard && !p.majority.required {
+				break // it is alive, whatever the others say
+			}
+		}
+	}
+	p.reports = reports
+	return reports
+}
+
+// isWitness reports whether the last report of a peer counts. By default, a report can only delay a takeover. Under the majority
+// rule it allows one, so it must be more recent.
+func (p *Peers) isWitness(m *member) bool {
+	if m.status == nil {
+		return false
+	}
+	if p.majority.required {
+		return m.contact == wire.ContactLinked
+	}
+	return !m.stale && m.contact < wire.ContactAbsent
+}
+
+// isDistant reports whether a peer is alive, although this node's link to it does not work.
+func (m *member) isDistant() bool {
+	return m.verdict == verdict.Alive && m.contact != wire.ContactLinked
+}
+
+// addVerdict puts the verdict on a peer into a view.
+func (m *member) addVerdict(now int64, v *store.View) {
+	switch {
+	case m.verdict == verdict.Gone:
+		v.Gone = v.Gone.With(m.number)
+	case m.verdict == verdict.Absent:
+		if v.Absent == nil {
+			v.Absent = map[uint16]int64{}
+		}
+		periods := uint64(1 + (now-m.absentAt)/verdict.AbsentAfter)
+		v.Absent[m.number] = verdict.AbsentAfter << (bits.Len64(periods) - 1)
+	case m.isDistant(), v.ByMajority && m.contact != wire.ContactLinked:
+		v.Distant = v.Distant.With(m.number)
+	}
+}
+
+func (r *report) update(now int64, members []*member) {
+	if !r.outdated || now-r.madeAt < reportEvery {
+		return
+	}
+	contacts := make(map[nodeset.ID]wire.Contact, len(members))
+	for _, m := range members {
+		contacts[m.id] = m.contact
+	}
+	*r = report{contacts: wire.NewContacts(contacts), madeAt: now}
+}
+
+// MayBeTakenOver reports whether peers may have taken the lead or jobs from a node that was silent for so many milliseconds.
+func (p *Peers) MayBeTakenOver(silence int64) bool {
+	if silence <= MinFreeze || p.Size() == 1 || p.Links == nil {
+		return false
+	}
+	return silence+SilenceMargin > verdict.AbsentAfter || p.MayBeGone(silence)
+}
+
+// MayBeGone reports whether peers may call a node gone that was silent for so many milliseconds.
+func (p *Peers) MayBeGone(silence int64) bool {
+	return silence > p.Bus.Timeout().Milliseconds()*3/4
+}
+
+// Times in milliseconds.
+const (
+	// SilenceMargin is how much longer a node's silence can be for its peers, which count from its last answer to a ping.
+	SilenceMargin = 1000
+	// MinFreeze is the shortest pause of this process that counts as a freeze.
+	MinFreeze = 1000
+)
+
+// NoteEnding says whether the last status of a peer has said that it stops.
+func (p *Peers) NoteEnding(id nodeset.ID, ending bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m := p.members[id]; m != nil {
+		m.ending = ending
+	}
+}

@@ -1,0 +1,193 @@
+package peers
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"github.com/disqo/disqo/server/quorum"
+	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// slowPing is how long a peer may take to answer a ping before the node prefers other peers, in milliseconds.
+const slowPing = 1000
+
+// View returns the latest view of the cluster, which never changes. It takes no lock.
+func (p *Peers) View() *store.View { return p.view.Load() }
+
+// Member is a copy of what the last Observe has found out about a peer.
+type Member struct {
+	ID         nodeset.ID
+	Number     uint16 // in the node index
+	Zone       string
+	Leaving    bool
+	Up         bool   // the link to it
+	Session    uint64 // of that link
+	Contact    wire.Contact
+	Verdict    verdict.Verdict
+	Suspect    bool  // silent for longer than the timeout
+	Stale      bool  // see verdict.Evidence.IsStale
+	Denies     bool  // it does not back this node, and is not about to
+	BacksUntil int64 // ms
+}
+
+// Members returns the members in the order of their numbers.
+func (p *Peers) Members() []Member {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return describe(nil, p.ordered)
+}
+
+// describe reuses the memory of list.
+func describe(list []Member, members []*member) []Member {
+	list = slices.Grow(list[:0], len(members))[:len(members)]
+	for i, m := range members {
+		list[i] = Member{
+			ID: m.id, Number: m.number, Zone: m.Zone, Leaving: m.Leaving, Up: m.link.Up, Session: m.link.Session,
+			Contact: m.contact, Verdict: m.verdict, Suspect: m.suspect, Stale: m.stale, Denies: m.backsFrom == 0, BacksUntil: m.backsUntil,
+		}
+	}
+	return list
+}
+
+// Draft is a view that still lacks the result of the election, with the facts for that.
+type Draft struct {
+	View       *store.View
+	Members    []Member      // in the order of their numbers; valid until the next Observe
+	Contacts   wire.Contacts // what this node reports about them
+	Voters     quorum.Voters
+	VotersText string
+
+	peers     *Peers
+	members   []*member
+	answering nodeset.Set
+	resets    int // of majority
+}
+
+// Observe reads the links, and drafts the next view. statusOf returns the last LEAD of a peer, or nil; it runs under Peers.mu. The
+// caller must Publish the draft before anybody calls Observe again.
+func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	members, mj := p.ordered, &p.majority
+	for _, m := range members {
+		if status := statusOf(m.id); status != m.status {
+			m.status = status
+			clear(m.reported)
+		}
+	}
+	p.learnVoters(members)
+	p.judgePeers(now, members)
+	v := &store.View{Complete: p.Self.complete.Load(), Leaving: p.Self.Leaving(), Ending: p.Self.Ending(), ByMajority: mj.required, Zones: p.zones}
+	d := &Draft{View: v, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text, peers: p, members: members, resets: mj.resets}
+	for _, m := range members {
+		m.addVerdict(now, v)
+		p.noteFailure(m, now)
+		d.addLink(now, m)
+	}
+	v.Minority = p.countVotes(now, members)
+	p.described = describe(p.described, members)
+	d.Members = p.described
+	return d
+}
+
+// addLink adds a peer to the sets that depend on its link.
+func (d *Draft) addLink(now int64, m *member) {
+	v, link := d.View, &m.link
+	addIf := func(set *nodeset.Set, condition bool) {
+		if condition {
+			*set = set.With(m.number)
+		}
+	}
+	prompt := link.PingSent == 0 || now-link.PingSent < slowPing
+	pongs := link.Up && prompt
+	answers := pongs && d.peers.Links.HasCapacity(m.id)
+	lives := !m.Failed && !m.suspect
+	reachable := lives && !m.Leaving
+	if link.Up {
+		m.heardID = cmp.Or(m.heardID, link.Boot)
+		m.outdated = !Knows(*link, wire.KindCommand)
+	}
+	v.Known = v.Known.With(m.number)
+	addIf(&v.Lost, m.lost)
+	addIf(&v.Outdated, link.Up && m.outdated)
+	addIf(&v.OldNodes, m.outdated)
+	addIf(&v.Unheard, link.Up && m.heardID != link.Boot)
+	addIf(&v.Congested, pongs && !answers && !m.Failed)
+	addIf(&v.Leavers, answers && lives && m.Leaving)
+	addIf(&v.Reachable, reachable)
+	addIf(&v.Full, reachable && MemoryLevel(link.MemoryUsed, link.MemoryMax) > 0)
+	addIf(&v.Linked, reachable && answers)
+	addIf(&d.answering, answers)
+}
+
+// Publish makes a draft the view. The shards use it from their next change on.
+func (p *Peers) Publish(now int64, d *Draft) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	old := p.view.Load()
+	p.noteChanges(d.members, old, d.View)
+	p.readiness.review(now, d.members, d.View)
+	p.node.ViewChanges(old, d.View, d.answering)
+	p.view.Store(d.View)
+}
+
+// SetLostAfter sets after which time the copies of a failed peer are replaced; 0: never.
+func (p *Peers) SetLostAfter(d time.Duration) { p.lostAfter.Store(d.Milliseconds()) }
+
+// noteFailure notes whether a peer is lost.
+func (p *Peers) noteFailure(m *member, now int64) {
+	after, timedOut := p.lostAfter.Load(), m.Failed || m.suspect
+	switch {
+	case m.contact == wire.ContactLinked:
+		m.failedAt, m.lost = 0, false
+	case m.verdict != verdict.Gone:
+		m.failedAt = 0
+	case m.failedAt == 0 && timedOut:
+		m.failedAt = now
+	case m.failedAt != 0 && !m.lost && after > 0 && now-m.failedAt >= after:
+		m.lost = true
+	}
+}
+
+// Reachable returns how many peers could hold a copy of a job.
+func (p *Peers) Reachable() int { return p.view.Load().Reachable.Len() }
+
+// Size returns how many nodes the cluster has. It counts this node and dead ones, too.
+func (p *Peers) Size() int { return int(p.size.Load()) }
+
+// Names returns the ids of the nodes in a set.
+func (p *Peers) Names(set nodeset.Set) []string {
+	names := make([]string, 0, set.Len())
+	set.Each(func(number uint16) bool {
+		id := p.Index.ID(number)
+		names = append(names, hex.EncodeToString(id[:]))
+		return true
+	})
+	return names
+}
+
+// HasSilent reports whether some node neither answers nor is gone.
+func (p *Peers) HasSilent() bool {
+	v := p.view.Load()
+	return !v.Known.In(Working(v).Or(v.Gone))
+}
+
+// Standalone reports whether the node serves its own lists without further ado, because it has no peers.
+func (p *Peers) Standalone() bool { return p.view.Load().Role == store.Standalone }
+
+// HasOutdated reports whether a node of version 0.3 is linked.
+func (p *Peers) HasOutdated() bool { return !p.view.Load().Outdated.Empty() }
+
+// SomeLackSurveys reports whether a node of version 0.3 is linked. It shows its jobs only by handing them over.
+func (p *Peers) SomeLackSurveys() bool {
+	nodes := Working(p.view.Load())
+	return !nodes.In(p.Knowing(nodes, wire.KindSurvey))
+}
+
+// Working returns the peers whose links answer.
+func Working(v *store.View) nodeset.Set { return v.Linked.Or(v.Leavers).Or(v.Congested) }

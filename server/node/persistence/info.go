@@ -1,0 +1,48 @@
+package persistence
+
+import (
+	"time"
+
+	"github.com/disqo/disqo/aof"
+)
+
+// Info is what INFO shows about the AOF.
+type Info struct {
+	State        string // "off", "on", or "wait-rewrite" until all live records are in the AOF
+	Rewriting    bool
+	RewriteBegun time.Time
+	LastRewrite  time.Duration // duration of the last rewrite, -1 if there was none
+	LastFailed   bool          // the last rewrite failed
+	Live         int64         // bytes of live records after the last rewrite, or when the AOF was opened
+	Sizes        aof.Sizes
+	Full         *aof.FullError // nil if the disk has space
+	Err          error          // why the AOF failed
+}
+
+// Info returns the state and the statistics of the AOF.
+func (a *AOF) Info() Info {
+	j := a.current.Load()
+	if j == nil {
+		if last := a.last.Load(); last != nil {
+			return Info{State: "off", LastRewrite: last.LastRewrite, LastFailed: last.LastFailed}
+		}
+		return Info{State: "off", LastRewrite: -1}
+	}
+	info := j.compactor.info()
+	info.Sizes, info.Full, info.Err = j.sizes(), j.Log.Full(), j.Log.Err()
+	return info
+}
+
+// Stall is [aof.StallWatch.Look] for the node's AOF. It never waits for the disk.
+func (a *AOF) Stall(w *aof.StallWatch, elapsed time.Duration) (blocking, background time.Duration) {
+	if j := a.current.Load(); j != nil {
+		return w.Look(j.Log, elapsed)
+	}
+	return w.Look(nil, elapsed)
+}
+
+// KeepsJobs reports whether the node will have its jobs again after a restart, because its AOF has all of them.
+func (a *AOF) KeepsJobs() bool {
+	j := a.current.Load()
+	return j != nil && !j.snapshot && j.compactor.complete()
+}

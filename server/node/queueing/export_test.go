@@ -1,0 +1,5 @@
+package queueing
+
+// The tests run whole nodes, so they are outside of the package. This file shows them what else they need.
+
+const EarlierOutbox = earlierOutbox

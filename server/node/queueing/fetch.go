@@ -1,0 +1,95 @@
+package queueing
+
+import (
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// Fetch delivers up to count jobs. It takes one job from each queue in turn, or many at a time if there is only one
+// queue. It stops when yield returns false or all queues are empty.
+//
+// yield runs under a shard's lock, so it must not block. The job's memory is valid only during the call.
+//
+// If there is an error, Fetch stops, and the jobs that it has delivered stay delivered.
+func (qs *Queues) Fetch(queues [][]byte, how store.Taking, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+	perQueue := 1
+	if len(queues) == 1 {
+		perQueue = shards.FetchBatch
+	}
+	more := true
+	deliver := func(j *store.Job) bool {
+		more = yield(j)
+		return more
+	}
+	next := make([][]byte, 0, 4) // the queues that had a job in this round; if all were asked in each round, empty ones would cost for each job
+	for round := queues; len(round) > 0 && got < count; {
+		for _, q := range round {
+			fetched, want := 0, min(perQueue, count-got)
+			var refused error
+			err = qs.shards.Apply(qs.shards.ByQueue(q), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+				fetched, refused = s.Fetch(now, q, how, want, fx, deliver)
+			})
+			got += fetched
+			err = shards.FirstError(err, refused)
+			drained := len(queues) == 1 && fetched < perQueue
+			if err != nil || got >= count || !more || drained {
+				return got, err
+			}
+			if fetched > 0 {
+				next = append(next, q)
+			}
+		}
+		round, next = next, next[:0] // the next round overwrites only names that it has read
+	}
+	return got, nil
+}
+
+// FetchBeside is Fetch beside another node, which takes the turns of the queues that are nil here. shares says how many jobs these have
+// there, and is used up. Their turns count towards count.
+func (qs *Queues) FetchBeside(queues [][]byte, shares []int, how store.Taking, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+	more, empty := true, make([]bool, len(queues))
+	for ownLeft := true; ownLeft; {
+		ownLeft = false
+		for i, name := range queues {
+			switch {
+			case count == 0 || !more || err != nil:
+				return got, err
+			case name == nil && shares[i] > 0:
+				shares[i], count = shares[i]-1, count-1
+			case name != nil && !empty[i]:
+				var fetched int
+				fetched, err = qs.Fetch(queues[i:i+1], how, 1, logged, func(j *store.Job) bool {
+					more = yield(j)
+					return more
+				})
+				got, count, empty[i], ownLeft = got+fetched, count-fetched, fetched == 0, ownLeft || fetched > 0
+			}
+		}
+	}
+	return got, err
+}
+
+// Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many.
+func (qs *Queues) Kick(name []byte, count int, logged *shards.AOFPos) (kicked int, err error) {
+	for after := int64(0); kicked < count; {
+		k, want := 0, min(shards.FetchBatch, count-kicked)
+		err = qs.shards.Apply(qs.shards.ByQueue(name), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			k, after = s.Kick(now, name, after, want, fx)
+		})
+		kicked += k
+		if err != nil || k < want {
+			break
+		}
+	}
+	return kicked, err
+}
+
+// SetPause pauses a queue or ends its pause. With bcast, this is valid for all nodes, also for those that join or
+// return later.
+func (qs *Queues) SetPause(name []byte, p store.Pause, bcast bool, logged *shards.AOFPos) error {
+	var refused error
+	err := qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + 2*len(name), Class: aof.Urgent}, logged,
+		func(s *store.Shard, now int64, fx *store.Effects) { refused = s.SetPause(now, name, p, bcast, fx) })
+	return shards.FirstError(err, refused)
+}

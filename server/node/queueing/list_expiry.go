@@ -1,0 +1,39 @@
+package queueing
+
+import (
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// SetExpiry sets when a list expires, in milliseconds of the node's clock; 0: never. It needs a Hold.
+func (qs *Queues) SetExpiry(name []byte, at int64) error {
+	return qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, nil,
+		func(s *store.Shard, now int64, fx *store.Effects) { s.SetExpiry(now, name, at, fx) })
+}
+
+// ExpireLists deletes the lists whose time has come. The timers do that too, but a command must not see one a moment later.
+// It must not be called in a Hold.
+func (qs *Queues) ExpireLists() {
+	if !qs.shards.HasExpiringLists() {
+		return
+	}
+	now := qs.clock.Now()
+	for _, sh := range qs.shards.All() {
+		at := sh.NextExpiry()
+		for more := at != 0 && at <= now; more; {
+			more = false // also if the AOF has no space
+			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { more = s.ExpireLists(now, listBatch, fx) })
+		}
+	}
+}
+
+// AnnounceExpired tells holders that were away which elements have expired meanwhile. If the AOF has no space, the next call does.
+func (qs *Queues) AnnounceExpired() {
+	for _, sh := range qs.shards.All() {
+		some := false
+		if sh.Read(func(s *store.Shard) { some = s.HasExpired() }); some {
+			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, (*store.Shard).TellExpired)
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package queueing
+
+import (
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// The methods in this file use a queue as a list of Redis. Push and Move are atomic by themselves. The others work in
+// batches, so a caller makes them atomic with a Hold.
+
+// listBatch is how many jobs of a list are read or removed before the shard's lock is released for a moment.
+const listBatch = 256
+
+// Push has the options of Queues.Push.
+type Push struct {
+	// Spec describes all elements, without their bodies. It needs a Side, and has no key and no delay. Push completes it as
+	// Add does, with the id of the last element. Its Adder is called for each element whose copies the producer must wait for.
+	store.Spec
+	Bodies   [][]byte
+	Existing bool      // add nothing if no job is queued
+	Mark     *PushMark // nil unless a follower has forwarded the push
+}
+
+// Growth is what pushes add to the memory and to the AOF.
+type Growth struct {
+	memory   int64
+	AOFBytes int
+}
+
+// AddGrowth adds what a push of these elements needs.
+func (qs *Queues) AddGrowth(g *Growth, queue []byte, bodies [][]byte) {
+	record := store.ElementSize(queue, qs.DefaultCopies()) + aof.RecordOverhead
+	for _, body := range bodies {
+		g.memory += store.ElementCost(len(body))
+		g.AOFBytes += record + len(body)
+	}
+	g.AOFBytes += shards.ChangeSize + len(queue) // the note about the list, and a delivery
+}
+
+// HasMemory reports whether the node takes new elements of that size. Unlike ADDJOB, a push is not passed to other nodes
+// when memory is low, since that would tear the list apart.
+func (qs *Queues) HasMemory(g Growth) bool { return qs.shards.HasMemory(g.memory) }
+
+// Push adds jobs to one end of a list: all of them, or none if there is an error. It returns the length of the list, and
+// for how many jobs the producer must wait. The owner of a Hold checks HasMemory itself, once for all its pushes.
+func (qs *Queues) Push(p *Push, logged *shards.AOFPos) (length, waiting int, err error) {
+	var g Growth
+	if qs.AddGrowth(&g, p.Queue, p.Bodies); !qs.shards.Held() && !qs.HasMemory(g) {
+		return 0, 0, shards.ErrMemory
+	}
+	spec := &p.Spec
+	if err := qs.planPush(spec); err != nil {
+		return 0, 0, err
+	}
+	if p.Mark != nil {
+		return qs.pushOnce(p, g, logged)
+	}
+
+	specs, hash := []store.Spec{*spec}, jobid.Hash16(p.Queue) // one fits on the stack
+	if len(p.Bodies) > 1 {
+		specs = slices.Repeat(specs, len(p.Bodies))
+	}
+	for i, body := range p.Bodies {
+		spec.ID = qs.peers.Self.NewJobID(hash, spec.TTL, spec.Retry == 0)
+		specs[i].ID, specs[i].Body = spec.ID, body
+	}
+	var refused error
+	err = qs.shards.Apply(qs.shards.ByHash(hash), shards.Reservation{Bytes: g.AOFBytes, Class: aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
+	})
+	return length, waiting, shards.FirstError(err, refused)
+}
+
+// planPush completes the spec of elements, apart from id and body.
+func (qs *Queues) planPush(spec *store.Spec) error {
+	if spec.TTL == 0 {
+		spec.TTL = store.Forever
+	}
+	err := qs.plan(spec, false, false)
+	spec.External = false // a node that leaves hands the elements over later, like its other jobs
+	return err
+}
+
+// PreparePush returns why a push or a move to a list would be refused, apart from memory and the AOF. It needs a Hold. copies
+// says that the elements are new, and need copies. more is all that the list gets in the Hold.
+func (qs *Queues) PreparePush(name []byte, copies bool, more store.Load) (refused error) {
+	if copies {
+		if err := qs.plan(&store.Spec{}, false, false); err != nil {
+			return err
+		}
+	}
+	_ = qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{}, nil, func(s *store.Shard, now int64, _ *store.Effects) {
+		refused = s.PreparePush(now, name, more, qs.unheld(name))
+	})
+	return refused
+}
+
+// List calls yield with up to count jobs of a list, from position from on, counted from side, until yield returns
+// false. yield runs under the shard's lock.
+func (qs *Queues) List(name []byte, side store.Side, from, count int, yield func(*store.Job) bool) {
+	sh := qs.shards.ByQueue(name)
+	for count > 0 {
+		seen, want := 0, min(listBatch, count)
+		qs.shards.ReadSettled(sh, func(s *store.Shard) { seen = s.List(name, side, from, want, yield) })
+		if seen < want {
+			return
+		}
+		from, count = from+seen, count-seen
+	}
+}
+
+// findBatch is how many jobs of a list are compared before the shard's lock is released for a moment.
+const findBatch = 8192
+
+// Find calls found with the positions of a body among the first count jobs of a list, counted from side, until found returns
+// false. It needs a Hold.
+func (qs *Queues) Find(name, body []byte, side store.Side, count int, found func(at int) bool) {
+	for from := 0; from >= 0 && from < count; {
+		qs.shards.ByQueue(name).Read(func(s *store.Shard) { from = s.Find(name, body, side, from, min(findBatch, count-from), found) })
+	}
+}
+
+// RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how
+// many it deleted. It needs a Hold.
+func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
+	var found []int
+	qs.Find(name, body, side, math.MaxInt32, func(at int) bool {
+		found = append(found, at-len(found)) // where it is when those before it are gone
+		return len(found) < most
+	})
+	return len(found), qs.remove(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
+}
+
+// Trim deletes so many jobs at the left and at the right end of a list. It needs a Hold.
+func (qs *Queues) Trim(name []byte, left, right int) error {
+	return qs.remove(name, left+right, func(i int) (store.Side, int) {
+		if i < left {
+			return store.Left, 0
+		}
+		return store.Right, 0
+	})
+}
+
+// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any. It needs a Hold.
+func (qs *Queues) DeleteLists(names [][]byte) (deleted int, err error) {
+	lengths, bytes := make(map[string]int, len(names)), 0
+	for _, name := range names {
+		if _, seen := lengths[string(name)]; !seen {
+			lengths[string(name)] = qs.shards.QueueLen(name)
+			bytes += lengths[string(name)] * qs.removalSize(name)
+		}
+	}
+	err = qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: aof.Urgent})
+	for i := 0; i < len(names) && err == nil; i++ {
+		if length := qs.shards.QueueLen(names[i]); length > 0 {
+			deleted++
+			if qs.shards.ExpiresAt(names[i]) != 0 { // jobs that return to the list must not inherit the time
+				err = qs.SetExpiry(names[i], 0)
+			}
+			if err == nil {
+				err = qs.Trim(names[i], length, 0)
+			}
+		}
+	}
+	return deleted, err
+}
+
+// remove deletes count jobs of a list. position says where the i-th one is when those before it are gone. The AOF's space
+// for all of them is reserved first, up to AtomicAOFBytes, so that a command is refused before it has changed anything.
+func (qs *Queues) remove(name []byte, count int, position func(i int) (store.Side, int)) error {
+	sh, size := qs.shards.ByQueue(name), qs.removalSize(name)
+	err := qs.shards.Reserve(shards.Reservation{Bytes: min(count*size, shards.AtomicAOFBytes), Class: aof.Urgent})
+	for from := 0; from < count && err == nil; from += listBatch {
+		end := min(count, from+listBatch)
+		err = qs.shards.Apply(sh, shards.Reservation{Bytes: (end - from) * size, Class: aof.Urgent}, nil, func(s *store.Shard, now int64, fx *store.Effects) {
+			for i := from; i < end; i++ {
+				side, at := position(i)
+				s.Remove(now, name, side, at, count, fx)
+			}
+		})
+	}
+	return err
+}
+
+// removalSize returns what the removal of an element usually writes to the AOF, in bytes.
+func (qs *Queues) removalSize(name []byte) int {
+	return store.RemovalSize(name, qs.DefaultCopies()) + aof.RecordOverhead
+}
+
+// Touch counts as a change of a list, if it has jobs.
+func (qs *Queues) Touch(name []byte) {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ int64, _ *store.Effects) { s.Touch(name) })
+}

@@ -1,0 +1,104 @@
+package queueing
+
+import (
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// movesWhenFull is how many acknowledged jobs a node without memory may have, and still move elements.
+const movesWhenFull = 10_000
+
+// MovesWhenFull reports whether the node moves elements although its memory is full. A move adds no element, but the
+// old id stays as an acknowledged job until all holders know. That is long if one of them is down.
+func (qs *Queues) MovesWhenFull() bool {
+	return qs.shards.Counts().Jobs[store.ClassAcked] < movesWhenFull
+}
+
+// Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
+// for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
+func (qs *Queues) Move(m *store.Move, look func(*store.Job), logged *shards.AOFPos) (moved bool, err error) {
+	hash := qs.prepareMove(m)
+	var refused error
+	err = qs.shards.ChangeTwo(qs.shards.ByQueue(m.From), qs.shards.ByHash(hash), qs.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
+		if refused = store.ErrNoMemory; to.MayName(m.To) {
+			moved, refused = store.MoveJob(now, from, to, m, look, fx)
+		}
+	})
+	return moved, shards.FirstError(err, refused)
+}
+
+// prepareMove sets m.NewID, and returns the hash of m.To.
+func (qs *Queues) prepareMove(m *store.Move) (hash uint16) {
+	hash, nonce := jobid.Hash16(m.To), m.Nonce
+	m.NewID = func(ttl uint32, atMostOnce bool) jobid.ID {
+		if nonce == 0 {
+			return qs.peers.Self.NewJobID(hash, ttl, atMostOnce)
+		}
+		return jobid.New(hash, [2]uint64{qs.peers.Self.Rand(), nonce}, qs.peers.Self.Prefix(), ttl, atMostOnce)
+	}
+	return hash
+}
+
+// ServeMover moves a job for a waiter whose turn has come. If the AOF has no space for that, the waiter gets the error.
+func (qs *Queues) ServeMover(t *store.Ticket) {
+	m := t.Move()
+	serve := func(need shards.Reservation, refused error) error {
+		return qs.shards.ChangeTwo(qs.shards.ByQueue(m.From), qs.shards.ByQueue(m.To), need, &shards.AOFPos{}, func(from, to *store.Shard, now int64, fx *store.Effects) {
+			store.ServeMover(now, from, to, t, refused, fx)
+		})
+	}
+	if err := serve(qs.forMove(m), nil); err != nil {
+		_ = serve(shards.Reservation{}, err)
+	}
+}
+
+// forMove returns the reservation for the job that a Move would take now.
+func (qs *Queues) forMove(m *store.Move) shards.Reservation {
+	size := 0
+	if qs.shards.Journal() != nil {
+		qs.List(m.From, m.Side, 0, 1, func(j *store.Job) bool {
+			size = len(j.Body)
+			return true
+		})
+	}
+	return toMove(size, m.To)
+}
+
+// ReceiveMoved handles the LMOVE of a peer. If the AOF has no space, it does nothing, and the peer repeats the message.
+//
+// Invariant: both shards change in one batch of the AOF, so a crash leaves the whole move or nothing of it.
+func (qs *Queues) ReceiveMoved(sender uint16, m *wire.Moved) {
+	size := 0
+	qs.shards.Get(&m.OldID, func(j *store.Job) { size = len(j.Body) })
+	_ = qs.shards.ChangeTwo(qs.shards.ByHash(m.OldID.Hash()), qs.shards.ByHash(m.ID.Hash()), toMove(size, []byte(m.Job.Queue)), &shards.AOFPos{},
+		func(from, to *store.Shard, now int64, fx *store.Effects) {
+			store.ReceiveMoved(now, from, to, sender, m, fx)
+		})
+}
+
+// AnnounceMove tells other nodes where a job that was moved is now. If the AOF has no space for that, the shard with the old
+// id tries again later.
+func (qs *Queues) AnnounceMove(m store.Moved) {
+	var passed []jobid.ID
+	for moved := true; moved; {
+		qs.shards.ByHash(m.New.Hash()).Read(func(s *store.Shard) {
+			var next jobid.ID
+			if next, moved = s.Successor(&m.New); moved {
+				passed, m.New = append(passed, m.New), next
+			}
+		})
+	}
+	for i := range passed {
+		qs.shards.ApplyUnlogged(qs.shards.ByHash(passed[i].Hash()), func(s *store.Shard, _ int64, _ *store.Effects) { s.Redirect(&passed[i], &m.New) })
+	}
+	_ = qs.shards.ChangeTwo(qs.shards.ByHash(m.Old.Hash()), qs.shards.ByHash(m.New.Hash()), shards.ForJobs(2), &shards.AOFPos{},
+		func(from, to *store.Shard, now int64, fx *store.Effects) { store.TellMoved(now, from, to, &m, fx) })
+}
+
+// toMove returns the reservation for a job with a body of that size that moves to a queue.
+func toMove(size int, queue []byte) shards.Reservation {
+	return shards.Reservation{Bytes: size + 3*len(queue) + 2*shards.ChangeSize, Class: aof.Ordinary}
+}

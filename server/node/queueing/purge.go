@@ -1,0 +1,76 @@
+package queueing
+
+import (
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// purgeBatch is how many jobs or keys a purge looks at before it releases the shard's lock for a moment.
+const purgeBatch = 256
+
+// Purge deletes the jobs of a queue that belong to the given classes now, and returns how many. Unless those are all classes,
+// it spares the copies of jobs that other nodes have. Other nodes that hold them
+// delete them, too. With bcast, all peers also purge their own jobs of the queue. They keep a job if it was created
+// after this moment in the cluster's time.
+//
+// A purge of all classes also frees the keys that FOR keeps of finished jobs. If there are any, all nodes free theirs,
+// also without bcast: a key is taken as long as one node has it.
+func (qs *Queues) Purge(name []byte, classes store.Classes, bcast bool, logged *shards.AOFPos) (deleted int, err error) {
+	if classes == store.Purgeable {
+		classes |= store.PurgeKeys
+	}
+	sh := qs.shards.ByQueue(name)
+	var p *store.Purging
+	var refused error
+	err = qs.shards.Apply(sh, shards.Reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		if p = s.BeginPurge(now, name, classes); !bcast {
+			return
+		}
+		if refused = s.MaySet(name); refused == nil {
+			s.PurgeElsewhere(name, classes, p.ToldAt, fx)
+			s.PurgeArrivals(now, p)
+		}
+	})
+	if err = shards.FirstError(err, refused); err != nil {
+		return 0, err
+	}
+	for done := false; err == nil && !done; {
+		err = qs.shards.Apply(sh, shards.ForJobs(purgeBatch), logged,
+			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })
+	}
+	switch {
+	case err != nil:
+	case bcast:
+		err = qs.endBroadcastPurge(p, classes, logged)
+	case p.Freed > 0 && qs.peers.Size() > 1:
+		err = qs.endBroadcastPurge(p, store.PurgeKeys, logged)
+	}
+	return p.Deleted, err
+}
+
+// endBroadcastPurge notes that this node has done a purge that all nodes do. It announces the purge, perhaps a second time: a link
+// that began during the purge has not carried the first message, and the setting was not there yet to be repeated.
+func (qs *Queues) endBroadcastPurge(p *store.Purging, classes store.Classes, logged *shards.AOFPos) error {
+	name := []byte(p.Queue)
+	return qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, logged,
+		func(s *store.Shard, _ int64, fx *store.Effects) {
+			s.NotePurge(name, classes, p.ToldAt, fx)
+			s.PurgeElsewhere(name, classes, p.ToldAt, fx)
+		})
+}
+
+// Flush removes all jobs and queues from this node. Waiting consumers are woken without a job. It goes from shard to
+// shard, and stops if there is an error.
+func (qs *Queues) Flush(logged *shards.AOFPos) error {
+	for i := range qs.shards.All() {
+		low := uint16(i << qs.shards.HashShift)
+		err := qs.shards.Apply(qs.shards.All()[i], shards.ForJobs(1), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			s.Flush(now, low, low+uint16(1<<qs.shards.HashShift-1), fx)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

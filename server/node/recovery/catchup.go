@@ -1,0 +1,103 @@
+package recovery
+
+import (
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// A peer with a new link is told all settings and schedules (store/protocol_catchup.go). This file says how fast, so that
+// the outbox of the link does not overflow: that would end the link, and the next one would begin with the same.
+
+const (
+	catchUpSteps = 256 // of one upkeep
+
+	// The pause before peers are asked to repeat what this node had no space for, in milliseconds. It doubles while that
+	// goes on, but stays below the time after which a peer that is short of memory forgets a setting.
+	askAgainFirst = 500
+	askAgainMax   = 8000
+)
+
+// catchUp belongs to the upkeep.
+type catchUp struct {
+	pending bool // some shards have more to tell
+	shard   int  // the one that takes the next step
+
+	askAt, askPause int64 // see askAgain; askAt is 0 while nothing is missed
+	askedAt         int64
+
+	keys keyRefill // has a lock of its own for what messages change
+}
+
+// CatchUp goes on with telling peers with a new link. The shards take turns. If other messages keep the outboxes
+// busy, it still takes one step.
+func (rc *Recovery) CatchUp() {
+	rc.refillKeys()
+	c := &rc.catchUp
+	for steps, idle := 0, 0; c.pending && steps < catchUpSteps; {
+		if rc.mustPause(steps) {
+			return
+		}
+		more, sent := false, false
+		rc.shards.ApplyUnlogged(rc.shards.All()[c.shard], func(s *store.Shard, now int64, fx *store.Effects) {
+			more, sent = s.CatchUp(now, fx), len(fx.Outbox.Mail) > 0
+		})
+		if more || sent {
+			steps++
+		}
+		if idle++; more {
+			idle = 0
+		}
+		c.shard, c.pending = (c.shard+1)%len(rc.shards.All()), idle < len(rc.shards.All())
+	}
+}
+
+// mustPause reports whether the outboxes are too full for more, after an upkeep has taken some steps.
+func (rc *Recovery) mustPause(steps int) bool {
+	backlog, capacity := rc.peers.Outboxes()
+	busy := steps > 0 && backlog > peers.BulkBacklog
+	return busy || !capacity
+}
+
+// askAgain asks peers to repeat everything, if this node had no space for a message that they send only once.
+func (rc *Recovery) askAgain() {
+	c, now := &rc.catchUp, rc.clock.Now()
+	if c.askAt == 0 && rc.shards.Sum(func(s *store.Shard) int { return s.Missed().Len() }) > 0 {
+		if now-c.askedAt > askAgainMax {
+			c.askPause = 0
+		}
+		c.askPause = min(max(askAgainFirst, 2*c.askPause), askAgainMax)
+		c.askAt = now + c.askPause
+	}
+	if c.askAt == 0 || now < c.askAt {
+		return
+	}
+	c.askAt, c.askedAt = 0, now
+	var asked nodeset.Set
+	rc.shards.OnEach(func(s *store.Shard, now int64, fx *store.Effects) {
+		missed := s.Missed()
+		s.AskAgain(asked, fx)
+		asked = asked.Or(missed)
+	})
+}
+
+// owedBatch is how many positions Owed visits before it releases the shard's lock for a moment.
+const owedBatch = 2048
+
+// Owed measures the work that is left until a peer has what it has missed; 0: none. The peer has been back for so many
+// milliseconds. Younger jobs do not count, because under load some are always on their way. Any goroutine may call it.
+func (rc *Recovery) Owed(id string, backFor int64) (sum int) {
+	peer, before := rc.peers.Sender(peers.ParseID(id)), rc.clock.Now()-backFor
+	if peer == nil {
+		return 1
+	}
+	if !rc.peers.View().Linked.Has(peer.Number) {
+		sum++
+	}
+	for _, sh := range rc.shards.All() {
+		for pos, work := int64(0), 0; pos >= 0; sum += work {
+			sh.Read(func(s *store.Shard) { pos, work = s.Owed(peer.Number, before, pos, owedBatch) })
+		}
+	}
+	return sum
+}

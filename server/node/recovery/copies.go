@@ -1,0 +1,91 @@
+package recovery
+
+import (
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// relinkBatch is for how many jobs relink reserves space in the AOF.
+const relinkBatch = 1024
+
+// Relink is called when links to peers began or ended. It repeats this node's requests for jobs, and hands over
+// the jobs that those peers wait for.
+func (rc *Recovery) Relink() {
+	changed := rc.peers.TakeRelinked()
+	changed.Minus(rc.peers.View().Gone).Each(func(number uint16) bool {
+		rc.stats.Greet(rc.peers.Index.ID(number))
+		return true
+	})
+	for _, sh := range rc.shards.All() {
+		if !changed.Empty() { // this needs no space in the AOF, so that a full disk does not stop it
+			rc.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { s.Relink(now, changed) })
+			rc.catchUp.pending = true
+		}
+	}
+	rc.ServeNodes()
+}
+
+// ServeNodes hands over the jobs that peers wait for.
+func (rc *Recovery) ServeNodes() {
+	for _, sh := range rc.shards.All() {
+		for more := true; more; {
+			err := rc.shards.Apply(sh, shards.ForJobs(relinkBatch), &shards.AOFPos{},
+				func(s *store.Shard, now int64, fx *store.Effects) { more = s.ServeNodes(now, relinkBatch/2, fx) })
+			if err != nil {
+				break // Sweep hands the jobs over later
+			}
+		}
+	}
+}
+
+// resumeBatch is how many positions resumeCopies visits before it releases the shard's lock for a moment.
+const resumeBatch = 512
+
+// resumeCopies is called when a peer can take copies again, or has restarted. It continues to make copies that no node
+// could take before. It also announces dead jobs to restarted peers again, because their AOFs may have lost that.
+func (rc *Recovery) resumeCopies() {
+	restarted := rc.peers.TakeRestarted()
+	rc.shards.Walk(func(s *store.Shard, now, pos int64) int64 { return s.Resume(now, pos, resumeBatch, restarted) })
+}
+
+// forgetBatch is how many jobs ForgetRemoved visits before it releases the shard's lock for a moment.
+const forgetBatch = 512
+
+// ForgetRemoved removes nodes that left the cluster from the holders of all jobs.
+func (rc *Recovery) ForgetRemoved() {
+	removed := rc.peers.TakeRemoved()
+	if len(removed) > 0 {
+		rc.peers.RequestCheck()
+	}
+	for k, number := range removed {
+		for _, sh := range rc.shards.All() {
+			if !rc.forgetHolder(sh, number) {
+				rc.peers.NoteRemoved(removed[k:]...) // try again at the next upkeep
+				return
+			}
+		}
+	}
+}
+
+// forgetHolder removes a node from the holders of all jobs of a shard. It reports false if the AOF has no space.
+func (rc *Recovery) forgetHolder(sh *shards.Shard, number uint16) bool {
+	for pos := int64(0); pos >= 0; {
+		err := rc.shards.Apply(sh, shards.ForJobs(forgetBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			pos = s.Forget(now, number, pos, forgetBatch, fx)
+		})
+		if err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// resendCopies lets the shards repeat the copies that may have been lost with a link, or whose confirmation may.
+func (rc *Recovery) resendCopies() {
+	replaced := rc.peers.TakeReplaced()
+	if replaced.Empty() {
+		return
+	}
+	rc.catchUp.keys.served = rc.catchUp.keys.served.Minus(replaced)
+	rc.shards.Walk(func(s *store.Shard, now, pos int64) int64 { return s.ResendCopies(now, pos, resumeBatch, replaced) })
+}

@@ -1,0 +1,136 @@
+package recovery
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Nodes pass on the keys that FOR keeps after their jobs, so that restarts without an AOF do not free them, and the jobs
+// that KEEP keeps. Package store decides who keeps them (protocol_kept_keys.go, protocol_finished.go); this file says when they
+// are sent, and how fast.
+
+const (
+	keyBatch      = 256 // keys that are visited before the shard's lock is released for a moment
+	keysPerUpkeep = 64  // batches
+	keysAskAgain  = 500 // milliseconds until a node that has started empty asks a peer again
+)
+
+// keyRefill is the exchange of keys with nodes that have started empty.
+type keyRefill struct {
+	mu       sync.Mutex
+	wanted   nodeset.Set // peers that have asked this node for keys
+	received nodeset.Set // peers that have sent all their keys to this node
+
+	// The upkeep owns the rest.
+	askedAt int64
+	round   store.KeyRound // none is under way if Nodes is empty
+	members nodeset.Set    // the peers that were not lost when the last round began, or have come since
+	shard   int
+	served  nodeset.Set // peers that have got or are getting all keys over their present links
+}
+
+// ReceiveNeedKeys handles the request of a peer that has started empty.
+//
+// Invariant: the peer gets all keys once over a link, however often it asks.
+func (rc *Recovery) ReceiveNeedKeys(from uint16) {
+	r := &rc.catchUp.keys
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.wanted = r.wanted.With(from)
+}
+
+// ReceiveSentKeys notes that a peer has sent all its keys.
+//
+// Invariant: a node that has started empty asks each linked peer until this has come.
+func (rc *Recovery) ReceiveSentKeys(from uint16) {
+	r := &rc.catchUp.keys
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.received = r.received.With(from)
+}
+
+// refillKeys asks the peers for keys if this node has started empty, and sends keys to peers that have, or when a peer
+// is lost.
+func (rc *Recovery) refillKeys() {
+	r, v, now := &rc.catchUp.keys, rc.peers.View(), rc.clock.Now()
+	if v.Ending {
+		return
+	}
+	r.mu.Lock()
+	wanted, missing := r.wanted.And(v.Linked).Minus(r.served), v.Linked.Minus(r.received)
+	r.wanted = nodeset.Set{} // a peer asks until it has all
+	r.mu.Unlock()
+	if !missing.Empty() && rc.emptyAt.Load() != 0 && !v.Leaving && now-r.askedAt >= keysAskAgain {
+		r.askedAt = now
+		rc.shards.ApplyUnlogged(rc.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskForKeys(missing, fx) })
+	}
+	members := v.Known.Minus(v.Lost)
+	r.members = r.members.Or(members)
+	someLost := !r.members.In(members)
+	needed := someLost || !wanted.Empty()
+	if needed && r.round.Nodes.Empty() {
+		r.members, r.served = members, r.served.Or(wanted)
+		r.round = store.KeyRound{Nodes: rc.KeyKeepers(v.Linked).With(nodeset.Self), Empty: wanted}
+	}
+	if !r.round.Nodes.Empty() && rc.sendRefill() {
+		rc.shards.ApplyUnlogged(rc.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty.And(r.served), fx) })
+		r.round, r.shard = store.KeyRound{}, 0
+	}
+}
+
+// sendRefill goes on with sending keys to peers that have started empty, at the pace of CatchUp. It reports whether
+// all are sent.
+func (rc *Recovery) sendRefill() bool {
+	r := &rc.catchUp.keys
+	for batches := 0; r.shard < len(rc.shards.All()); {
+		if rc.mustPause(batches) || batches == keysPerUpkeep {
+			return false
+		}
+		if !rc.peers.HaveRoom(r.round.Empty) {
+			return false
+		}
+		if rc.SendKeys(r.shard, &r.round) {
+			r.shard++
+		} else {
+			batches++
+		}
+	}
+	return true
+}
+
+// SendKeys sends a batch of keys, and reports whether the shard has no more.
+func (rc *Recovery) SendKeys(shard int, round *store.KeyRound) (done bool) {
+	rc.shards.ApplyUnlogged(rc.shards.All()[shard], func(s *store.Shard, now int64, fx *store.Effects) { done = s.SendKeys(now, round, keyBatch, fx) })
+	return done
+}
+
+// KeyKeepers returns those of some peers that can keep keys. Peers that are short of memory count only if all are.
+func (rc *Recovery) KeyKeepers(peers nodeset.Set) nodeset.Set {
+	if roomy := peers.Minus(rc.peers.View().Full); !roomy.Empty() {
+		return roomy
+	}
+	return peers
+}
+
+// ReceiveKey keeps a key for a peer, if there is space for it.
+//
+// Invariant: a key that is dropped for lack of space causes a warning, because the peer gets no receipt.
+func (rc *Recovery) ReceiveKey(sh *shards.Shard, m *wire.KeptKey) {
+	err := store.ErrNoMemory
+	if rc.shards.MemoryLevel() < 2 {
+		need := shards.Reservation{Bytes: store.KeptKeySize(m) + aof.RecordOverhead, Class: aof.Ordinary}
+		err = rc.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveKey(now, m, fx) })
+	}
+	if err != nil {
+		rc.peers.Warnings.Say(slog.LevelWarn, admission.Known(rc.peers.Self.ID()),
+			"no space for the keys of UNIQUE ... FOR that a peer passes on, so a repeated ADDJOB may add a second job; "+
+				"free memory and disk before you restart more nodes", "error", err)
+	}
+}

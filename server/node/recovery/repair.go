@@ -1,0 +1,72 @@
+package recovery
+
+import (
+	"math"
+	"time"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// If a peer is lost, the nodes that hold copies of its jobs make new ones on other nodes. Package store decides which;
+// this file says when, and how fast.
+
+const (
+	repairBatch   = 256         // positions that are visited before the shard's lock is released for a moment
+	repairPerTurn = 16          // batches of one upkeep
+	lostAfter     = time.Minute // see SetRepair
+	repairRate    = 20 << 20
+)
+
+// SetRepair sets after which time a failed peer is lost, and how many bytes of new copies the node sends per second. If after is 0, no
+// peer is ever lost.
+func (rc *Recovery) SetRepair(after time.Duration, bytesPerSecond int64) {
+	rc.peers.SetLostAfter(after)
+	rc.repairRate.Store(bytesPerSecond)
+}
+
+// checkCopies lets each shard check the copies of its jobs, because peers were lost or have come.
+func (rc *Recovery) checkCopies() {
+	back, returned := rc.peers.TakeBack()
+	rc.shards.OnEach(func(s *store.Shard, now int64, _ *store.Effects) { s.CheckCopies(now, back, returned) })
+}
+
+// repairCopies goes on with the check. Jobs with the fewest copies come first. A large job may need more bytes than one
+// upkeep has: then the next ones wait.
+func (rc *Recovery) repairCopies() {
+	share := max(1, rc.repairRate.Load()*clock.UpkeepEvery.Milliseconds()/1000)
+	left := min(share, rc.repairLeft+share)
+	defer func() { rc.repairLeft = left }()
+	for turns := repairPerTurn; turns > 0 && left > 0; turns-- {
+		lowest, at := math.MaxInt, -1
+		for i := range rc.shards.All() {
+			rc.shards.All()[i].Read(func(s *store.Shard) {
+				if level, ok := s.RepairLevel(rc.clock.Now()); ok && level < lowest {
+					lowest, at = level, i
+				}
+			})
+		}
+		mustWait := at >= 0 && lowest > 0 && rc.peers.LinksAreFull()
+		if at < 0 || mustWait {
+			return
+		}
+		err := rc.shards.Apply(rc.shards.All()[at], shards.ForJobs(repairBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			left -= s.Repair(now, repairBatch, left, fx)
+		})
+		if err != nil {
+			return // the AOF has no space: try again at the next upkeep
+		}
+	}
+}
+
+// Copies returns how many jobs have too few copies that this node must copy, and how many have got theirs back.
+func (rc *Recovery) Copies() (sum store.Copies) {
+	for _, sh := range rc.shards.All() {
+		sh.Read(func(s *store.Shard) {
+			c := s.Copies()
+			sum.TooFew, sum.Repaired = sum.TooFew+c.TooFew, sum.Repaired+c.Repaired
+		})
+	}
+	return sum
+}

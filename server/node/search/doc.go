@@ -1,0 +1,7 @@
+// Package search finds the jobs and queues of this node that a client describes, as for JSCAN and QSCAN. It only reads, keeps no state
+// between two calls, and holds the lock of a shard only for a moment.
+//
+//	search.go      what a query selects; read it first
+//	positions.go   an order of jobs that is the same at all nodes
+//	queues.go      the same for queues
+package search

@@ -1,0 +1,188 @@
+package search
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// Searcher searches the shards. All methods are safe for concurrent use.
+type Searcher struct {
+	clock  clock.Clock
+	shards *shards.Shards
+}
+
+// New returns the Searcher of a node.
+func New(c clock.Clock, ss *shards.Shards) *Searcher {
+	return &Searcher{clock: c, shards: ss}
+}
+
+const (
+	searchTime  = 80 * time.Millisecond // how long a step of a search goes on while it has not found enough
+	searchLeast = 1 << 15               // so much work is done however long it takes; each job is one unit
+	matchUnit   = 64                    // so many steps of matching are one unit, too
+	matchBatch  = 64 << 10              // steps of matching for which a shard's lock is held at most; some 100 microseconds
+)
+
+// Query is one step of a search for jobs. Only one goroutine may use it.
+type Query struct {
+	store.Filter
+	Body    *glob.Matcher           // nil: any
+	Visible func(queue string) bool // it runs under a shard's lock
+
+	began       time.Time // zero: the step has no time limit
+	work        int
+	stepsLeft   int // of matching, until the lock is released
+	lastQueue   string
+	lastVisible bool
+}
+
+// spent reports whether a step has had its time.
+func (q *Query) spent() bool {
+	return q.work > searchLeast && !q.began.IsZero() && time.Since(q.began) > searchTime
+}
+
+// finding is what is known about a job that the filter of a search selects.
+type finding uint8
+
+const (
+	unwanted finding = iota
+	wanted
+	unread // there was no time for its body; ask bodyMatches
+)
+
+// judge applies the parts of a search that are not in its filter. The caller holds the shard's lock.
+func (q *Query) judge(j *store.Job) finding {
+	if j.Queue != q.lastQueue || j.Queue == "" {
+		q.lastQueue, q.lastVisible = j.Queue, q.Visible(j.Queue)
+	}
+	switch {
+	case !q.lastVisible:
+		return unwanted
+	case q.Body == nil:
+		return wanted
+	case j.State == store.Acked: // it has no body
+		return unwanted
+	case len(j.Body)*q.Body.Cost() > q.stepsLeft:
+		return unread
+	}
+	q.Body.Reset()
+	if q.feed(j.Body); !q.Body.Matches() {
+		return unwanted
+	}
+	return wanted
+}
+
+func (q *Query) feed(text []byte) {
+	steps := len(text) * q.Body.Cost()
+	q.stepsLeft, q.work = q.stepsLeft-steps, q.work+steps/matchUnit
+	q.Body.Feed(text)
+}
+
+// read is Shard.Read for a search. Those who wait for the lock, or for a processor, go first.
+func (q *Query) read(sh *shards.Shard, look func(s *store.Shard)) {
+	runtime.Gosched()
+	q.stepsLeft = matchBatch
+	sh.Read(look)
+}
+
+// bodyMatches matches the body of a job piece by piece. A body never changes. It returns false if the job has ended meanwhile.
+func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
+	q.Body.Reset()
+	for at, size := 0, 1; at < size && !q.Body.Settled(); {
+		exists := false
+		q.read(sr.shards.ByHash(id.Hash()), func(s *store.Shard) {
+			j, _, ok := s.Sight(sr.clock.Now(), id)
+			if exists = ok && j.State != store.Acked && at <= len(j.Body); exists {
+				piece := j.Body[at:min(len(j.Body), at+matchBatch/q.Body.Cost())]
+				q.feed(piece)
+				at, size = at+len(piece), len(j.Body)
+			}
+		})
+		if !exists {
+			return false
+		}
+	}
+	return q.Body.Matches()
+}
+
+// ScanJobs is [shards.Shards.ScanJobs] for the jobs that a search selects, by the states of this node's copies. The views have their keys.
+// With timed, a search of bodies ends after searchTime.
+func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yield func(*store.Job) bool) uint64 {
+	if timed && q.Body != nil {
+		q.began = time.Now()
+	}
+	for more := true; more && steps != 0 && !q.spent(); {
+		var later *jobid.ID
+		batch, seen := shards.ScanBatch, 0
+		if steps > 0 {
+			batch = min(batch, steps)
+		}
+		runtime.Gosched()
+		q.stepsLeft = matchBatch
+		cursor = sr.shards.ScanJobsOfShards(cursor, batch, q.Queue, func(s *store.Shard, j *store.Job) bool {
+			if seen++; !s.Selects(&q.Filter, j) {
+				return true
+			}
+			switch q.judge(j) {
+			case unread:
+				id := j.ID
+				later = &id
+			case wanted:
+				j.Key = s.KeyOf(j)
+				more = yield(j)
+			}
+			return more && later == nil
+		})
+		if later != nil {
+			if batch = seen; sr.bodyMatches(q, later) {
+				sr.Sight(later, func(j *store.Job, _ store.Sighting) { more = yield(j) })
+			}
+		}
+		if q.work += batch; steps > 0 {
+			steps -= batch
+		}
+		more = more && cursor != 0
+	}
+	return cursor
+}
+
+// Sight is Get, and also says what this node knows about the state of the job in the cluster.
+func (sr *Searcher) Sight(id *jobid.ID, look func(*store.Job, store.Sighting)) (ok bool) {
+	sr.shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
+		j, seen, known := s.Sight(sr.clock.Now(), id)
+		if ok = known; ok {
+			look(j, seen)
+		}
+	})
+	return ok
+}
+
+// deadVisits is how many dead jobs a call of DeadJobs looks at.
+const deadVisits = 1 << 16
+
+// DeadJobs returns about limit dead jobs of a queue that come after a place, the oldest first. If reason is not nil, they have it. With
+// more, the result is complete only up to the place until.
+func (sr *Searcher) DeadJobs(queue, reason []byte, after store.Place, limit int) (found []store.Place, until store.Place, more bool) {
+	until = after
+	for visits := 0; visits < deadVisits && len(found) < limit; visits += shards.ScanBatch {
+		visited := 0
+		runtime.Gosched()
+		sr.shards.ByQueue(queue).Read(func(s *store.Shard) {
+			visited = s.DeadAfter(queue, until, shards.ScanBatch, func(j *store.Job, p store.Place) {
+				if until = p; reason == nil || string(j.Reason()) == string(reason) {
+					found = append(found, p)
+				}
+			})
+		})
+		if visited < shards.ScanBatch {
+			return found, until, false
+		}
+	}
+	return found, until, true
+}

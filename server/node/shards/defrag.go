@@ -1,0 +1,47 @@
+package shards
+
+import "github.com/disqo/disqo/store"
+
+// defragSteps is how many steps one call of Defragment makes at most. Timers wait meanwhile, and clients for one step.
+const defragSteps = 128
+
+// defrag is what Defragment remembers of its last call.
+type defrag struct {
+	used, slack int64 // bytes, of all shards
+	next        int   // the shard whose turn it is
+	idle        bool  // no shard was fragmented
+}
+
+// Defragment frees pages that only a few jobs use, by moving these. Only the upkeep calls it.
+//
+// It waits while a backlog shrinks and the node needs no new memory, because most of the jobs that it would move are about to end.
+func (ss *Shards) Defragment() {
+	d, last := &ss.defrag, ss.defrag
+	if d.idle && ss.Used() == d.used {
+		return
+	}
+	*d = defrag{next: last.next, idle: true}
+	for _, sh := range ss.all {
+		sh.Read(func(s *store.Shard) {
+			d.used, d.slack, d.idle = d.used+s.Used(), d.slack+s.Slack(), d.idle && !s.IsFragmented()
+		})
+	}
+	// Slack is exact only to a page, so it may grow a little faster than the backlog shrinks.
+	freed := last.used - d.used
+	if shrinks := freed >= usedStep && d.slack-last.slack <= freed+freed/8; d.idle || shrinks {
+		return
+	}
+	for steps, done := 0, 0; steps < defragSteps && done < len(ss.all); {
+		more := false
+		ss.ApplyUnlogged(ss.all[d.next], func(s *store.Shard, _ int64, _ *store.Effects) {
+			if s.IsFragmented() {
+				before := s.Slack()
+				more = s.Defragment()
+				steps, d.slack = steps+1, d.slack+s.Slack()-before
+			}
+		})
+		if !more {
+			d.next, done = (d.next+1)%len(ss.all), done+1
+		}
+	}
+}

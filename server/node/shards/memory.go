@@ -1,0 +1,127 @@
+package shards
+
+import (
+	"errors"
+	"math"
+
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store"
+)
+
+// Used returns the memory that maxmemory limits, in bytes. MemoryParts says what it is used for.
+func (ss *Shards) Used() (bytes int64) {
+	for _, sh := range ss.all {
+		bytes += sh.used.Load()
+	}
+	return bytes
+}
+
+// usedStep is in bytes. A shard adds up to two steps more to state.usedAtMost than it uses. So most changes do not write
+// to memory that all processors share.
+const usedStep = 64 << 10
+
+// noteUsed is called after a change of a shard, under its lock.
+func (ss *Shards) noteUsed(sh *Shard) {
+	used := sh.store.Used()
+	if used == sh.used.Load() && sh.store.FinishedBytes() == sh.finished.bytes.Load() {
+		return
+	}
+	if used > sh.usedAtMost || used < sh.usedAtMost-2*usedStep {
+		ss.usedAtMost.Add(used + usedStep - sh.usedAtMost)
+		sh.usedAtMost = used + usedStep
+	}
+	sh.used.Store(used)
+	ss.noteFinished(sh)
+}
+
+// Memory returns the used memory, without finished jobs, and its limit in bytes. The limit is 0 if there is none.
+func (ss *Shards) Memory() (used, limit int64) {
+	return ss.Used() - ss.finishedBytes.Load(), ss.maxMemory.Load()
+}
+
+// SetMaxMemory sets the limit for Used in bytes. 0 means no limit.
+func (ss *Shards) SetMaxMemory(bytes int64) {
+	ss.maxMemory.Store(bytes)
+	if bytes <= 0 {
+		bytes = math.MaxInt64
+	}
+	ss.ampleUpTo.Store(bytes / 100 * peers.LowPercent)
+}
+
+// MaxMemory returns the limit for Used in bytes; 0 if there is none.
+func (ss *Shards) MaxMemory() int64 { return ss.maxMemory.Load() }
+
+// HasMemory reports whether the memory level is 0, and so many more bytes stay within the limit.
+func (ss *Shards) HasMemory(more int64) bool {
+	if ss.usedAtMost.Load()+more <= ss.ampleUpTo.Load() {
+		return true
+	}
+	limit := ss.maxMemory.Load()
+	fits := limit <= 0 || ss.usedAtMost.Load()+more <= limit || ss.Used()+more <= limit
+	return fits && ss.MemoryLevel() == 0
+}
+
+// SetNoEviction disables or enables eviction.
+func (ss *Shards) SetNoEviction(on bool) { ss.noEviction.Store(on) }
+
+// MemoryLevel returns the memory level: 0 if there is enough memory, 1 above 75 per cent, 2 above 95 per cent.
+func (ss *Shards) MemoryLevel() int {
+	if ss.hasAmpleMemory() {
+		return 0
+	}
+	return peers.MemoryLevel(ss.Memory())
+}
+
+// hasAmpleMemory is the quick part of MemoryLevel. If it returns true, the level is 0.
+func (ss *Shards) hasAmpleMemory() bool { return ss.usedAtMost.Load() <= ss.ampleUpTo.Load() }
+
+// Pressure returns what the shards must know about the memory.
+func (ss *Shards) Pressure() store.Pressure {
+	switch level := ss.MemoryLevel(); {
+	case level == 0:
+		return store.MemoryEnough
+	case level == 2 && ss.Used()-ss.finishedBytes.Load() > ss.maxMemory.Load():
+		return store.MemoryExceeded
+	}
+	return store.MemoryShort
+}
+
+// evictBatch is how many jobs are evicted before the shard's lock is released.
+const evictBatch = 64
+
+// EvictDelivered evicts jobs that can never be delivered again, the oldest of each shard first, until the memory level
+// is below 2. It reports false if it cannot get there. In a Hold, it evicts only from the shards of that.
+func (ss *Shards) EvictDelivered() bool {
+	for ss.MemoryLevel() >= 2 {
+		if ss.noEviction.Load() || ss.evict() == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// evict evicts one batch from each shard and returns how many jobs that were.
+func (ss *Shards) evict() (evicted int) {
+	for _, sh := range ss.all {
+		if ss.hold != nil && !ss.hold.has(sh) {
+			continue
+		}
+		err := ss.Apply(sh, ForJobs(evictBatch), &AOFPos{},
+			func(s *store.Shard, now int64, fx *store.Effects) { evicted += s.Evict(now, evictBatch, fx) })
+		if err != nil || ss.MemoryLevel() < 2 {
+			break
+		}
+	}
+	return evicted
+}
+
+// MemoryParts returns the parts of Used. It takes the lock of each shard for a moment.
+func (ss *Shards) MemoryParts() (sum store.Usage) {
+	for _, sh := range ss.all {
+		sh.Read(func(s *store.Shard) { sum.Add(s.Usage()) })
+	}
+	return sum
+}
+
+// ErrMemory is the error of a push for which the node has no memory.
+var ErrMemory = errors.New("node: no memory for the elements")

@@ -1,0 +1,114 @@
+package shards
+
+import (
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// minBundled is how many messages a change must have, so that they are sent in bundles.
+const minBundled = 4
+
+// bundler collects the messages of one change that can be bundled, for each peer.
+type bundler struct {
+	peers *peers.Peers
+	to    []peerBundle
+}
+
+type peerBundle struct {
+	wire.Bundle
+	number uint16
+}
+
+// add adds a message for a peer. It reports false if the caller must post it; what was collected before is posted then.
+func (b *bundler) add(to uint16, mail *store.Mail, packet []byte) bool {
+	may := !mail.Safe && wire.MayBundle(mail.Kind, packet)
+	p := b.find(to)
+	if p == nil && may {
+		b.to = append(b.to, peerBundle{number: to})
+		p = &b.to[len(b.to)-1]
+	}
+	if p == nil {
+		return false
+	}
+	if !may || p.Add(mail.Kind, packet) {
+		b.post(p)
+	}
+	return may
+}
+
+func (b *bundler) find(number uint16) *peerBundle {
+	for i := range b.to {
+		if b.to[i].number == number {
+			return &b.to[i]
+		}
+	}
+	return nil
+}
+
+// flush posts all that is collected.
+func (b *bundler) flush() {
+	for i := range b.to {
+		b.post(&b.to[i])
+	}
+}
+
+func (b *bundler) post(p *peerBundle) {
+	if len(p.Buf) == 0 {
+		return
+	}
+	frame := append(replication.BeginFrame(make([]byte, 0, replication.FrameOverhead+len(p.Buf)), byte(wire.KindBundle)), p.Buf...)
+	replication.EndFrame(frame, 0)
+	b.peers.Links.Post(b.peers.Index.ID(p.number), frame, nil)
+	p.Reset()
+}
+
+// maxKeptFrame is the largest buffer for messages that a shard keeps for reuse, in bytes.
+const maxKeptFrame = 64 << 10
+
+// post puts the messages of a change into the outboxes of the peers. j is the AOF that has the records of the change,
+// or nil. frame is a buffer.
+func (ss *Shards) post(out *store.Outbox, frame *[]byte, j *Journal) {
+	if ss.peers.Links == nil {
+		out.Reset()
+		return
+	}
+	from, bundles := 0, bundler{peers: ss.peers}
+	for i := range out.Mail {
+		mail := &out.Mail[i]
+		payload := out.Buf[from:mail.End]
+		from = mail.End
+		*frame = (*frame)[:0]
+		var wait replication.LogWait
+		if mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog) {
+			wait = aofWaiter{j}
+		}
+		mail.To.Each(func(number uint16) bool {
+			if len(out.Mail) >= minBundled && bundles.add(number, mail, payload) {
+				return true
+			}
+			if len(*frame) == 0 {
+				*frame = append(replication.BeginFrame(*frame, byte(mail.Kind)), payload...)
+				replication.EndFrame(*frame, 0)
+			}
+			if id := ss.peers.Index.ID(number); endsJob(mail.Kind) {
+				ss.peers.Links.PostBatched(id, *frame, wait)
+			} else {
+				ss.peers.Links.Post(id, *frame, wait)
+			}
+			return true
+		})
+	}
+	bundles.flush()
+	if cap(*frame) > maxKeptFrame {
+		*frame = nil
+	}
+	out.Reset()
+}
+
+// endsJob reports whether messages of a kind spread an acknowledgement, which its client does not wait for.
+func endsJob(k wire.Kind) bool {
+	return k == wire.KindSetAck || k == wire.KindGotAck || k == wire.KindDelJob
+}

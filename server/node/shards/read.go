@@ -1,0 +1,137 @@
+package shards
+
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The methods in this file change nothing.
+
+// Get calls look with a job, which may be a finished one, under its shard's lock. The job's memory is valid only during the call. ok is false if the
+// job is unknown.
+func (ss *Shards) Get(id *jobid.ID, look func(*store.Job)) (ok bool) {
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) {
+		var j *store.Job
+		if j, ok = s.Show(id); ok {
+			look(j)
+		}
+	})
+	return ok
+}
+
+// WithheldAck is store.Shard.WithheldAck.
+func (ss *Shards) WithheldAck(id *jobid.ID) (token int64, ok bool) {
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { token, ok = s.WithheldAck(id) })
+	return token, ok
+}
+
+// OrphanAck reports whether the node keeps an acknowledgement of a job that it does not know, and until when.
+func (ss *Shards) OrphanAck(id *jobid.ID) (expires int64, ok bool) {
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { expires, ok = s.OrphanAck(id) })
+	return expires, ok
+}
+
+// Peek calls yield with up to count queued jobs, the next or the last to be delivered first, until yield returns false.
+// yield runs under the shard's lock. If the queue changes meanwhile, a job may be shown twice or not at all.
+func (ss *Shards) Peek(name []byte, count int, newest bool, yield func(*store.Job) bool) {
+	sh := ss.ByQueue(name)
+	for from := 0; from < count; {
+		seen, want := 0, min(FetchBatch, count-from)
+		sh.Read(func(s *store.Shard) { seen = s.Peek(name, from, want, newest, yield) })
+		if seen < want {
+			return
+		}
+		from += seen
+	}
+}
+
+// QueueLen returns how many jobs are in a queue.
+func (ss *Shards) QueueLen(name []byte) (l int) {
+	ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) { l = s.Len(name) })
+	return l
+}
+
+// Watch lets the end of a job be reported to node.Options.OnEnd. It returns at once how the job ended if that is known. ok is
+// false if clients wait for too many jobs.
+func (ss *Shards) Watch(id *jobid.ID) (outcome wire.Outcome, ok bool) {
+	ss.ApplyUnlogged(ss.ByHash(id.Hash()), func(s *store.Shard, _ int64, fx *store.Effects) { outcome, ok = s.Watch(id, fx) })
+	return outcome, ok
+}
+
+// HasDelivery reports whether a consumer still has the job of a delivery, which has a token.
+func (ss *Shards) HasDelivery(id *jobid.ID, token int64) (has bool) {
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { has = s.HasDelivery(id, token) })
+	return has
+}
+
+// QueueStat returns the statistics of a queue. ok is false if there is no such queue.
+func (ss *Shards) QueueStat(name []byte) (st store.QueueStat, ok bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { st, ok = s.Stat(ss.clock.Now(), name, false) })
+	return st, ok
+}
+
+// PauseState returns in which directions a queue is paused.
+func (ss *Shards) PauseState(name []byte) (p store.Pause) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { p = s.PauseState(name) })
+	return p
+}
+
+// Jobs returns how many jobs the node knows.
+func (ss *Shards) Jobs() int { return ss.Sum((*store.Shard).Jobs) }
+
+// Queues returns how many queues there are.
+func (ss *Shards) Queues() int { return ss.Sum((*store.Shard).Queues) }
+
+// Sum adds up a number of each shard.
+func (ss *Shards) Sum(count func(*store.Shard) int) (total int) {
+	for _, sh := range ss.all {
+		sh.Read(func(s *store.Shard) { total += count(s) })
+	}
+	return total
+}
+
+// Counts returns the numbers of jobs and events of all queues together.
+func (ss *Shards) Counts() (sum store.Counts) {
+	for _, sh := range ss.all {
+		sh.Read(func(s *store.Shard) {
+			c := s.Counts()
+			sum.Add(&c)
+		})
+	}
+	return sum
+}
+
+// ExpiresAt returns when a list expires; 0 if it does not, or is empty.
+func (ss *Shards) ExpiresAt(name []byte) (at int64) {
+	ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) { at = s.ExpiresAt(name) })
+	return at
+}
+
+// QueueOf returns the queue of a job that this node knows.
+func (ss *Shards) QueueOf(id *jobid.ID) (queue string, ok bool) {
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { queue, ok = s.QueueOf(id) })
+	return queue, ok
+}
+
+// FetchBatch is how many jobs are delivered, shown or put back before the shard's lock is released for a moment.
+const FetchBatch = 64
+
+// groupsBatch is how many groups are read before the shard's lock is released for a moment.
+const groupsBatch = 256
+
+// Groups returns up to count groups of a queue, in the order of their keys from a key on.
+func (ss *Shards) Groups(name []byte, from string, count int) (list []store.GroupStat) {
+	for more := true; more && len(list) < count; {
+		ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) {
+			from, more = s.Groups(ss.clock.Now(), name, from, min(groupsBatch, count-len(list)), func(g store.GroupStat) { list = append(list, g) })
+		})
+	}
+	return list
+}
+
+// HasQueue reports whether a queue with this name takes memory, even if commands do not see it.
+func (ss *Shards) HasQueue(name []byte) (has bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { has = s.HasQueue(name) })
+	return has
+}

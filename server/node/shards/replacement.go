@@ -1,0 +1,91 @@
+package shards
+
+import (
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/replacement"
+)
+
+// BeginReplacement returns a Replacement, or nil if the node has no peers. Make the changes through With, and then call
+// EndReplacement.
+func (ss *Shards) BeginReplacement() *replacement.Replacement {
+	if ss.peers.View().Known.Empty() {
+		return nil
+	}
+	return replacement.New()
+}
+
+// With returns Shards whose changes belong to a Replacement, which may be nil.
+func (ss *Shards) With(r *replacement.Replacement) *Shards {
+	if r == nil {
+		return ss
+	}
+	return &Shards{state: ss.state, hold: ss.hold, replacement: r}
+}
+
+// EndReplacement is called after the last change of a Replacement, which may be nil, and after the end of its Hold.
+func (ss *Shards) EndReplacement(r *replacement.Replacement) {
+	if r != nil && r.Close() {
+		ss.release(r)
+	}
+}
+
+// DelayReplacement withholds the removals of a Replacement, which may be nil, at least until release is called. That must happen once,
+// outside a Hold. The Replacement must not have ended yet.
+func (ss *Shards) DelayReplacement(r *replacement.Replacement) (release func()) {
+	if r == nil {
+		return func() {}
+	}
+	r.Await()
+	return func() {
+		if r.NoteSafe() {
+			ss.plain.release(r)
+		}
+	}
+}
+
+// ResumeReplacements is called when the AOF is loaded. Removals that were withheld before the restart wait for copies again.
+func (ss *Shards) ResumeReplacements() {
+	if !ss.Withholds() {
+		return
+	}
+	r := replacement.New()
+	for _, sh := range ss.all {
+		ss.ApplyUnlogged(sh, func(s *store.Shard, _ int64, fx *store.Effects) { s.ResumeReplacement(r, fx) })
+	}
+	ss.EndReplacement(r)
+}
+
+// Replacing returns the Shards for a command in a Hold that replaces jobs. The Replacement ends with the Hold, unless the command
+// is part of a larger one.
+func (ss *Shards) Replacing() *Shards {
+	if ss.replacement != nil {
+		return ss
+	}
+	r, h := ss.BeginReplacement(), ss.hold
+	h.after = append(h.after, func() { h.outer.EndReplacement(r) })
+	return ss.With(r)
+}
+
+// runReplacing runs a change that belongs to a Replacement. The shard's lock is held.
+func (ss *Shards) runReplacing(sh *Shard, now int64, do Change) {
+	sh.fx.Replacement = ss.replacement
+	defer func() { sh.fx.Replacement = nil }()
+	do(sh.store, now, &sh.fx)
+}
+
+// release lets the other holders hear of the removals of a Replacement that is safe.
+func (ss *Shards) release(r *replacement.Replacement) {
+	for ids := r.Settle(); len(ids) > 0; {
+		sh, batch := ss.FirstBatch(ids)
+		ids = ids[len(batch):]
+		ss.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.Release(now, batch, fx) })
+	}
+}
+
+// Withholds reports whether the node keeps the removal of some job from its other holders.
+func (ss *Shards) Withholds() (some bool) {
+	for i := 0; i < len(ss.all) && !some; i++ {
+		ss.all[i].Read(func(s *store.Shard) { some = s.Withholds() })
+	}
+	return some
+}

@@ -1,0 +1,216 @@
+package shards
+
+import (
+	"math/bits"
+	"sync"
+	"sync/atomic"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/replacement"
+)
+
+// Node is what the package needs from the rest of the node. The usual change calls none of it.
+type Node interface {
+	// HasUpkeep reports whether the timers must run although no timer is set.
+	HasUpkeep() bool
+	// Moved and Settle get what a change means for other parts. No shard is locked.
+	Moved(store.Moved)
+	Settle(*RareOutcome)
+	// Thawed says that peers may have taken over jobs of a shard, because the node was silent or lacked a majority. The shard is locked.
+	Thawed(silent bool)
+	// DefaultCopies returns how many nodes hold a job if its producer does not name a number.
+	DefaultCopies() int
+}
+
+// Shards has the jobs of a node. All methods are safe for concurrent use, except in a Hold.
+type Shards struct {
+	*state
+	hold        *Hold                    // nil, except in the result of Hold.Shards
+	replacement *replacement.Replacement // nil, except in the result of With
+}
+
+// state is what Shards shares with those of its Holds and Replacements.
+type state struct {
+	HashShift  uint  // hash16 >> HashShift is the number of the shard
+	QueueQuota Quota // names of queues
+
+	node    Node
+	clock   clock.Clock
+	alarm   *clock.Alarm
+	peers   *peers.Peers
+	plain   *Shards // without a Hold or a Replacement
+	all     []*Shard
+	journal atomic.Pointer[Journal] // nil while there is no AOF
+
+	orphanAcks     Quota        // acknowledgements of unknown jobs
+	listShards     atomic.Int32 // shards with hasLists
+	expiringShards atomic.Int32 // shards with a nextExpiry
+
+	usedAtMost      atomic.Int64 // bytes; a little more than Used
+	maxMemory       atomic.Int64 // limit for Used, 0 if there is none
+	ampleUpTo       atomic.Int64 // what Used may be at memory level 0
+	finishedBytes   atomic.Int64 // the part of Used that finished jobs take
+	finishedEvicted atomic.Int64
+	evicting        atomic.Bool // see evictFinished
+	noEviction      atomic.Bool
+	defrag          defrag
+}
+
+const maxOrphanAcks = 100_000 // 200 bytes each
+
+// New returns count empty shards; count is a power of two. Call SetMaxQueues and SetMaxMemory next.
+func New(n Node, c clock.Clock, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
+	ss := &Shards{state: &state{node: n, clock: c, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
+	ss.plain = ss
+	ss.orphanAcks.SetMax(maxOrphanAcks)
+	for i := range count {
+		sh := &Shard{number: i, store: store.NewShard(c.Now(), store.Limits{
+			Queues: &ss.QueueQuota, OrphanAcks: &ss.orphanAcks, Nodes: p.Index, Seed: p.Self.Rand(),
+			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies,
+		})}
+		sh.nextTimer.Store(clock.Never)
+		ss.all = append(ss.all, sh)
+	}
+	return ss
+}
+
+// All returns the shards in the order of their numbers. The caller must not change the slice.
+func (ss *Shards) All() []*Shard { return ss.all }
+
+// Plain returns the Shards without a Hold or a Replacement, for work that outlasts them.
+func (ss *Shards) Plain() *Shards { return ss.plain }
+
+// Observe gives all shards an observer. It is for simulators, like node.Options.Manual.
+func (ss *Shards) Observe(o store.Observer) {
+	ss.OnEach(func(s *store.Shard, _ int64, _ *store.Effects) { s.Observe(o) })
+}
+
+// Shard is a shard of the store with its lock.
+type Shard struct {
+	number       int
+	gate         sync.Mutex // locked by a Hold, and by those who had to wait for one; taken before mu
+	mu           sync.Mutex
+	held         bool // only the Hold that has the gate may change the shard; under mu
+	store        *store.Shard
+	fx           store.Effects // reused; under mu
+	frame        []byte        // buffer for messages, reused; under mu
+	nextTimer    atomic.Int64  // when the next timer of the shard ends, or never
+	used         atomic.Int64  // bytes of its jobs and queues
+	finished     finishedUse
+	nextExpiry   atomic.Int64 // when the next list expires; 0: none does
+	hasLists     atomic.Bool  // see store.Shard.HasLists
+	hasMisplaced atomic.Bool
+	minority     bool     // that of the view of the last change; under mu
+	changedAt    int64    // when the last change began; under mu
+	usedAtMost   int64    // its part of state.usedAtMost; under mu
+	_            [64]byte // keeps the locks of two shards in different cache lines
+}
+
+// ByHash returns the shard of all queues and jobs with that hash16.
+func (ss *Shards) ByHash(h uint16) *Shard { return ss.all[h>>ss.HashShift] }
+
+// ByQueue returns the shard of a queue.
+func (ss *Shards) ByQueue(name []byte) *Shard { return ss.ByHash(jobid.Hash16(name)) }
+
+// Read runs look under the shard's lock. look must not change the shard.
+func (sh *Shard) Read(look func(s *store.Shard)) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	look(sh.store)
+}
+
+// ReadSettled is read, but does not show what another caller's Hold has done only in part.
+func (ss *Shards) ReadSettled(sh *Shard, look func(s *store.Shard)) {
+	sh.mu.Lock()
+	if sh.held && ss.hold == nil {
+		sh.mu.Unlock()
+		sh.gate.Lock()
+		defer sh.gate.Unlock()
+		sh.mu.Lock()
+	}
+	defer sh.mu.Unlock()
+	look(sh.store)
+}
+
+// idBatch is the most ids that FirstBatch returns.
+const idBatch = 256
+
+// FirstBatch returns the first few of some ids, which are all in one shard.
+func (ss *Shards) FirstBatch(ids []jobid.ID) (*Shard, []jobid.ID) {
+	sh, k := ss.ByHash(ids[0].Hash()), 1
+	for k < min(len(ids), idBatch) && ss.ByHash(ids[k].Hash()) == sh {
+		k++
+	}
+	return sh, ids[:k]
+}
+
+// noteLists is called after a change of a shard, under its lock. It publishes what commands must know without the lock.
+func (ss *Shards) noteLists(sh *Shard) {
+	if has := sh.store.HasLists(); has != sh.hasLists.Load() {
+		sh.hasLists.Store(has)
+		ss.listShards.Add(plusOrMinus(has))
+	}
+	if has := sh.store.HasMisplaced(); has != sh.hasMisplaced.Load() {
+		sh.hasMisplaced.Store(has)
+	}
+	if at, was := sh.store.NextExpiry(), sh.nextExpiry.Load(); at != was {
+		if sh.nextExpiry.Store(at); at == 0 || was == 0 {
+			ss.expiringShards.Add(plusOrMinus(at != 0))
+		}
+	}
+}
+
+// HasLists reports whether any shard has lists. Like the next methods, it takes no lock.
+func (ss *Shards) HasLists() bool { return ss.listShards.Load() > 0 }
+
+// HasExpiringLists reports whether any shard has a NextExpiry.
+func (ss *Shards) HasExpiringLists() bool { return ss.expiringShards.Load() != 0 }
+
+// HasLists is [store.Shard.HasLists] after the last change.
+func (sh *Shard) HasLists() bool { return sh.hasLists.Load() }
+
+// HasMisplaced is [store.Shard.HasMisplaced] after the last change.
+func (sh *Shard) HasMisplaced() bool { return sh.hasMisplaced.Load() }
+
+// NextExpiry returns when the next list expires; 0 if none does.
+func (sh *Shard) NextExpiry() int64 { return sh.nextExpiry.Load() }
+
+// NextTimer returns when the next timer ends, or clock.Never.
+func (sh *Shard) NextTimer() int64 { return sh.nextTimer.Load() }
+
+func plusOrMinus(plus bool) int32 {
+	if plus {
+		return 1
+	}
+	return -1
+}
+
+// SetMaxQueues sets the limit for the number of queues. Existing queues stay.
+func (ss *Shards) SetMaxQueues(most int64) { ss.QueueQuota.SetMax(most) }
+
+// Quota is a limit that all shards share. It implements store.Quota.
+type Quota struct{ max, taken atomic.Int64 }
+
+// Take takes one, and reports false if the limit is reached.
+func (q *Quota) Take() bool {
+	if q.taken.Add(1) <= q.max.Load() {
+		return true
+	}
+	q.taken.Add(-1)
+	return false
+}
+
+// Give returns one.
+func (q *Quota) Give() { q.taken.Add(-1) }
+
+// SetMax sets the limit, and returns the one before.
+func (q *Quota) SetMax(most int64) (was int64) { return q.max.Swap(most) }
+
+// Max returns the limit.
+func (q *Quota) Max() int64 { return q.max.Load() }
+
+// Taken returns how many are taken.
+func (q *Quota) Taken() int64 { return q.taken.Load() }

@@ -1,0 +1,49 @@
+package route
+
+import "github.com/disqo/disqo/server/node/survey"
+
+// Needs is what a node must have from the others before it runs a command. Only writes gather.
+type Needs struct {
+	Queues  [][]byte      // that the leader must gather
+	Reads   []survey.Read // that a survey must answer
+	Census  bool          // the names of all queues with jobs
+	Flushes bool          // and these queues
+}
+
+// Add adds what a command needs at the leader, apart from what that has already. ordered is as in AtLeaderInExec.
+func (w *Needs) Add(v *View, ordered bool, cmd *Traits, args [][]byte) {
+	switch {
+	case cmd.Lists == ReadsAllLists || cmd.Lists == DeletesAllLists:
+		w.Census, w.Flushes = true, w.Flushes || cmd.Lists == DeletesAllLists
+	case cmd.Reads != nil:
+		queues, _ := cmd.QueuesIn(args, v.Config)
+		surveyed := false
+		for _, name := range queues {
+			surveyed = w.AddRead(v, name) || surveyed
+		}
+		if surveyed {
+			w.Reads = append(w.Reads, cmd.Reads(args)...)
+		}
+	case cmd.Lists != NoLists, ordered && cmd.changesQueuedJobs():
+		queues, _ := cmd.QueuesIn(args, v.Config)
+		for _, name := range queues {
+			w.AddQueue(v.Leader, name)
+		}
+	}
+}
+
+// AddQueue adds a queue unless the leader has gathered it.
+func (w *Needs) AddQueue(l Leader, name []byte) {
+	if !l.Gathered(name) {
+		w.Queues = append(w.Queues, name)
+	}
+}
+
+// AddRead is AddQueue if a queue is a list. Otherwise it reports that a survey must read it.
+func (w *Needs) AddRead(v *View, name []byte) (surveyed bool) {
+	list, gather := v.Surveys.ReadsAsList(name)
+	if gather {
+		w.AddQueue(v.Leader, name)
+	}
+	return !list
+}

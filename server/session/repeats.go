@@ -1,0 +1,121 @@
+package session
+
+import (
+	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// If a stream breaks, its requests may or may not have run. Reads and pops are simply repeated. A move finds its element by a
+// nonce. A push has a mark, which gives its elements the same ids at each leader. Other commands get an error.
+
+// Times in milliseconds.
+const (
+	holdBackMax  = 3000 // a silent leader is replaced by then, unless it is only slow
+	holdBackStep = 50   // so often a request that is held back looks whether the leader answers again
+)
+
+// avoidsLeader reports whether a request is not sent because the leader is silent, so that its fate would be unknown.
+func (s *Session) avoidsLeader(r *request) bool {
+	if !s.Node.Leader.IsSilent() {
+		return false
+	}
+	return r.route == route.PrefersLeader || s.Node.Clock.Now() < r.began+holdBackMax
+}
+
+// streamLost is called when a stream has ended without a word. The requests that may have run are repeated if that does no
+// harm. But one that is repeated must not come after a later one that has run.
+func (s *Session) streamLost() {
+	q, sent, failed := &s.requests, s.link.stream.Sent(), 0
+	for i, r := range q.line[:q.sent] {
+		if r.end > sent {
+			break
+		}
+		if !s.mayRepeat(r) {
+			failed = i + 1
+		}
+		if r.retried = true; r.marked {
+			r.pushMark.TriedAt = r.sentAt
+		}
+	}
+	s.closeStream(false)
+	for range failed {
+		s.failRequest(fault.Refusal(q.line[0].cmd.Name, fault.Unanswered))
+	}
+}
+
+// mayRepeat reports whether a request that may have run can run again.
+func (s *Session) mayRepeat(r *request) bool {
+	if r.marked && !planted.Is(planted.UnrepeatedPush) {
+		return !r.mayHavePushed() // a mark names only one earlier leader
+	}
+	harmless := func(cmd *Command) bool { return cmd.Repeatable || cmd.Flags&catalog.Write == 0 }
+	if r.tx == nil {
+		return harmless(r.cmd)
+	}
+	for cmd := range s.commandsOf(r.tx) {
+		if !harmless(cmd) || cmd.Lists == route.MovesToList { // a move is found again only by its nonce
+			return false
+		}
+	}
+	return true
+}
+
+// markPushes is called before a request is forwarded. It returns false if this leader might apply a push a second time.
+func (s *Session) markPushes(r *request) bool {
+	if !s.onlyPushes(r) {
+		return true
+	}
+	mark, known := s.Node.Queues.NewPushMark(s.link.stream.Peer())
+	if r.mayHavePushed() {
+		return known
+	}
+	r.pushMark, r.marked = mark, known
+	return true
+}
+
+// onlyPushes reports whether a request pushes, changes nothing else, and depends on no WATCH.
+func (s *Session) onlyPushes(r *request) (pushes bool) {
+	if r.tx == nil {
+		return r.cmd.Lists == route.PushesToList
+	}
+	for _, args := range r.tx.commands() {
+		if cmd := s.find(args[0]); cmd.Lists == route.PushesToList {
+			pushes = true
+		} else if cmd.Flags&catalog.Write != 0 {
+			return false
+		}
+	}
+	return pushes && len(r.tx.watched) == 0
+}
+
+// mayHavePushed reports whether an earlier attempt may have added elements.
+func (h *history) mayHavePushed() bool { return h.pushMark.TriedAt != 0 }
+
+// unlessPushed returns the text of a refusal, unless the client would wrongly conclude that the command has changed nothing.
+func (s *Session) unlessPushed(refusal string) string {
+	if s.history.mayHavePushed() {
+		return fault.Unanswered
+	}
+	return refusal
+}
+
+func appendMark(b []byte, m *queueing.PushMark, now int64) []byte {
+	b = message.AppendText(message.AppendNumbers(b, m.Random[0], m.Random[1]), m.Node[:])
+	if m.TriedAt == 0 {
+		return message.AppendNumbers(b, 0)
+	}
+	return message.AppendNumbers(b, 1+uint64(max(0, now-m.TriedAt)))
+}
+
+func readMark(f *message.Reader, now func() int64) (m queueing.PushMark) {
+	m.Random = [2]uint64{f.Number(), f.Number()}
+	copy(m.Node[:], f.Text())
+	if age := int64(f.Number()); age != 0 {
+		m.TriedAt = now() - age
+	}
+	return m
+}

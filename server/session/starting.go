@@ -1,0 +1,66 @@
+package session
+
+import "github.com/disqo/disqo/server/route"
+
+// A node that has just started may lack the settings of queues, which decide where a job is added and whether it is delivered.
+// So commands that depend on them wait, with the route route.AwaitsRules.
+
+// rulesGrace is how long a node that can reach its peers may need to get the settings, in milliseconds. A shorter timeout does not
+// end a command before.
+const rulesGrace = 500
+
+const errNoRules = "NOREPL Timeout reached while this node waits for the other nodes after its start, so the job was not added; try another node"
+
+// mayNeedRules reports whether a command that seems local must wait for the settings of queues.
+func (s *Session) mayNeedRules(cmd *Command) bool {
+	runsTransaction := cmd.IsExec && s.tx != nil
+	usesRules := cmd.IsAddJob || cmd.IsGetJob || runsTransaction
+	return usesRules && s.Node.Leader.AwaitsRulesUntil() != 0
+}
+
+// decideRoute goes on with the first request, whose route is route.AwaitsRules. It returns false if the request must wait.
+func (s *Session) decideRoute(r *request) bool {
+	if sick := s.Sickness(); sick != nil {
+		s.failRequest(sickError(sick))
+		return true
+	}
+	mustRun := s.stopped && !r.cmd.IsGetJob
+	if s.requests.until = s.Node.Leader.AwaitsRulesUntil(); s.requests.until != 0 && !mustRun {
+		return s.giveUpOnRules(r)
+	}
+	if r.cmd.IsExec {
+		r.route = s.routeOfExec(r.tx)
+	} else {
+		r.route = s.routeOf(r.cmd, fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get()))
+	}
+	if r.route == route.Local {
+		r.route = route.PrefersLeader // if a GETJOB waits, and must begin again because its queue gets limits
+		s.runRequest(r)
+	}
+	return true
+}
+
+// giveUpOnRules ends the first request if its timeout has passed and the settings are not about to come. It reports whether it has.
+func (s *Session) giveUpOnRules(r *request) bool {
+	noHang := r.cmd.IsGetJob && s.getOf(r).NoHang
+	deadline := r.began + max(r.timeout, rulesGrace)
+	if noHang {
+		deadline = r.began + rulesGrace
+	}
+	switch now := s.Node.Clock.Now(); {
+	case s.stopped:
+	case r.timeout == 0 && !noHang, s.requests.until <= now+rulesGrace:
+		return false
+	case now < deadline:
+		s.requests.until = min(s.requests.until, deadline)
+		return false
+	case r.cmd.IsAddJob:
+		s.failRequest(errNoRules)
+		return true
+	}
+	if !r.silent {
+		s.Reply.NullArray()
+	}
+	s.endRequest()
+	return true
+}

@@ -1,0 +1,141 @@
+package session
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// The leader ends a command at its timeout. If there is no leader, or its reply does not come, the client's node answers a moment
+// later. It drops a reply that comes after that, and gives the jobs in it back.
+
+// Times in milliseconds.
+const (
+	replyGrace   = 400  // how long after its timeout a request still waits for the leader
+	timeoutLeast = 1000 // a consumer gives the leader this time, or a handover would make a list look empty
+	copiesLeast  = 250  // how long an ADDJOB still waits for copies if it has spent its timeout on the wait for a leader
+)
+
+const (
+	errAddUnanswered = "NOREPL Timeout reached before the leader answered, so the job may or may not have been added"
+	errAddUnsent     = "NOREPL Timeout reached before a leader could take the job, so it was not added; try again"
+)
+
+// timeoutOf returns the timeout of a new request. For a guest, the client's node watches the time.
+func (s *Session) timeoutOf(cmd *Command, args [][]byte) int64 {
+	if cmd.Timeout == nil || s.guest != nil {
+		return 0
+	}
+	timeout, err := cmd.Timeout(args, s.Config.Get())
+	if err != nil { // the command itself reports it
+		return 0
+	}
+	return timeout
+}
+
+// requestDeadline returns when this node answers the first request itself; 0: never. In a pipeline, the leader begins a wait only
+// after its reply to the command before. A large reply that keeps arriving is not cut off.
+func (s *Session) requestDeadline() int64 {
+	q := &s.requests
+	if len(q.line) == 0 || planted.Is(planted.NoDeadline) {
+		return 0
+	}
+	r := q.line[0]
+	if r.timeout == 0 || r.runs || r.route == route.AwaitsRules {
+		return 0
+	}
+	timeout := r.timeout
+	if !r.cmd.IsAddJob {
+		timeout = max(timeout, timeoutLeast)
+	}
+	return max(max(r.began, q.repliedAt)+timeout, r.sentAt) + replyGrace
+}
+
+// copiesDeadline returns until when the current ADDJOB waits for copies.
+func (s *Session) copiesDeadline(timeout int64) int64 {
+	now := s.Node.Clock.Now()
+	if s.history.began == 0 {
+		return now + timeout
+	}
+	return max(s.history.began+timeout, now+min(timeout, copiesLeast))
+}
+
+// timeOutRequest ends the first request if its deadline has passed, and reports whether it has.
+func (s *Session) timeOutRequest() bool {
+	if at := s.requestDeadline(); at == 0 || s.Node.Clock.Now() < at {
+		return false
+	}
+	r, forwarded := s.requests.line[0], s.requests.sent > 0
+	if forwarded {
+		if s.link.late++; s.link.blocked {
+			s.endLateWait()
+		}
+		s.setBlocked(false)
+	}
+	switch {
+	case !r.cmd.IsAddJob:
+		s.endTimedOutWait(r)
+	case forwarded:
+		s.failRequest(errAddUnanswered)
+	case r.route == route.PrefersLeader && s.Sickness() == nil:
+		s.runRequest(r)
+	default:
+		s.failRequest(errAddUnsent)
+	}
+	return true
+}
+
+// endTimedOutWait answers a GETJOB, a pop or a move.
+func (s *Session) endTimedOutWait(r *request) {
+	if r.nonce != 0 {
+		s.requests.lateMove = lateMove{slices.Clone(r.words), r.nonce}
+	}
+	switch {
+	case r.silent:
+	case r.cmd.IsGetJob && !s.RightsLost() && s.Sickness() == nil: // its plain queues may have jobs here
+		get := s.getOf(r)
+		get.NoHang, get.Shares = true, nil
+		s.Get(&get)
+	default:
+		s.Reply.NullArray()
+	}
+	s.endRequest()
+}
+
+// lateMove is a move that has timed out here, and that the leader may have run nevertheless.
+type lateMove struct {
+	words []byte
+	nonce uint64 // 0: there is none
+}
+
+// mayResumeMove reports whether a command must become a request, for resumeMove.
+func (s *Session) mayResumeMove(cmd *Command) bool {
+	return s.requests.lateMove.nonce != 0 && cmd.Lists == route.MovesToList
+}
+
+// resumeMove makes a new request a second attempt at the late move, if it is the same command. So a worker still gets its element.
+func (s *Session) resumeMove(r *request) {
+	if m := &s.requests.lateMove; bytes.Equal(m.words, r.words) {
+		r.nonce, r.retried = m.nonce, true
+		*m = lateMove{}
+	}
+}
+
+// endLateWait is called when a request that has timed out waits at the leader.
+func (s *Session) endLateWait() {
+	s.link.stream.Signal(message.AppendNumbers(nil, uint64(broker.UnblockError), s.link.answered+1))
+}
+
+// dropLateReply takes the leader's reply to a request that has timed out.
+func (s *Session) dropLateReply(size int) {
+	l := &s.link
+	l.late, l.answered, l.offset = l.late-1, l.answered+1, l.offset+uint64(size)
+	for ; len(l.arriving) > 0 && l.arriving[0].end <= l.offset; l.arriving = l.arriving[1:] {
+		l.arriving[0].Return(s.Node)
+		l.seen++
+	}
+}

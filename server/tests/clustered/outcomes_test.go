@@ -1,0 +1,32 @@
+package clustered
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// Each node sends one of the failures, so at least one of them has no copy.
+func TestFailedJobsOpenTheBreaker(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	requireReplies(t, s.c[0], "OK", "QSET q BREAKER 3 3600")
+	reason := "x" + strings.Repeat("é", 255)
+	for _, c := range s.c {
+		s.eventually("the node has the settings", func() bool { return strings.Contains(c.Do("QGET", "q"), "breaker") })
+	}
+	for _, c := range s.c {
+		id := c.Job("q", "body", "REPLICATE", "1", "KEEP", "3600")
+		require.True(t, strings.HasSuffix(c.Do("GETJOB", "WITHKICKS", "WITHTRIES", "FROM", "q"), "kicks\r\n:0\r\n"))
+		servertest.Replied(t, "-ERR FAILED belongs to one job...", c.Do("ACKJOB", id, id, "FAILED", "why"))
+		requireReplies(t, c, "1", "ACKJOB "+id+" FAILED "+reason+"éé")
+		for _, other := range s.c {
+			require.Equal(t, "*2\r\n$4\r\ndead\r\n$511\r\n"+reason+"\r\n", other.Do("WAITJOB", id, "0", "WITHRESULT"))
+		}
+		require.Regexp(t, `(?s)reason\s+\$511.*outcome\s+\$6\s+failed.*result\s+\$-1`, c.Do("SHOW", id, "FULL", "CLUSTER"))
+	}
+	require.Regexp(t, `waits-for\s+\$7\s+breaker`, s.c[0].Do("QSTAT", "q", "FULL"))
+}

@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/store/wire"
+)
+
+// This file gives jobs other bodies and longer TTLs with NACK, and checks that each delivery has the latest body.
+
+// newBody is a body that a node has given a job.
+type newBody struct {
+	text string
+	at   int64
+}
+
+// drawRevision draws the options BODY and TTL of a NACK for one job. Each body is new, and begins with the number of the job.
+func (c *clients) drawRevision(j *job) (words []string) {
+	draw := func(k uint64) uint64 { return mix(c.s.o.Seed, uint64(j.number), uint64(j.delivered), k) }
+	if draw(90)%4 == 0 {
+		words = append(words, "TTL", fmt.Sprint(1+draw(91)%300))
+	}
+	if draw(92)%3 != 0 {
+		words = append(words, "BODY", fmt.Sprintf("%d-retry%d%s", j.number, len(j.requests), strings.Repeat("y", int(draw(93)%uint64(c.s.profile.body)))))
+	}
+	return words
+}
+
+// beginRevision notes the body and the TTL of a command, because the node may deliver the job at once. The caller must call finish
+// with the outcome.
+func (o observer) beginRevision(j *job, c wire.Command) (finish func(changed bool)) {
+	bodies, ttl := j.newBodies, j.renewedTTL
+	if c.Body != nil {
+		j.newBodies = append(bodies, newBody{string(c.Body), o.s.now})
+		o.writeHistory(j, "with the body %.20s", c.Body)
+	}
+	if c.TTL > 0 {
+		j.renewedTTL = max(ttl, o.s.now+int64(c.TTL)*second)
+	}
+	return func(changed bool) {
+		if !changed {
+			j.newBodies, j.renewedTTL = bodies, ttl
+		}
+	}
+}
+
+// hasHad reports whether a job has or had a body.
+func (j *job) hasHad(body string) bool {
+	return body == j.body || slices.ContainsFunc(j.newBodies, func(b newBody) bool { return b.text == body })
+}
+
+// checkBody checks that a delivery has the body of the latest NACK that has changed the job.
+func (c *clients) checkBody(j *job, d *delivery, body string) {
+	if len(j.newBodies) == 0 {
+		return
+	}
+	s, latest := c.s, j.newBodies[len(j.newBodies)-1]
+	// Without a fault, the body arrives before the job, so even news on its way is no excuse.
+	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
+	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.faultAtHolder(j, oldVersion, s.now), s.mayMissMove(j)) {
+		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after NACK has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)
+	}
+}

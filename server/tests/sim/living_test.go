@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/verdict"
+)
+
+// A node has said that it stops. Its next process cannot link, but answers gossip.
+func TestRestartBehindAFirewall(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2, Time: time.Millisecond})
+	defer s.endCoroutines()
+	stays, restarts := s.addNode(), s.addNode()
+	s.gossip()
+	s.advance(settleTime)
+	s.faults.stop(restarts, 2*second, restarts.start)
+	s.advance(s.now + second)
+	require.Equal(t, verdict.Gone, stays.node.Peers.State(restarts.node.Self.ID()).Verdict)
+	s.faults.resetConnections(restarts, false, minute)
+	s.advance(s.now + recoveryTime)
+	require.Equal(t, verdict.Alive, stays.node.Peers.State(restarts.node.Self.ID()).Verdict)
+}

@@ -1,0 +1,92 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The probe of the majority rule is cheap without a plan before it, so more seeds try where a partition hits a change of the voters.
+func TestMajority(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4 * *simCount) {
+		require.Nil(t, runMajorityProbe(Options{Seed: *simSeed + seed}), "seed %d", *simSeed+seed)
+	}
+}
+
+func runMajorityProbe(o Options) *Failure {
+	o.Nodes, o.Time = 3+int(o.Seed%3), time.Millisecond
+	s := newSim(o)
+	s.byMajority = true
+	s.recoverPanics(func() {
+		for range o.Nodes {
+			s.addNode()
+		}
+		s.gossip()
+		s.probeMajority()
+	})
+	s.endCoroutines()
+	return s.failure
+}
+
+// A job becomes due at a node without a majority, before a waiting consumer's session has noticed that.
+func TestWaitingConsumerGetsNoJobWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
+	defer s.endCoroutines()
+	s.byMajority, s.wholeBrokers = true, true
+	for range s.o.Nodes {
+		s.addNode()
+	}
+	s.gossip()
+	s.advance(recoveryTime)
+	p := without(s.procs, s.leaderOf(s.procs[0]))[0]
+	c := p.connect()
+	c.send("ADDJOB due body 0 REPLICATE 1 DELAY 3")
+	c.send("GETJOB FROM due")
+	s.net.separate([]*proc{p}, without(s.procs, p))
+	require.True(t, s.waitUntil(minute, func() bool { return len(c.replies) == 2 }))
+	require.False(t, isError(c.replies[0]), c.replies[0])
+	require.Contains(t, c.replies[1], "-LEAVING")
+}
+
+// A partition ends at about the time when the nodes call each other absent, so only some of them have done so. A node must not work
+// again on the vote of a peer whose report is still on its way.
+func TestRegainedMajorityLasts(t *testing.T) {
+	t.Parallel()
+	for lasts := int64(3000); lasts < 3700; lasts += 20 {
+		s := newSim(Options{Seed: uint64(lasts), Nodes: 4, Time: time.Millisecond})
+		s.byMajority = true
+		for range s.o.Nodes {
+			s.addNode()
+		}
+		s.gossip()
+		s.advance(recoveryTime)
+		s.net.separate(s.procs[:2], s.procs[2:])
+		s.advance(s.now + lasts)
+		s.faults.heal()
+		worked := map[*proc]bool{}
+		for end := s.now + recoveryTime; s.now < end; s.advance(s.now + 10) {
+			for _, p := range s.procs {
+				require.False(t, worked[p] && !p.works(), "node %d, after a partition of %d ms", p.num, lasts)
+				worked[p] = p.works()
+			}
+		}
+		require.True(t, worked[s.procs[0]])
+		s.endCoroutines()
+	}
+}
+
+// In this seed, a job returns at a former leader without a majority, where the consumer of another node still waits.
+func TestForwardedConsumerGetsNoJobWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	require.Nil(t, Run(Options{Seed: 1798674537256551}).Failure)
+}
+
+// A GETJOB that the leader has not answered ends with a look into the queues of its node. In this seed, that node has lost its majority
+// by then, while its stream to the former leader is still open.
+func TestTimedOutConsumerGetsNoJobWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	require.Nil(t, Run(Options{Seed: 1798673237500367}).Failure)
+}

@@ -1,0 +1,210 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The node that runs NACK BODY or TTL sends the new revision of the job to the other holders, before it announces that the job was given
+// back. A holder that has missed it is stale. It finds that out from the next message about the job, or over its next link, and asks
+// until it has the revision. Meanwhile it does not take the job over, unless the node that it asks stops answering.
+//
+// Invariant: the revision of a copy never falls, and changes only together with its body.
+
+const (
+	stalePause = 1000 // between two rounds of requests for revisions, in milliseconds
+	staleBatch = 1024 // requests in a round
+)
+
+// staleCopies has the jobs of which another node has a later revision.
+type staleCopies struct {
+	latest map[jobid.ID]laterRevision
+	line   []jobid.ID // the keys of latest; the next request is for the first one
+	next   int64      // the time of the next round
+}
+
+// laterRevision is a revision, and the node that has it.
+type laterRevision struct {
+	revision uint64
+	node     uint16
+}
+
+// longestLife is the most that NACK TTL makes of a job's life, in milliseconds. A longer one would make it an element; see livesForever.
+const longestLife = (Forever - 2*86_400) * 1000
+
+// revise gives a job the body and the TTL of a NACK.
+func (s *protocol) revise(now int64, h uint32, how *Refusal, fx *Effects) {
+	j, revision := s.slots.get(h), s.revision(h)+1
+	switch longer := s.prolong(h, now+int64(how.TTL)*1000); {
+	case how.Body != nil:
+		revision = max(revision, s.stale.latest[j.id].revision+1, uint64(max(s.toClusterTime(now), s.tokens[j.id].value))<<revisionShift)
+		s.setBody(h, how.Body)
+	case !longer:
+		return
+	}
+	s.setRevision(h, revision)
+	s.journalJob(h, fx)
+	s.sendRevised(now, h, s.others(h).Minus(s.view.Congested), fx) // those ask for it when they get the announcement
+}
+
+// prolong lets a job live at least until a time, and reports whether that is later than before.
+func (s *protocol) prolong(h uint32, until int64) bool {
+	j := s.slots.get(h)
+	if until = min(until, j.ctime/1e6+longestLife, maxTime-1); until <= j.etime {
+		return false
+	}
+	s.reschedule(h, func() { j.etime = until })
+	return true
+}
+
+// checkBody returns an error if this node has no memory to replace the body of a job.
+func (s *protocol) checkBody(h uint32, body []byte) error {
+	switch {
+	case s.arena.Full():
+		return ErrFull
+	case s.pressure == MemoryExceeded && len(body) > int(s.slots.get(h).bodyLen):
+		return ErrBodyGrows
+	}
+	return nil
+}
+
+// sendRevised sends the body and the TTL of a job.
+func (s *protocol) sendRevised(now int64, h uint32, to nodeset.Set, fx *Effects) {
+	if to = s.upToDate(to); !to.Empty() {
+		s.send(to, &wire.Revised{ID: s.slots.get(h).id, Revision: s.revision(h), Job: s.toWire(now, h), Told: to}, fx)
+	}
+}
+
+// offerRevision tells holders the revision of a job, if it has one.
+func (s *protocol) offerRevision(h uint32, to nodeset.Set, fx *Effects) {
+	if revision := s.revision(h); revision != 0 {
+		s.send(s.upToDate(to), &wire.HasRevision{ID: s.slots.get(h).id, Revision: revision}, fx)
+	}
+}
+
+// onRevised takes a later revision of a job.
+//
+// Invariant: holders that this node knows and the sender has left out hear of the revision. A copy may be on its way to them.
+func (s *protocol) onRevised(now int64, from uint16, m *wire.Revised, fx *Effects) {
+	h := s.index.Find(&m.ID)
+	switch {
+	case !s.lacksRevision(&m.ID, m.Revision):
+	case s.checkBody(h, m.Job.Body) != nil:
+		s.noteStale(now, from, &m.ID, m.Revision)
+	default:
+		s.adoptRevision(now, h, m.Revision, &m.Job, fx)
+		s.offerRevision(h, s.others(h).Minus(m.Told).Without(from), fx)
+	}
+}
+
+// mergeCopy takes the revision of a copy or handover, if this node holds an earlier one.
+func (s *protocol) mergeCopy(now int64, m *wire.Copy, fx *Effects) {
+	if revision := m.Attributes.Revision; s.lacksRevision(&m.ID, revision) && !m.WithoutBody && !s.arena.Full() {
+		s.adoptRevision(now, s.index.Find(&m.ID), revision, &m.Job, fx)
+	}
+}
+
+func (s *protocol) adoptRevision(now int64, h uint32, revision uint64, job *wire.Job, fx *Effects) {
+	if !planted.Is(planted.StaleBody) {
+		s.setBody(h, job.Body)
+	}
+	s.prolong(h, now+job.TTLLeft)
+	s.setRevision(h, revision)
+	s.journalJob(h, fx)
+}
+
+// lacksRevision reports whether this node holds a job with an earlier revision than this.
+func (s *protocol) lacksRevision(id *jobid.ID, revision uint64) bool {
+	return revision != 0 && s.lives(id) && s.revision(s.index.Find(id)) < revision
+}
+
+// HasBody reports whether this node can take a copy without storing its body.
+func (s *protocol) HasBody(m *wire.Copy) bool {
+	return s.index.Find(&m.ID) != 0 && !s.lacksRevision(&m.ID, revisionOf(m.Attributes))
+}
+
+// onHasRevision compares revisions, and answers a request. It writes nothing to the AOF.
+//
+// Invariant: a request goes unanswered only if the link has no room for the body, and no copy waits for a revision that its source lacks.
+func (s *protocol) onHasRevision(now int64, from uint16, m *wire.HasRevision, fx *Effects) {
+	if l, ok := s.stale.latest[m.ID]; ok && l.node == from {
+		s.stale.latest[m.ID] = laterRevision{m.Revision, from}
+	}
+	h, to := s.index.Find(&m.ID), nodeset.Of(from)
+	switch own := s.revision(h); {
+	case m.Asks && own > m.Revision:
+		s.sendRevised(now, h, s.withRoom(to, fx), fx)
+	case m.Asks:
+		s.send(to, &wire.HasRevision{ID: m.ID, Revision: own}, fx)
+	case s.lives(&m.ID):
+		s.compareRevision(now, from, h, m.Revision, fx)
+	}
+}
+
+// compareRevision is called with the revision that another holder has. The node with the earlier one asks for the later one.
+func (s *protocol) compareRevision(now int64, from uint16, h uint32, its uint64, fx *Effects) {
+	switch own := s.revision(h); {
+	case its < own:
+		s.offerRevision(h, nodeset.Of(from), fx)
+	case its > own && s.noteStale(now, from, &s.slots.get(h).id, its):
+		s.requestRevision(h, from, fx)
+	}
+}
+
+// noteStale notes that a node has a later revision of a job. It returns false if this one waits for that revision already.
+func (s *protocol) noteStale(now int64, from uint16, id *jobid.ID, revision uint64) (isNew bool) {
+	t := &s.stale
+	known, listed := t.latest[*id]
+	if hasSource := known.node == from || s.answers(known.node); hasSource && known.revision >= revision {
+		return false
+	}
+	if t.latest == nil {
+		t.latest, t.next = map[jobid.ID]laterRevision{}, now+stalePause
+	}
+	if t.latest[*id] = (laterRevision{revision, from}); !listed {
+		t.line = append(t.line, *id)
+	}
+	return true
+}
+
+// requestRevision asks a node for its revision of a job, unless this one may have no memory for it.
+func (s *protocol) requestRevision(h uint32, from uint16, fx *Effects) {
+	m := &wire.HasRevision{ID: s.slots.get(h).id, Revision: s.revision(h), Asks: true}
+	if s.pressure == MemoryExceeded {
+		m.Revision = s.stale.latest[m.ID].revision // this only checks that the node still has it
+	}
+	s.send(s.upToDate(nodeset.Of(from)), m, fx)
+}
+
+// tickStale repeats some requests. If a node that is gone comes back, it offers its revisions again.
+func (s *protocol) tickStale(now int64, fx *Effects) {
+	t := &s.stale
+	if t.latest == nil || now < t.next {
+		return
+	}
+	sources, asked := s.view.Known.Minus(s.view.Gone).Minus(s.view.Outdated), 0
+	for left := len(t.line); left > 0 && asked < staleBatch; left-- {
+		id := t.line[0]
+		t.line = t.line[1:]
+		if l := t.latest[id]; s.lacksRevision(&id, l.revision) && sources.Has(l.node) {
+			s.requestRevision(s.index.Find(&id), l.node, fx)
+			t.line, asked = append(t.line, id), asked+1
+		} else {
+			delete(t.latest, id)
+		}
+	}
+	if t.next = now + stalePause; len(t.line) == 0 {
+		*t = staleCopies{}
+	}
+}
+
+// isStale reports whether a node that answers has a later revision of a job.
+func (s *protocol) isStale(h uint32) bool {
+	if s.stale.latest == nil {
+		return false
+	}
+	l := s.stale.latest[s.slots.get(h).id]
+	return l.revision > s.revision(h) && s.answers(l.node)
+}

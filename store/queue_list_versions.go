@@ -1,0 +1,117 @@
+package store
+
+import (
+	"encoding/binary"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// WATCH must find out whether a list has changed. It keeps no state here: the client keeps a Version, and compares it with
+// a later one.
+
+// Version describes a list at a moment.
+type Version struct {
+	// Change is a number that grows with each change. Only numbers of the same process can be compared.
+	Change uint64
+	// Digest stands for the jobs in the list, its expiry time and its change count, and is the same at each node that serves
+	// the list. It shows changes that were undone, unless the leader that made them has crashed.
+	Digest uint64
+}
+
+// version is what a queue needs for its Version.
+type version struct {
+	changedAt, digest uint64
+	entered           uint32 // see wire.Share
+}
+
+// countEntry adds n to the entries of a queue. Elements are left out: the leader counts their changes, and passes the count on.
+func (v *version) countEntry(j *slot, n int32) {
+	if !j.isElement() {
+		v.entered += uint32(n)
+	}
+}
+
+// changes numbers the changes of the lists of a shard.
+type changes struct {
+	last      uint64
+	forgotten uint64 // the latest change of any queue that was dropped
+
+	counts   [changeBuckets]uint64 // of the changes by all leaders so far
+	counting bool                  // the lists are here; gathering them is no change
+}
+
+// changeBuckets is the number of change counts of a shard. Lists share them by their hashes, because a list need not exist
+// to be watched. So after a handover, a change of another list seldom makes an EXEC fail.
+const changeBuckets = 256
+
+func (c *changes) count(hash uint16) {
+	if c.counting {
+		c.counts[hash%changeBuckets]++
+	}
+}
+
+// ChangeCounts returns what the next leader needs for the versions of lists.
+func (s *queueTable) ChangeCounts() (b []byte) {
+	for _, n := range s.changes.counts {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+// MergeChangeCounts takes over the ChangeCounts of another node where they are higher.
+func (s *queueTable) MergeChangeCounts(b []byte) {
+	for i, own := range s.changes.counts {
+		n, size := binary.Uvarint(b)
+		if size <= 0 {
+			return
+		}
+		s.changes.counts[i], b = max(own, n), b[size:]
+	}
+}
+
+func (c *changes) forget(q *queue) { c.forgotten = max(c.forgotten, q.list.version.changedAt) }
+
+func (c *changes) forgetAll() {
+	c.last++
+	c.forgotten = c.last
+}
+
+// noteChange is called after a job has entered or left its queue.
+func (s *queueTable) noteChange(q *queue, j *slot) {
+	s.changes.last++
+	s.changes.count(j.id.Hash())
+	v := &q.list.version
+	v.changedAt, v.digest = s.changes.last, v.digest^binary.LittleEndian.Uint64(j.id[8:])
+	if q.hasQueued != (q.jobs.Len() > 0) {
+		s.directory.recountList(q)
+	}
+}
+
+// Touch counts as a change of a list, if it has jobs.
+func (s *queueTable) Touch(name []byte) {
+	if s.Len(name) > 0 {
+		s.changes.last++
+		s.changes.count(jobid.Hash16(name))
+		s.lookup(name).list.version.changedAt = s.changes.last
+	}
+}
+
+// Version returns the version of a list. Change is that of the shard.
+func (s *queueTable) Version(name []byte) Version {
+	v := Version{Change: s.changes.last, Digest: s.changes.counts[jobid.Hash16(name)%changeBuckets] << 32}
+	if s.Len(name) > 0 {
+		l := &s.lookup(name).list
+		if v.Digest ^= l.version.digest; l.expiresAt() != 0 {
+			v.Digest ^= uint64(l.expiry.stamp)
+		}
+	}
+	return v
+}
+
+// ChangedSince reports whether a list may have changed since this shard returned a version.
+func (s *queueTable) ChangedSince(name []byte, v Version) bool {
+	if q := s.lookup(name); q != nil {
+		return q.list.version.changedAt > v.Change
+	}
+	return s.changes.forgotten > v.Change
+}

@@ -1,0 +1,171 @@
+package store
+
+import (
+	"hash/fnv"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// A mark says that the leader serves a queue although it has no elements here. protocol_leader.go has the rules.
+
+const (
+	markLasts   = 25_000 // milliseconds
+	markTrusted = 10_000
+	markRenewed = 5000 // a list that is in use is marked again after this time
+
+	marksMax = 1 << 14 // of a shard within markLasts; beyond that, the leader asks for each command
+)
+
+// mark says that list commands use a queue.
+type mark struct {
+	until   int64  // milliseconds
+	round   uint64 // at the leader: in which round all followers have confirmed it; 0: in none
+	askedAt int64  // when that round began
+	renewed bool   // the next round has begun
+}
+
+// marks has the marks of a shard by the hashes of their names, because a queue need not exist to have one.
+type marks struct {
+	recent, older map[uint64]*mark
+	turnedAt      int64
+}
+
+func markKey(name []byte) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write(name) // never fails
+	return h.Sum64()
+}
+
+func (m *marks) len() int { return len(m.recent) + len(m.older) }
+
+// of returns the mark of a name, or nil.
+func (m *marks) of(name []byte) *mark {
+	if m.len() == 0 {
+		return nil
+	}
+	key := markKey(name)
+	if found, ok := m.recent[key]; ok {
+		return found
+	}
+	return m.older[key]
+}
+
+// expire forgets old marks.
+func (m *marks) expire(now int64) {
+	if now-m.turnedAt >= markLasts {
+		m.recent, m.older, m.turnedAt = nil, m.recent, now
+	}
+}
+
+func (s *queueTable) markOf(name []byte) *mark {
+	if q := s.lookup(name); q != nil {
+		return q.list.mark
+	}
+	return s.marks.of(name)
+}
+
+func (s *queueTable) setMark(name []byte, m *mark) {
+	if q := s.lookup(name); q != nil {
+		q.list.mark = m
+	}
+	if s.marks.recent == nil {
+		s.marks.recent = map[uint64]*mark{}
+	}
+	s.marks.recent[markKey(name)] = m
+}
+
+// HasLists reports whether IsList may be true for some name.
+func (s *queueTable) HasLists() bool { return s.elements+s.marks.len()+s.limiters.count > 0 }
+
+// IsList reports whether the leader serves a queue.
+func (s *queueTable) IsList(now int64, name []byte) bool {
+	q, m := s.lookup(name), s.markOf(name)
+	return q != nil && q.list.elements > 0 || m != nil && now < m.until
+}
+
+// InList reports whether this node knows a job, and whether the leader serves its queue.
+func (s *queueTable) InList(id *jobid.ID) (known, listed bool) {
+	h := s.index.Find(id)
+	return h != 0, h != 0 && s.isList(s.queues[s.slots.get(h).queue])
+}
+
+// isList reports whether the jobs of a queue belong at the leader.
+func (s *queueTable) isList(q *queue) bool {
+	return s.view.Role != Standalone && (q.list.elements > 0 || q.list.mark != nil || q.limiter != nil)
+}
+
+// follows reports whether a node is the leader of this one.
+func (s *queueTable) follows(node uint16) bool {
+	return (s.view.Role == Follower || s.view.Role == Joining) && node == s.view.Leader
+}
+
+// trusts reports whether this node leads, and knows that no other node has jobs in a queue with that mark.
+func (s *queueTable) trusts(now int64, m *mark) bool { return m.holds(now, s.view.FirstRound) }
+
+func (m *mark) holds(now int64, firstRound uint64) bool {
+	return m != nil && m.round != 0 && m.round >= firstRound && now-m.askedAt < markTrusted
+}
+
+// askedLasts is how long the leader keeps the jobs of a list from other nodes while it waits for its followers, in milliseconds.
+const askedLasts = 500
+
+// isAsked reports whether the leader has just asked for the jobs of a queue, and a command waits for all of them. m may be nil.
+func (m *mark) isAsked(now int64) bool {
+	return m != nil && m.round == 0 && now < m.until-markLasts+askedLasts
+}
+
+// Gathered reports whether the leader has all queued jobs of a list. renew says that it should ask its followers again.
+// firstRound is that of the latest view.
+func (s *queueTable) Gathered(now int64, firstRound uint64, name []byte) (ok, renew bool) {
+	m := s.markOf(name)
+	if ok = m.holds(now, firstRound); ok && !m.renewed && now-m.askedAt >= markRenewed {
+		m.renewed = true
+		return true, true
+	}
+	return ok, false
+}
+
+// isInUse reports whether list commands have left something that keeps a queue at the leader.
+func (l *list) isInUse() bool { return l.elements > 0 || l.expiresAt() != 0 }
+
+// ListState is Gathered for reads, which renew no mark. inUse says that the queue has elements or an expiry time.
+func (s *queueTable) ListState(now int64, firstRound uint64, name []byte) (inUse, gathered bool) {
+	q := s.lookup(name)
+	return q != nil && q.list.isInUse(), s.markOf(name).holds(now, firstRound)
+}
+
+// MayMark reports whether the leader has space for further marks.
+func (s *queueTable) MayMark() bool { return len(s.marks.recent) < marksMax }
+
+// NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began.
+func (s *queueTable) NoteGathered(name []byte, round uint64, askedAt int64) {
+	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt})
+}
+
+// UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no
+// command uses them. GETJOB at a node without copies must still find their elements, PAUSE must still end a pause, and all
+// jobs must expire together.
+func (s *queueTable) UnmarkedLists(now int64, n int) (names [][]byte) {
+	for range min(n, len(s.queues)) {
+		s.markAt = (s.markAt + 1) % len(s.queues)
+		q := s.queues[s.markAt]
+		if q == nil || !q.needsMark() {
+			continue
+		}
+		if m := q.list.mark; !s.trusts(now, m) && !m.isBeingRenewed(now) {
+			q.list.mark = &mark{until: now + markLasts, askedAt: now, renewed: true}
+			names = append(names, []byte(q.name))
+		}
+	}
+	return names
+}
+
+// needsMark reports whether a queue must stay with the leader even if no command uses it.
+func (q *queue) needsMark() bool {
+	return q.list.isInUse() || q.pause != 0 && q.list.mark != nil
+}
+
+// isBeingRenewed reports whether the followers may still answer a round for a mark. m may be nil.
+func (m *mark) isBeingRenewed(now int64) bool {
+	return m != nil && m.renewed && now-m.askedAt < markTrusted+markRenewed
+}

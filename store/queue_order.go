@@ -1,0 +1,182 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/store/internal/line"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// order has the queued jobs of a queue in order of delivery: by priority, then by place. Jobs with the default priority
+// have a line of their own, so that other priorities cost them nothing.
+type order struct {
+	s       *queueTable
+	usual   *line.Line // the default priority
+	urgent  *line.Line // lower numbers; nil, like the next two, until a job has another priority
+	late    *line.Line // higher numbers
+	special *line.Line // the jobs of urgent and late, oldest first
+}
+
+func (s *queueTable) newQueueOrder() *order { return &order{s: s, usual: line.New(s.ahead)} }
+
+// beforeByPriority orders jobs by priority, then by place.
+func (s *queueTable) beforeByPriority(a, b uint32) bool {
+	if c := cmp.Compare(s.priority(a), s.priority(b)); c != 0 {
+		return c < 0
+	}
+	return s.ahead(a, b)
+}
+
+// lineOf returns the line of jobs with that priority.
+func (o *order) lineOf(priority uint32) *line.Line {
+	switch {
+	case priority == wire.DefaultPriority:
+		return o.usual
+	case o.special == nil:
+		o.special = line.New(o.s.ahead)
+		o.urgent = line.New(o.s.beforeByPriority)
+		o.late = line.New(o.s.beforeByPriority)
+	}
+	if priority < wire.DefaultPriority {
+		return o.urgent
+	}
+	return o.late
+}
+
+// Len returns the number of jobs.
+func (o *order) Len() int {
+	if o.special == nil {
+		return o.usual.Len()
+	}
+	return o.usual.Len() + o.special.Len()
+}
+
+// Load adds a job.
+func (o *order) Load(h uint32) {
+	p := o.s.priority(h)
+	o.lineOf(p).Load(h)
+	if p != wire.DefaultPriority {
+		o.special.Load(h)
+	}
+}
+
+// Delete removes a job, if it is there.
+func (o *order) Delete(h uint32) {
+	p := o.s.priority(h)
+	o.lineOf(p).Delete(h)
+	if p != wire.DefaultPriority {
+		o.special.Delete(h)
+	}
+}
+
+// Min returns the job that is delivered next.
+func (o *order) Min() (uint32, bool) {
+	if o.special == nil {
+		return o.usual.Min()
+	}
+	for _, t := range [...]*line.Line{o.urgent, o.usual, o.late} {
+		if h, ok := t.Min(); ok {
+			return h, true
+		}
+	}
+	return 0, false
+}
+
+// PopMin removes and returns the job that is delivered next.
+func (o *order) PopMin() (uint32, bool) {
+	if o.special == nil {
+		return o.usual.PopMin()
+	}
+	h, ok := o.Min()
+	if ok {
+		o.Delete(h)
+	}
+	return h, ok
+}
+
+// PopMax removes and returns the job that is delivered last.
+func (o *order) PopMax() (uint32, bool) {
+	if o.special == nil {
+		return o.usual.PopMax()
+	}
+	h, ok := o.GetAt(o.Len() - 1)
+	if ok {
+		o.Delete(h)
+	}
+	return h, ok
+}
+
+// GetAt returns the i-th job.
+func (o *order) GetAt(i int) (uint32, bool) {
+	jobs, at := o.lineAt(i)
+	return jobs.GetAt(at)
+}
+
+// Around is line.Line.Around.
+func (o *order) Around(i int) (jobs []uint32, at int) {
+	l, at := o.lineAt(i)
+	return l.Around(at)
+}
+
+// lineAt returns the line that has the i-th job, and its position there.
+func (o *order) lineAt(i int) (*line.Line, int) {
+	switch {
+	case o.special == nil:
+		return o.usual, i
+	case i < o.urgent.Len():
+		return o.urgent, i
+	case i < o.urgent.Len()+o.usual.Len():
+		return o.usual, i - o.urgent.Len()
+	}
+	return o.late, i - o.urgent.Len() - o.usual.Len()
+}
+
+// Oldest returns the job with the earliest place.
+func (o *order) Oldest() (uint32, bool) {
+	h, ok := o.usual.Min()
+	if o.special == nil {
+		return h, ok
+	}
+	a, any := o.special.Min()
+	specialIsOlder := ok && any && o.s.ahead(a, h)
+	if !ok || specialIsOlder {
+		return a, any
+	}
+	return h, ok
+}
+
+// Scan calls yield with the jobs in order of delivery, until yield returns false.
+func (o *order) Scan(yield func(uint32) bool) {
+	more := true
+	each := func(h uint32) bool {
+		more = yield(h)
+		return more
+	}
+	if o.special != nil {
+		o.urgent.Scan(each)
+	}
+	if more {
+		o.usual.Scan(each)
+	}
+	if o.special != nil && more {
+		o.late.Scan(each)
+	}
+}
+
+// rank is the place of a job in the order of a queue.
+type rank struct {
+	priority uint32
+	ctime    int64 // nanoseconds
+}
+
+func (a rank) before(b rank) bool {
+	return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ctime, b.ctime)) < 0
+}
+
+// rankAt returns the rank of the i-th job of a queue, which must exist.
+func (s *queueTable) rankAt(q *queue, i int) rank {
+	h, _ := q.jobs.GetAt(i)
+	return s.rankOf(h)
+}
+
+func (s *queueTable) rankOf(h uint32) rank { return rank{s.priority(h), s.slots.place(h)} }

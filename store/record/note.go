@@ -1,0 +1,132 @@
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A note is a record that is not about a job. Version 0.1 knows no notes, but ignores them, because they look like the
+// state of a job that it does not have:
+//
+//	recStateSet | zeros up to the hash16 of the shard | zeros | kind of the note 1 | ...
+//
+// A note of an unknown kind is ignored, too.
+const (
+	noteClock    = 1  // ahead 8 | boot 16 | up 8, see Clock
+	noteSetting  = 2  // see settings.Queue
+	noteList     = 3  // tail 1 | name
+	noteToken    = 4  // id 24 | token 8
+	noteKey      = 5  // id 24 | until 8 | nodes: n 2, ids 20 each | queue length 2 | queue | key; only the id if the key is free
+	noteSchedule = 6  // see settings.Schedule
+	noteExpiry   = 7  // time 8 | name
+	noteFinished = 8  // see finished.go
+	noteRules    = 9  // see settings.Rules
+	noteRevision = 10 // id 24 | revision 8: of the put before it
+	noteYield    = 11 // id 24 | wire.Yield 8
+	noteRateUse  = 12 // see settings.RateUse
+)
+
+// Sizes of notes in bytes, without names.
+const (
+	NoteHead     = StateSize + 4 + 1
+	ListFixed    = NoteHead + 1
+	ExpiryFixed  = NoteHead + 8
+	KeyFixed     = NoteHead + len(jobid.ID{}) + 8 + 2 + 2
+	RevisionSize = NoteHead + len(jobid.ID{}) + 8
+	YieldSize    = NoteHead + len(jobid.ID{}) + 8
+	TokenSize    = NoteHead + len(jobid.ID{}) + 8
+)
+
+// appendNote appends the beginning of a note for the shard with a hash.
+func appendNote(dst []byte, hash uint16, kind byte) []byte {
+	start := len(dst)
+	dst = append(dst, make([]byte, NoteHead)...)
+	rec := dst[start:]
+	rec[0], rec[NoteHead-1] = recStateSet, kind
+	binary.BigEndian.PutUint16(rec[2:], hash)
+	return dst
+}
+
+// noteTimeAt is where a note may have a time: in the place of the next queue time of a state. Version 0.2 writes 0 there,
+// and ignores it.
+const noteTimeAt = 2 + len(jobid.ID{}) + 1
+
+// appendTimedNote is appendNote for a note with a time, in milliseconds.
+func appendTimedNote(dst []byte, hash uint16, kind byte, at int64) []byte {
+	dst = appendNote(dst, hash, kind)
+	binary.LittleEndian.PutUint64(dst[len(dst)-NoteHead+noteTimeAt:], uint64(at))
+	return dst
+}
+
+// timeOfNote reads the time that appendTimedNote wrote.
+func timeOfNote(rec []byte) (int64, error) {
+	at := int64(binary.LittleEndian.Uint64(rec[noteTimeAt:]))
+	if !wire.ValidTime(at) {
+		return 0, wire.Corrupt("a note with the time %d", at)
+	}
+	return at, nil
+}
+
+var noID [len(jobid.ID{}) - 2]byte
+
+// cutNote returns the kind of a note, and what follows it. The kind is 0 if the record is not a note.
+func cutNote(rec []byte) (kind byte, rest []byte) {
+	if len(rec) < NoteHead || rec[0] != recStateSet || !bytes.Equal(rec[4:4+len(noID)], noID[:]) {
+		return 0, nil
+	}
+	return rec[NoteHead-1], rec[NoteHead:]
+}
+
+// entryNotes has the kind of note that records each kind of entry.
+var entryNotes = [...]byte{
+	settings.KindQueue: noteSetting, settings.KindSchedule: noteSchedule, settings.KindRules: noteRules, settings.KindRateUse: noteRateUse,
+}
+
+// AppendEntry appends the note of an entry of the replicated table. latestPurge becomes the time of the note.
+func AppendEntry(dst []byte, e settings.Entry, latestPurge int64) []byte {
+	kind, name := e.Key()
+	return e.AppendRecord(appendTimedNote(dst, jobid.Hash16([]byte(name)), entryNotes[kind], latestPurge))
+}
+
+// AppendList appends the note that says where the tail of a list is.
+func AppendList(dst []byte, name string, tail uint8) []byte {
+	return append(append(appendNote(dst, jobid.Hash16([]byte(name)), noteList), tail), name...)
+}
+
+// AppendExpiry appends the note that says when a list expires. stamp is when that was set, and becomes the time of the note.
+func AppendExpiry(dst []byte, name string, at, stamp int64) []byte {
+	dst = appendTimedNote(dst, jobid.Hash16([]byte(name)), noteExpiry, stamp)
+	return append(binary.LittleEndian.AppendUint64(dst, uint64(at)), name...)
+}
+
+// AppendToken appends the note with the latest token of a job.
+func AppendToken(dst []byte, id *jobid.ID, token int64) []byte {
+	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteToken), id[:]...), uint64(token))
+}
+
+// AppendRevision appends the note with the revision of a job's body.
+func AppendRevision(dst []byte, id *jobid.ID, revision uint64) []byte {
+	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteRevision), id[:]...), revision)
+}
+
+// AppendYield appends the note that says how far a job has moved back in its queue.
+func AppendYield(dst []byte, id *jobid.ID, y wire.Yield) []byte {
+	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteYield), id[:]...), uint64(y))
+}
+
+// AppendKey appends the note with the key of a job. added becomes the time of the note.
+func AppendKey(dst []byte, id *jobid.ID, queue, key string, added, until int64) []byte {
+	le := binary.LittleEndian
+	dst = le.AppendUint64(append(appendTimedNote(dst, id.Hash(), noteKey, added), id[:]...), uint64(until))
+	dst = le.AppendUint16(dst, 0) // only version 0.2 names nodes, which are ignored
+	return append(append(le.AppendUint16(dst, uint16(len(queue))), queue...), key...)
+}
+
+// AppendFreeKey appends the note that a job has its key no more.
+func AppendFreeKey(dst []byte, id *jobid.ID) []byte {
+	return append(appendNote(dst, id.Hash(), noteKey), id[:]...)
+}

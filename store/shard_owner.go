@@ -1,0 +1,152 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A command that changes a job runs at the job's owner: the node that has it queued, delayed or leased. Other holders only say what
+// they know. If no node owns the job, the client's node chooses a holder to take over; see server/node/errand/errand.go. That is also
+// how a dead job is changed, because it is alike at all its holders.
+
+// Run runs a command for one job if this node owns it, or takes it over. refused is why it cannot now, or nil. hint is the
+// node that a holder takes for the owner, or Self.
+func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx *Effects) (r wire.Receipt, hint uint16, err error) {
+	h := s.index.Find(&t.ID)
+	if t.HasSeq && s.Superseded(&t.ID, t.Seq) {
+		return wire.Receipt{Role: wire.Owner}, nodeset.Self, nil
+	}
+	switch owns := h != 0 && s.owns(now, h); {
+	case !owns && !o.TakeOver && !planted.Is(planted.LocalCommand):
+		r, hint = s.disown(h, t)
+		return r, hint, nil
+	case h != 0 && s.comesTooLate(h, o.Op, t):
+		if s.observer != nil {
+			s.observer.Runs(o.Command, *t, s.lives(&t.ID))(0)
+		}
+		return wire.Receipt{Role: wire.Owner}, nodeset.Self, nil
+	case o.Op == wire.OpLook && o.Round == 0 && h != 0 && s.isWithheld(&t.ID): // it has come here since the client's EXEC removed it
+		return wire.Receipt{Role: wire.Owner, Value: 1}, nodeset.Self, nil
+	case refused != nil:
+		return r, nodeset.Self, refused
+	case h != 0 && !owns && o.TakeOver:
+		s.takeOverFor(now, h, o.Op)
+	}
+	r.Role = wire.Owner
+	if s.observer == nil {
+		r.Value, err = s.execute(now, &o.Command, t, fx)
+		return r, nodeset.Self, err
+	}
+	done := s.observer.Runs(o.Command, *t, s.lives(&t.ID))
+	r.Value, err = s.execute(now, &o.Command, t, fx)
+	done(r.Value)
+	return r, nodeset.Self, err
+}
+
+// owns reports whether this node decides what a command does to a job. Each node that knows of its end does.
+func (s *Shard) owns(now int64, h uint32) bool {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	switch {
+	case c == nil || j.state == Queued || j.state == Acked || j.state == WaitRepl:
+		return true
+	case j.retry == 0:
+		return c.flags&flagMoved == 0
+	case s.others(h).Empty():
+		return true
+	case j.state == Dead, c.node != nodeset.Self:
+		return false
+	}
+	standsBy := c.flags&flagUnlocated != 0 || j.flags&flagQueuedOnce != 0 && s.delayedUntil(now, h) != 0
+	return c.location != locationUnknown || !standsBy
+}
+
+// disown returns what a node says that does not own a job. h is 0 if it does not know the job.
+func (s *Shard) disown(h uint32, t *wire.Target) (r wire.Receipt, hint uint16) {
+	if r.Lapsed = t.HasSeq && s.expiredLeases.Has(&t.ID, t.Seq); h == 0 {
+		return r, nodeset.Self
+	}
+	j, c := s.slots.get(h), s.slots.copies(h)
+	r.Role, r.Generation, r.Unfit = wire.Holder, s.generation(h), s.isStale(h)
+	r.Serves = s.view.Role.leads() && s.isList(s.queues[j.queue])
+	switch others := s.others(h); {
+	case j.retry == 0 && !others.Empty():
+		hint = others.At(0)
+	case j.state != Dead:
+		r.Number, hint = c.number, c.node
+	}
+	r.Expects = hint != nodeset.Self && s.answers(hint) && !s.view.Outdated.Has(hint)
+	return r, hint
+}
+
+// comesTooLate reports whether a consumer means an earlier delivery than the latest one.
+func (s *Shard) comesTooLate(h uint32, op wire.Op, t *wire.Target) bool {
+	if t.Token != 0 {
+		return op != wire.OpAck && s.Outdated(&t.ID, t.Token) // AckDelivery knows better
+	}
+	return t.Lapsed && s.deliveredAgain(h, t.HasSeq)
+}
+
+// takeOverFor is called before a holder runs a command in place of an owner that does not answer.
+//
+// An owner says whether its delivery has yet to count as a try (followDelivery). One of version 0.3 does not, so there the report of
+// a consumer decides.
+func (s *Shard) takeOverFor(now int64, h uint32, op wire.Op) {
+	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
+	if !s.isStandby(h) {
+		return
+	}
+	switch leased := c.mayBeLeased(j); op {
+	case wire.OpNack, wire.OpWorking:
+		if untold := !s.others(h).And(s.view.Outdated).Empty(); untold && leased && a != nil && a.flags&attrsOfBackOff == 0 {
+			a.flags |= attrDelivered
+		}
+	case wire.OpDequeue:
+		if !leased && c.flags&flagUnclaimed != 0 && s.delayedUntil(now, h) == 0 {
+			s.putInQueue(now, h, j)
+		}
+	}
+}
+
+// execute runs a command for one job here, and returns Receipt.Value.
+func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects) (value uint32, err error) {
+	id, changed := &t.ID, false
+	switch c.Op {
+	case wire.OpAck:
+		switch {
+		case c.Failed:
+			changed, err = s.AckFailed(now, id, t.Token, c.Text, fx)
+		case c.Text == nil:
+			changed, err = s.AckDelivery(now, id, t.Token, fx)
+		default:
+			changed, err = s.AckWithResult(now, id, t.Token, c.Text, fx)
+		}
+	case wire.OpFastAck:
+		changed = s.FastAck(now, id, fx)
+	case wire.OpNack:
+		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Reason: c.Text, Body: c.Body, TTL: c.TTL}
+		err = s.CheckRefusal(id, how)
+		changed = err == nil && s.Nack(now, id, how, fx)
+	case wire.OpBury:
+		changed = s.Bury(now, id, c.Text, fx)
+	case wire.OpWorking:
+		return s.WorkingOn(now, id, t.Token, fx)
+	case wire.OpKick:
+		changed = s.KickJob(now, id, fx)
+	case wire.OpEnqueue:
+		changed = s.Enqueue(now, id, fx)
+	case wire.OpDequeue:
+		changed = s.Dequeue(now, id, fx)
+	case wire.OpPromote:
+		err = s.CheckPriority(id)
+		changed = err == nil && s.Promote(id, c.Priority, fx)
+	case wire.OpDiscard:
+		changed = s.Discard(now, id, fx)
+	case wire.OpLook:
+		changed = s.lives(id)
+	}
+	if changed {
+		value = 1
+	}
+	return value, err
+}

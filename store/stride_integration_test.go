@@ -1,0 +1,5 @@
+//go:build integration
+
+package store
+
+const stride = 1

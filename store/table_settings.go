@@ -1,0 +1,111 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/settings"
+)
+
+// This file stores and records the entries of the replicated table (package settings), whatever their
+// kind. A shard has the entries whose names have one of its hashes. protocol_pauses.go, protocol_purge_broadcast.go, shard_schedules.go
+// and protocol_settings.go write them.
+
+func entryRecordSize(e settings.Entry) int64 { return int64(record.NoteHead + e.RecordSize()) }
+
+// entryPart returns the part of a usage that counts an entry.
+func (u *Usage) entryPart(e settings.Entry) *int64 {
+	if kind, _ := e.Key(); kind == settings.KindSchedule {
+		return &u.Schedules
+	}
+	return &u.Settings
+}
+
+// putEntry replaces the entry with the same key, in memory only.
+func (s *jobTable) putEntry(e settings.Entry) *settings.Row {
+	row := s.settings.Find(e.Key())
+	if row == nil {
+		row = s.settings.Set(e)
+	} else {
+		s.releaseEntry(row)
+		row.Entry = e
+	}
+	s.account(s.usage.entryPart(e), e.Cost())
+	return row
+}
+
+// releaseEntry stops counting the memory and the record of a row.
+func (s *jobTable) releaseEntry(row *settings.Row) {
+	s.moveRecord(&row.Segment, 0, entryRecordSize(row.Entry))
+	s.account(s.usage.entryPart(row.Entry), -row.Cost())
+}
+
+// storeEntry replaces the entry with the same key, and records that.
+func (s *jobTable) storeEntry(e settings.Entry, fx *Effects) {
+	s.journalEntry(s.putEntry(e), fx)
+	switch kind, name := e.Key(); kind {
+	case settings.KindSchedule:
+		fx.Scheduled = append(fx.Scheduled, name)
+	case settings.KindRules:
+		fx.Ruled = append(fx.Ruled, name)
+	}
+}
+
+// mergeEntry stores what is new in an entry.
+//
+// Invariant: all nodes come to the same entry, in whatever order its versions arrive.
+func (s *jobTable) mergeEntry(e settings.Entry, fx *Effects) {
+	if merged, changed := s.settings.Merge(e); changed {
+		s.storeEntry(merged, fx)
+	}
+}
+
+// journalEntry writes the record of a row. Its purges have times of the AOF's clock, which version 0.2 expects. The time of the
+// note is that of the latest one as all nodes know it.
+func (s *jobTable) journalEntry(row *settings.Row, fx *Effects) {
+	if s.segment == 0 {
+		return
+	}
+	s.moveRecord(&row.Segment, s.segment, entryRecordSize(row.Entry))
+	fx.Journal.Buf = record.AppendEntry(fx.Journal.Buf, row.MapTimes(s.aofTime), row.LatestPurge())
+	fx.Journal.end()
+	fx.Journal.Awaited = true
+}
+
+// rewriteEntries goes on with writing the records again that are in segments before below, as long as they fit.
+func (s *jobTable) rewriteEntries(below uint32, fits func(int64) bool, fx *Effects) (done bool) {
+	return s.settings.Step(&s.rewritten, func(row *settings.Row) bool {
+		if row.Segment >= below {
+			return true
+		}
+		if !fits(entryRecordSize(row.Entry)) {
+			return false
+		}
+		s.journalEntry(row, fx)
+		return true
+	})
+}
+
+// replayEntry reads the record of an entry. latestPurge is the time of its note.
+//
+// Invariant: a purge keeps its time, even if the node's clock was set. With another time it would be a new purge for this
+// node or the others, and delete jobs that were added after it.
+func (s *jobTable) replayEntry(e settings.Entry, latestPurge int64) {
+	if latestPurge != 0 {
+		e = shiftEntry(e, latestPurge-e.LatestPurge())
+	}
+	row := s.putEntry(e)
+	row.InAOFTime = latestPurge == 0
+	s.moveRecord(&row.Segment, s.segment, entryRecordSize(e))
+}
+
+// settleEntries converts the times of the entries that version 0.2 has recorded, after the AOF was read.
+func (s *jobTable) settleEntries() {
+	for row := range s.settings.All {
+		if row.InAOFTime {
+			row.Entry, row.InAOFTime = shiftEntry(row.Entry, s.shift), false
+		}
+	}
+}
+
+func shiftEntry(e settings.Entry, by int64) settings.Entry {
+	return e.MapTimes(func(ms int64) int64 { return min(max(1, ms+by), maxTime-1) })
+}
