@@ -331,3 +331,22 @@ func TestAckThatAnotherHolderCompletes(t *testing.T) {
 	m.pass(50)
 	require.Zero(t, m.jobCount())
 }
+
+// FASTACK of a dead job runs at any of its holders. That one answers for the job until the others know, or they would run commands for it.
+func TestFastAckOfDeadJobIsRemembered(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	n := m.nodes[0]
+	id, _ := n.add(m.spec("q", "b", 3, 3, 300))
+	m.pass(5)
+	require.True(t, n.bury(id))
+	m.pass(5)
+	n.apply(func(s *Shard) {
+		require.True(t, s.FastAck(m.now, &id, &n.fx))
+		r, _, err := s.Run(m.now, &wire.Order{Command: wire.Command{Op: wire.OpLook}}, &wire.Target{ID: id}, nil, &n.fx)
+		require.NoError(t, err)
+		require.Equal(t, wire.Receipt{Role: wire.Owner}, r)
+	})
+	m.pass(5)
+	require.Zero(t, m.jobCount())
+}

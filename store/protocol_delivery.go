@@ -52,7 +52,7 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 func (s *protocol) serveUnserved(now int64, n int, fx *Effects) (more bool) {
 	var unserved []*queue
 	for q := s.waited; q != nil; q = q.waitedNext {
-		if q.unserved && q.hasJobToDeliver() && len(unserved) < n {
+		if q.unserved && s.hasJobToDeliver(q) && len(unserved) < n {
 			unserved = append(unserved, q)
 		}
 	}

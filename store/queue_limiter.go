@@ -228,7 +228,7 @@ const refusalLasts = 20
 func (s *queueTable) armLimiter(now int64, g *limiter) {
 	s.touched.touch(g.queue.num) // the alarm of watchObstacle is replaced
 	due := g.sleeping.Next()
-	if q := g.queue; q.waiters.first != nil && q.hasJobToDeliver() {
+	if q := g.queue; q.waiters.first != nil && s.hasJobToDeliver(q) {
 		if why, until := s.obstacle(now, g); why != NoObstacle {
 			due = min(due, until)
 		}

@@ -134,10 +134,20 @@ func (s *queueTable) unlinkWaited(q *queue) {
 	q.waitedNext, q.waitedPrev = nil, nil
 }
 
-// hasJobToDeliver reports whether a live queue has a job for a consumer, apart from its limits.
-func (q *queue) hasJobToDeliver() bool { return q.pause&PauseOut == 0 && q.jobs.Len() > 0 }
+// hasJobToDeliver reports whether a live queue has a job for a consumer, apart from its limits. A node without a majority has none.
+func (s *queueTable) hasJobToDeliver(q *queue) bool {
+	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Minority
+}
+
+// resumeDeliveries makes the next ticks serve all waiting consumers.
+func (s *queueTable) resumeDeliveries() {
+	for q := s.waited; q != nil; q = q.waitedNext {
+		q.unserved = true
+		s.beginRebuild(nil)
+	}
+}
 
 // deliverable reports whether a live queue has a job for a consumer now.
 func (s *queueTable) deliverable(now int64, q *queue) bool {
-	return q.hasJobToDeliver() && (q.limiter == nil || s.isOpen(now, q.limiter))
+	return s.hasJobToDeliver(q) && (q.limiter == nil || s.isOpen(now, q.limiter))
 }

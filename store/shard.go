@@ -23,6 +23,9 @@ func NewShard(now int64, limits Limits) *Shard {
 func (s *Shard) SetView(v *View) {
 	keepsJoining := v.Role == Joining && s.view.Role == Joining && v.Leader == s.view.Leader
 	s.passesOn = v.Role == Follower || keepsJoining && s.passesOn
+	if s.view.Minority && !v.Minority {
+		s.resumeDeliveries()
+	}
 	if s.view = v; s.expiries.held != nil && !v.Gathering {
 		s.expiries.resumeAll()
 	}

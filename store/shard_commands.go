@@ -106,7 +106,7 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 	}
 	how.Since = cmp.Or(how.Since, now)
 	t := s.wait(q, w, how)
-	if q.hasJobToDeliver() {
+	if s.hasJobToDeliver(q) {
 		s.serveWaiters(now, q, fx)
 	} else {
 		s.requestJobs(now, q, false, fx)
@@ -181,10 +181,13 @@ func (s *Shard) AckFailed(now int64, id *jobid.ID, token int64, reason []byte, f
 
 // FastAck deletes a job, and tells its holders once to do the same, or all nodes if it is not known here. A node that
 // does not get the message keeps the job. FastAck reports whether the job was known, and not acknowledged.
+//
+// It is Ack if this node must remember the end: a message that is sent only once cannot be withheld, and each holder of a dead job
+// would run commands for it until the message arrives.
 func (s *Shard) FastAck(now int64, id *jobid.ID, fx *Effects) bool {
 	h := s.index.Find(id)
 	live := h != 0 && s.slots.get(h).state != Acked
-	if fx.Replacement != nil || s.isWithheld(id) { // a message that is sent only once cannot be withheld
+	if fx.Replacement != nil || s.isWithheld(id) || s.is(id, Dead) {
 		s.Ack(now, id, fx)
 		return live
 	}

@@ -39,7 +39,7 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 		return badQueue(q, "the ends of its list of waiters do not fit its length")
 	case w.len == 0 && (q.waitedNext != nil || q.waitedPrev != nil || s.waited == q):
 		return badQueue(q, "it has no waiters, but is listed with those that have")
-	case !q.live || q.jobs.Len() == 0 || q.pause&PauseOut != 0 || q.unserved:
+	case !q.live || !s.hasJobToDeliver(q) || q.unserved:
 	case w.len > 0 && q.limiter != nil:
 		return s.verifyAlarm(q)
 	case w.len > 0:

@@ -28,7 +28,7 @@ type View struct {
 	Distant nodeset.Set // nodes that may be delivering jobs, although this one cannot ask them
 
 	ByMajority bool // the majority rule is on
-	Minority   bool // it is, and this node has no majority
+	Minority   bool // it is, and this node has no majority: it delivers no job, and takes none over
 
 	Zones Zones // of all known nodes
 

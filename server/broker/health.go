@@ -21,6 +21,7 @@ var (
 	diskHangs       = &Sickness{"disk-hangs", "the disk of its append-only file does not respond"}
 	inboundBlocked  = &Sickness{"inbound-blocked", "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
 	outboundBlocked = &Sickness{"outbound-blocked", "it cannot connect to the other nodes, although they connect to it"}
+	noMajority      = &Sickness{"no-majority", peers.NoMajority}
 	recovering      = &Sickness{"recovering", "it is learning what the other nodes have done meanwhile"}
 
 	removed = &Sickness{"removed", "the other nodes have removed it with CLUSTER FORGET, so its jobs are outdated; stop it, " +
@@ -42,14 +43,11 @@ const (
 	recoveryTime = 2 * time.Second
 )
 
-// NoMajority is the sickness of a node that the majority rule forbids to work.
-var NoMajority = &Sickness{"no-majority", peers.NoMajority}
-
 // Sickness returns why the node cannot work, or nil if it can.
 func (b *Broker) Sickness() *Sickness {
 	sick := b.sickness.Load()
 	if sick == nil && b.Node.Peers.LacksMajority() { // it cannot wait for the next check
-		return NoMajority
+		return noMajority
 	}
 	return sick
 }

@@ -12,7 +12,7 @@ func (s *Session) settleGuestWaiter() bool {
 	switch silent, done := stream.Silent(), w.done.Load(); {
 	case planted.Is(planted.SilentConsumer):
 		return s.endWaitIfOver(done)
-	case !done && silent && w.takeClaim(), w.refused.Load() && w.takeClaim():
+	case !done && silent && w.takeClaim():
 	case !done || len(w.jobs) == 0:
 		return s.endWaitIfOver(done)
 	case silent:

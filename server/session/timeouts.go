@@ -96,7 +96,7 @@ func (s *Session) endTimedOutWait(r *request) {
 	}
 	switch {
 	case r.silent:
-	case r.cmd.IsGetJob && !s.RightsLost() && s.Sickness() == nil: // its plain queues may have jobs here
+	case r.cmd.IsGetJob && !s.RightsLost(): // its plain queues may have jobs here
 		get := s.getOf(r)
 		get.NoHang, get.Shares = true, nil
 		s.Get(&get)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
@@ -154,8 +153,6 @@ func (s *Session) SetArrayLen(from, head, n int) (moved uint64) {
 type waiter struct {
 	client   *broker.Client // it gets no job when it is killed or unblocked
 	guest    *Guest         // nor when its stream has ended; nil for a client of this node
-	peers    *peers.Peers   // nor without a majority
-	refused  atomic.Bool    // it has lost its place in a queue for lack of a majority
 	claimed  atomic.Bool
 	done     atomic.Bool // the reply is complete
 	wake     func()      // does not change
@@ -182,11 +179,6 @@ type waiter struct {
 
 // Claim implements node.Waiter.
 func (w *waiter) Claim() bool {
-	if w.peers.LacksMajority() { // the session may be too busy to end the wait in time
-		w.refused.Store(true)
-		w.wake()
-		return false
-	}
 	gone := w.client.Killed.Load() || w.guest != nil && w.guest.stream.Ended()
 	return !gone && w.client.Unblock.Load() == 0 && w.takeClaim()
 }
@@ -238,7 +230,6 @@ func (w *waiter) waitUntilDone() {
 
 // reset prepares the waiter for a new wait.
 func (w *waiter) reset() {
-	w.refused.Store(false)
 	w.claimed.Store(false)
 	w.done.Store(false)
 	w.ticket, w.until, w.logged = nil, 0, shards.AOFPos{}
@@ -278,7 +269,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	}
 	w := s.spareWaiter
 	if w == nil {
-		w = &waiter{wake: s.wake, client: s.Client, guest: s.guest, peers: s.Node.Peers}
+		w = &waiter{wake: s.wake, client: s.Client, guest: s.guest}
 	}
 	s.spareWaiter = nil
 	w.reset()
@@ -357,8 +348,6 @@ func (s *Session) endWaitIfOver(done bool) bool {
 		return false
 	case sick != nil && w.takeClaim():
 		s.replyToWaiter(w, sickError(sick))
-	case w.refused.Load() && w.takeClaim(): // the majority is back already
-		s.replyToWaiter(w, sickError(broker.NoMajority))
 	case s.leavingEndsWait(w.pop != nil) && w.takeClaim():
 		s.replyToWaiter(w, string(fault.ErrLeaving))
 	default:

@@ -51,7 +51,6 @@ func TestCommandsRunAtTheOwner(t *testing.T) {
 				next("1", "ACKJOB "+id)
 			} else {
 				next("1", "FASTACK "+id)
-				s.waitGone(id) // FASTACK reaches the other holders after its reply
 			}
 			next("0", "ACKJOB "+id)
 			next("0", "NACK "+id)

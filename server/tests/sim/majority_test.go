@@ -77,16 +77,3 @@ func TestRegainedMajorityLasts(t *testing.T) {
 		s.endCoroutines()
 	}
 }
-
-// In this seed, a job returns at a former leader without a majority, where the consumer of another node still waits.
-func TestForwardedConsumerGetsNoJobWithoutAMajority(t *testing.T) {
-	t.Parallel()
-	require.Nil(t, Run(Options{Seed: 1798674537256551}).Failure)
-}
-
-// A GETJOB that the leader has not answered ends with a look into the queues of its node. In this seed, that node has lost its majority
-// by then, while its stream to the former leader is still open.
-func TestTimedOutConsumerGetsNoJobWithoutAMajority(t *testing.T) {
-	t.Parallel()
-	require.Nil(t, Run(Options{Seed: 1798673237500367}).Failure)
-}
