@@ -130,7 +130,7 @@ func (c *clients) checkOutcome(p *proc, j *job, id jobid.ID) {
 		return
 	}
 	done := false
-	if !j.ackSent {
+	if !j.ackSent && !j.fastAcked {
 		outcome, _ := p.node.Shards.Watch(&id)
 		done = outcome == wire.Done
 	}
