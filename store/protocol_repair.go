@@ -118,7 +118,7 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 		return 0
 	case s.awaited(h): // nodes that were away must confirm again
 		if r.level == 0 && r.ask {
-			s.setPending(h, s.pending(h).Or(s.others(h).And(r.back.Or(s.view.Lost))))
+			s.doubtConfirmed(h, s.others(h).And(r.back.Or(s.view.Lost)))
 		}
 		return 0
 	case j.repl < 2: // no copy is missing, but a node that had the job before may not know this one
@@ -159,6 +159,14 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 		return s.replaceCopies(now, h, living, fx)
 	}
 	return 0
+}
+
+// doubtConfirmed makes holders of a job pending again. They probably still have the body.
+func (s *protocol) doubtConfirmed(h uint32, nodes nodeset.Set) {
+	for n := range nodes.And(s.confirmed(h)).Each {
+		s.slots.copies(h).noteGiven(n)
+	}
+	s.setPending(h, s.pending(h).Or(nodes))
 }
 
 // askHolding asks other holders of a job whether they really hold it. A node that is back may have lost its copy. And
