@@ -83,10 +83,7 @@ func (u *upgrade) roll(t *testing.T, programs ...string) {
 		}
 	}
 	stopConsumers()
-	for _, l := range u.loads {
-		v := l.check.Verdict(true)
-		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, l.name)
-	}
+	u.checkLoads(t, "the end")
 	fetchKept(t, u.dial(t), kept)
 	awaitEmpty(t, u.dial(t), "kept", "dead")
 }
@@ -107,6 +104,16 @@ func (u *upgrade) change(t *testing.T, i int, program, step string) {
 	for _, l := range u.loads {
 		servertest.Until(t, step+": all "+l.name+" are done", upgradeWithin, func() bool { return l.check.Due() == 0 })
 		awaitEmpty(t, u.dial(t), l.queues...)
+	}
+	u.checkLoads(t, step)
+}
+
+// checkLoads checks what the clients have seen so far. No job may be under way.
+func (u *upgrade) checkLoads(t *testing.T, step string) {
+	t.Helper()
+	for _, l := range u.loads {
+		v := l.check.Verdict(true)
+		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, "%s: %s", step, l.name)
 	}
 }
 
