@@ -76,14 +76,27 @@ func (osFS) Lock(path string) (io.Closer, error) {
 }
 
 // osFile is an *os.File. Its ReadAt and WriteAt are complete or fail, and they retry after EINTR.
-type osFile struct{ *os.File }
+type osFile struct {
+	*os.File
+	identity fs.FileInfo
+}
 
 func openOS(path string, flags int) (File, error) {
 	f, err := disk.Open(path, flags)
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	identity, err := f.Stat()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return osFile{f, identity}, nil
+}
+
+// isAt reports whether a path leads to this file, and the file has at least so many bytes.
+func (f osFile) isAt(path string, size int64) bool {
+	info, err := os.Stat(path)
+	return err == nil && os.SameFile(info, f.identity) && info.Size() >= size
 }
 
 func (f osFile) Size() (int64, error) {

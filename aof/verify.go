@@ -83,6 +83,23 @@ func (l *Log) verifyHead() {
 	l.verify(want, func() bool { return l.head == head })
 }
 
+// verifyWrittenHead is verifyHead for a writer, which has the token. Opening a file costs more than writing a batch, so it reads
+// through its own file while the name still leads there.
+func (l *Log) verifyWrittenHead() {
+	head := l.head
+	path, size, earlier := l.path(segmentName(head.number)), head.size, head.verifiedBatch
+	if f, ok := head.file.(osFile); ok && earlier != 0 {
+		l.mu.Unlock()
+		p := probe{file: f, number: head.number, salt: l.salt}
+		intact := f.isAt(path, size) && p.hasHeader(l.epoch) && p.hasBatch(earlier, 0)
+		if l.mu.Lock(); intact {
+			head.verifiedBatch = head.lastBatch
+			return
+		}
+	}
+	l.verifyHead()
+}
+
 // expectation is what a segment must have, beside its header. Fields that are 0 expect nothing.
 type expectation struct {
 	number   uint32

@@ -88,7 +88,7 @@ func (l *Log) writeBuffer(note batchNote) error {
 	if l.running && l.batchTime != l.verifiedTime {
 		l.verifiedTime = l.batchTime
 		l.writing.begin()
-		l.verifyHead()
+		l.verifyWrittenHead()
 		l.writing.end()
 	}
 	if l.err != nil {
