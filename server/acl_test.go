@@ -42,7 +42,7 @@ var commandExamples = map[string]string{
 	"keys": "KEYS *", "scan": "SCAN 0", "dbsize": "DBSIZE",
 	"waitjob": "WAITJOB JOB 1", "schedule": "SCHEDULE s @daily mail x 0", "unschedule": "UNSCHEDULE s", "schedules": "SCHEDULES",
 	"runschedule": "RUNSCHEDULE s", "workers": "WORKERS",
-	"qset": "QSET other TTL 9", "qunset": "QUNSET other", "qget": "QGET mail", "qgroups": "QGROUPS mail",
+	"qset": "QSET other TTL 9", "qunset": "QUNSET other", "qget": "QGET mail", "qgroups": "QGROUPS mail", "qtimes": "QTIMES mail",
 	"monitor": "MONITOR", "slowlog": "SLOWLOG LEN", "shutdown": "SHUTDOWN NOW NOW",
 }
 

@@ -122,7 +122,7 @@ var attempts = map[string][]string{
 	"unschedule": {"UNSCHEDULE invoices"}, "schedules": {"SCHEDULES -> *0"},
 	"runschedule": {"RUNSCHEDULE invoices"}, "workers": {"WORKERS -> *0", "WORKERS CLUSTER -> *0"},
 	"qset": {"QSET billing RATE 1 1", "QSET * RATE 1 1", "QSET mai? RATE 1 1"}, "qunset": {"QUNSET billing", "QUNSET b*"},
-	"qget": {"QGET -> *0", "QGET billing"}, "qgroups": {"QGROUPS billing"},
+	"qget": {"QGET -> *0", "QGET billing"}, "qgroups": {"QGROUPS billing"}, "qtimes": {"QTIMES billing", "QTIMES billing CLUSTER"},
 
 	"lpush": {"LPUSH billing x"}, "rpush": {"RPUSH billing x"}, "lpushx": {"LPUSHX billing x"}, "rpushx": {"RPUSHX billing x"},
 	"lpop": {"LPOP billing"}, "rpop": {"RPOP billing 2"}, "blpop": {"BLPOP mail billing 1"}, "brpop": {"BRPOP billing mail 1"},

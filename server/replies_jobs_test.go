@@ -130,6 +130,7 @@ func TestQStatClusterReply(t *testing.T) {
 		require.Equal(t, []any{
 			"name", "q", "len", int64(1), "blocked", int64(0), "jobs-in", int64(2), "jobs-out", int64(1), "in-rate", int64(0), "out-rate", int64(0),
 			"active", int64(1), "delayed", int64(0), "dead", int64(0), "oldest-age", int64(0), "nodes", int64(1),
+			"retrying", int64(0), "done", int64(0), "failed", int64(0), "done-rate", int64(0), "failed-rate", int64(0), "failing-since", int64(0),
 		}, got)
 	})
 }

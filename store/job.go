@@ -92,6 +92,7 @@ type Job struct {
 	DeliverySeq  uint8            // the number of its latest delivery here, modulo 16
 	Token        int64            // of a delivery, if the consumer wants one; see table_tokens.go
 	Attributes   *wire.Attributes // nil: the job has none
+	Failure      *wire.Failure    // the last one; nil: none had a reason or was a crash
 	Key          string           // only in the view of Get; "": it has none
 	End          *wire.End        // of a finished job
 	Holders      nodeset.Set      // nodes that may hold the job

@@ -117,6 +117,7 @@ func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Ef
 	s.sendMovedAfter(h, to, fx)
 	s.sendExpiryAfter(now, h, to, fx)
 	s.sendBackOffAfter(now, h, to, fx)
+	s.sendFailure(h, to, false, fx)
 }
 
 // sendBackOffAfter is called after a copy was sent. A copy says only that its job backs off, and an announcement says how long.

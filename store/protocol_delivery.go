@@ -79,6 +79,7 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	h := s.takeNext(now, q, how.Side, fx)
 	j := s.slots.get(h)
 	s.noteChange(q, j)
+	s.endWaiting(now, q, h, j)
 	if how.Tries && s.slots.attributes(h) == nil {
 		s.addAttributes(h).tries = j.nacks // of the earlier failures, only these are known
 	}

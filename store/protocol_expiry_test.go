@@ -27,7 +27,7 @@ func TestExpiredJobIsKeptAsADeadOne(t *testing.T) {
 	spec := r.spec("q", "x")
 	spec.TTL = 3
 	id, buried := r.add(spec), r.add(spec)
-	r.s.Bury(r.now, &buried, []byte("bad"), &r.fx)
+	r.s.Bury(r.now, &buried, Blame{Reason: []byte("bad")}, &r.fx)
 	r.pass(3)
 	require.Equal(t, []Expired{{"q", 1, true}}, r.fx.Expired)
 	require.Equal(t, Dead, r.get(id).State)
@@ -54,7 +54,7 @@ func TestKeyOfAKeptJobEndsWithItsTTL(t *testing.T) {
 		}
 		first := r.add(run())
 		if c.buried {
-			r.s.Bury(r.now, &first, []byte("bad"), &r.fx)
+			r.s.Bury(r.now, &first, Blame{Reason: []byte("bad")}, &r.fx)
 		}
 		r.pass(float64(max(5, c.keyFor) - 1))
 		require.Equal(t, &Taken{first}, errorOf(r.s.Add(r.now, run(), &r.fx)), "%+v", c)

@@ -21,13 +21,13 @@ import (
 
 // Refusal is how a consumer gives a job back.
 type Refusal struct {
-	Delay  int64  // seconds until the job is queued again; negative: as its back-off says, or at once if it is free
-	Free   bool   // the delivery does not count as a failure
-	Group  bool   // the whole group of the job waits for the delay
-	Yield  bool   // the job gives up its place
-	Reason []byte // up to MaxReason bytes; empty: none
-	Body   []byte // replaces that of the job; nil: none does
-	TTL    uint32 // seconds from now for which the job lives at least
+	Delay int64  // seconds until the job is queued again; negative: as its back-off says, or at once if it is free
+	Free  bool   // the delivery does not count as a failure
+	Group bool   // the whole group of the job waits for the delay
+	Yield bool   // the job gives up its place
+	Body  []byte // replaces that of the job; nil: none does
+	TTL   uint32 // seconds from now for which the job lives at least
+	Blame
 }
 
 // revises reports whether the job gets another body or TTL. r may be nil.
@@ -51,11 +51,11 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 		s.revise(now, h, how, fx)
 		a = s.slots.attributes(h)
 	}
-	if how != nil && len(how.Reason) > 0 {
-		s.setReason(h, a, how.Reason)
+	if how != nil {
+		s.noteFailure(now, h, how.Blame, fx)
 	}
 	if how == nil || !how.Free {
-		s.noteOutcome(now, h, false)
+		s.failDelivery(now, h, j)
 	}
 	if how != nil && how.Yield {
 		s.yield(now, h, fx)
@@ -63,9 +63,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	restsGroup := how != nil && how.Group
 	switch {
 	case how != nil && how.Free && how.Delay > 0:
-		a.flags &^= attrDelivered
-		s.slots.copies(h).preferClient()
-		s.backOff(now, h, how.Delay*1000, restsGroup, fx)
+		s.postpone(now, h, how.Delay*1000, restsGroup, fx)
 		return true
 	case how != nil && how.Free:
 		return s.enqueue(now, h, j, byFreeNack, fx)
@@ -90,10 +88,27 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	return true
 }
 
+// failDelivery is called when a consumer reports a failure, for the statistics and the breaker.
+func (s *protocol) failDelivery(now int64, h uint32, j *slot) {
+	if j.state == Active && !s.slots.attributes(h).backingOff() {
+		s.endRun(now, h, j)
+		s.countJobEvent(j, EventFailed)
+	}
+	s.noteOutcome(now, h, false)
+}
+
+// postpone lets a job with attributes wait for some milliseconds, and counts no try.
+func (s *protocol) postpone(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
+	s.slots.attributes(h).flags &^= attrDelivered
+	s.slots.copies(h).preferClient()
+	s.backOff(now, h, wait, restsGroup, fx)
+}
+
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.noteOutcome(now, h, false)
 	if c := s.slots.copies(h); s.leased(h, j, c) {
+		s.countJobEvent(j, EventFailed)
 		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
 		if c != nil {
 			c.flags &^= flagLeaseIntact
@@ -118,7 +133,7 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 		return
 	}
 	if a.exhausted() {
-		s.setReason(h, a, fmt.Appendf(nil, "not acknowledged within %d s", j.retry))
+		s.noteFailure(now, h, Blame{Reason: fmt.Appendf(nil, "not acknowledged within %d s", j.retry)}, fx)
 	}
 	j.redeliveries = saturate(j.redeliveries)
 	s.countJobEvent(j, EventRetried)

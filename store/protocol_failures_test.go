@@ -40,7 +40,7 @@ func TestFreeNack(t *testing.T) {
 		}
 		require.Len(t, r.fetch("q", 2), 2)
 		for _, id := range []jobid.ID{limited, plain} {
-			require.True(t, r.nack(id, &Refusal{Delay: 20, Free: true, Reason: []byte("busy")}))
+			require.True(t, r.nack(id, &Refusal{Delay: 20, Free: true, Blame: Blame{Reason: []byte("busy")}}))
 			require.Equal(t, Active, r.get(id).State)
 			require.False(t, r.nack(id, &Refusal{Delay: -1, Free: true}), "it waits")
 		}
@@ -61,7 +61,7 @@ func TestMaxTries(t *testing.T) {
 	r := newTestShard(t)
 	id := r.addWithMaxTries("x", 3, 0, 0)
 	r.fetch("q", 1)
-	require.True(t, r.nack(id, &Refusal{Delay: -1, Reason: []byte("no route")}))
+	require.True(t, r.nack(id, &Refusal{Delay: -1, Blame: Blame{Reason: []byte("no route")}}))
 	require.EqualValues(t, 1, r.get(id).Attributes.Tries)
 	r.fetch("q", 1)
 	j := r.get(id)
@@ -85,7 +85,7 @@ func TestMaxTries(t *testing.T) {
 	r.pass(1000)
 	require.Empty(t, r.fetch("q", 1))
 	for name, refused := range map[string]bool{
-		"NACK": r.nack(id, nil), "ENQUEUE": r.s.Enqueue(r.now, &id, &r.fx), "BURY": r.s.Bury(r.now, &id, nil, &r.fx), "DEQUEUE": r.s.Dequeue(r.now, &id, &r.fx),
+		"NACK": r.nack(id, nil), "ENQUEUE": r.s.Enqueue(r.now, &id, &r.fx), "BURY": r.s.Bury(r.now, &id, Blame{}, &r.fx), "DEQUEUE": r.s.Dequeue(r.now, &id, &r.fx),
 	} {
 		require.False(t, refused, name)
 	}
@@ -123,7 +123,7 @@ func TestDeadJobLeavesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newTestShard(t)
 			id := r.add(r.spec("q", "x"))
-			require.True(t, r.s.Bury(r.now, &id, []byte(strings.Repeat("r", wire.MaxReason)), &r.fx))
+			require.True(t, r.s.Bury(r.now, &id, Blame{Reason: []byte(strings.Repeat("r", wire.MaxReason))}, &r.fx))
 			r.check()
 			require.Equal(t, wire.MaxReason, len(r.get(id).Attributes.Reason))
 			end(r, id)
@@ -181,12 +181,12 @@ func TestBuryAtMostOnce(t *testing.T) {
 	spec := r.spec("q", "x")
 	spec.Retry = 0
 	id := r.add(spec)
-	require.True(t, r.s.Bury(r.now, &id, nil, &r.fx))
+	require.True(t, r.s.Bury(r.now, &id, Blame{}, &r.fx))
 	r.check()
 	require.Empty(t, r.fetch("q", 1))
 	require.True(t, r.s.KickJob(r.now, &id, &r.fx))
 	require.Equal(t, []string{"x"}, r.fetch("q", 1))
-	require.False(t, r.s.Bury(r.now, &id, nil, &r.fx))
+	require.False(t, r.s.Bury(r.now, &id, Blame{}, &r.fx))
 	require.False(t, r.nack(id, &Refusal{Delay: 5}))
 	require.False(t, r.s.KickJob(r.now, &id, &r.fx))
 }
@@ -200,7 +200,7 @@ func TestDeadAtMostOnceJobInIncompleteLog(t *testing.T) {
 		spec := l.spec("q", "x")
 		spec.Retry = 0
 		id := l.add(spec)
-		require.True(t, l.s.Bury(l.now, &id, nil, &l.fx))
+		require.True(t, l.s.Bury(l.now, &id, Blame{}, &l.fx))
 		l.saveRecords()
 		fresh, sum := l.restart(Trust{Complete: complete})
 		if complete {
@@ -223,7 +223,7 @@ func TestKickTakesOldestFirst(t *testing.T) {
 		ids = append(ids, r.add(r.specWithPriority("q", fmt.Sprint(i), uint32(wire.DefaultPriority-i%3))))
 	}
 	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(20) {
-		require.True(t, r.s.Bury(r.now, &ids[i], nil, &r.fx))
+		require.True(t, r.s.Bury(r.now, &ids[i], Blame{}, &r.fx))
 	}
 	r.check()
 	require.Equal(t, 4, r.kick("q", 4))

@@ -52,6 +52,9 @@ func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, 
 	s.post(nodeset.Of(to), m, j.retry == 0, fx)
 	s.sendMovedAfter(h, nodeset.Of(to), fx)
 	s.sendExpiryAfter(now, h, nodeset.Of(to), fx)
+	if !m.WithoutBody {
+		s.sendFailure(h, nodeset.Of(to), j.retry == 0, fx)
+	}
 }
 
 // markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it

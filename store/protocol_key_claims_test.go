@@ -80,7 +80,7 @@ func TestUniqueJob(t *testing.T) {
 	}
 	require.Len(t, r.fetch("q", 1), 1)
 	refused(first, "q", "a")
-	require.True(t, r.s.Bury(r.now, &first, nil, &r.fx))
+	require.True(t, r.s.Bury(r.now, &first, Blame{}, &r.fx))
 	refused(first, "q", "a")
 	require.True(t, r.s.Ack(r.now, &first, &r.fx))
 	second, added := add("q", "a", 60)

@@ -105,7 +105,7 @@ func (s *protocol) keepOrphanAck(now int64, id *jobid.ID, a ack, fx *Effects) {
 		return
 	}
 	if a.end != nil {
-		a.end = &wire.End{Fate: a.end.Fate, At: a.end.At, Left: a.end.Left, Result: bytes.Clone(a.end.Result)}
+		a.end = &wire.End{Fate: a.end.Fate, At: a.end.At, Left: a.end.Left, Result: bytes.Clone(a.end.Result), Worker: a.end.Worker}
 	}
 	o := s.orphanAcks[*id]
 	if o == nil {

@@ -19,7 +19,7 @@ func TestSlowPurgeSparesJobsThatGotItsState(t *testing.T) {
 	}{
 		"leased":         {ClassActive.Of(), 60, func(r *testShard, _ jobid.ID) { r.fetch("q", 1) }},
 		"delivered once": {ClassActive.Of(), 0, func(r *testShard, _ jobid.ID) { r.fetch("q", 1) }},
-		"dead":           {ClassDead.Of(), 60, func(r *testShard, id jobid.ID) { r.s.Bury(r.now, &id, nil, &r.fx) }},
+		"dead":           {ClassDead.Of(), 60, func(r *testShard, id jobid.ID) { r.s.Bury(r.now, &id, Blame{}, &r.fx) }},
 		"backs off": {ClassDelayed.Of(), 60, func(r *testShard, id jobid.ID) {
 			r.fetch("q", 1)
 			r.s.nack(r.now, r.s.index.Find(&id), &Refusal{Delay: 100}, &r.fx)

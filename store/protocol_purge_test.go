@@ -30,7 +30,7 @@ func TestPurge(t *testing.T) {
 			spec.Delay = uint32(i % 2 * 100)
 			id := r.add(spec)
 			if i%6 == 0 {
-				require.True(t, r.s.Bury(r.now, &id, nil, &r.fx))
+				require.True(t, r.s.Bury(r.now, &id, Blame{}, &r.fx))
 			}
 		}
 		r.fetch("q", 4)

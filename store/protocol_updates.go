@@ -75,7 +75,9 @@ func (s *protocol) informNext(now int64, h uint32, a *attributes, fx *Effects) {
 			a.informed = min(a.informed+1, 10)
 		}
 	})
-	s.sendUpdate(h, silent, fx)
+	if s.sendUpdate(h, silent, fx); a.informed > 1 {
+		s.sendFailure(h, silent, false, fx)
+	}
 }
 
 // sendUpdate sends the attributes of a job.

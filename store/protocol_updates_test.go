@@ -21,7 +21,7 @@ func (m *mesh) addWithMaxTries(node int, maxTries uint16, backoff uint32) jobid.
 }
 
 func (n *meshNode) bury(id jobid.ID) (ok bool) {
-	n.apply(func(s *Shard) { ok = s.Bury(n.mesh.now, &id, []byte("why"), &n.fx) })
+	n.apply(func(s *Shard) { ok = s.Bury(n.mesh.now, &id, Blame{Reason: []byte("why")}, &n.fx) })
 	return ok
 }
 
@@ -62,7 +62,7 @@ func TestDeathReachesAllHolders(t *testing.T) {
 		require.EqualValues(t, 1, m.attributes(id, k).Tries, k)
 	}
 	require.Equal(t, []string{"b"}, n.fetch("q", 1))
-	require.True(t, n.nack(id, &Refusal{Delay: -1, Reason: []byte("full")}))
+	require.True(t, n.nack(id, &Refusal{Delay: -1, Blame: Blame{Reason: []byte("full")}}))
 	m.pass(10)
 	require.Equal(t, allDead, m.states(id))
 	for k := range 3 {
@@ -458,7 +458,7 @@ func TestKickRenewsTheTTL(t *testing.T) {
 	sp.TTL = 12
 	id, _ := n.add(sp)
 	m.pass(10)
-	n.apply(func(s *Shard) { require.True(t, s.Bury(m.now, &id, nil, &n.fx)) })
+	n.apply(func(s *Shard) { require.True(t, s.Bury(m.now, &id, Blame{}, &n.fx)) })
 	m.pass(10_000)
 	n.apply(func(s *Shard) { require.True(t, s.KickJob(m.now, &id, &n.fx)) })
 	ends := m.now + n.s.slots.get(n.s.index.Find(&id)).ttlAfterKick()

@@ -208,7 +208,7 @@ func (s *protocol) describeEnd(id *jobid.ID, outcome wire.Outcome) (m *wire.Ende
 		}
 	}
 	if end := s.endOf(0, id); end != nil && end.Fate == wire.Failed {
-		m.Outcome, m.Reason = wire.Died, end.Result
+		m.Outcome, m.Reason = wire.Died, wire.CutText(end.Result, wire.MaxReason)
 		return m, true
 	}
 	if outcome == wire.Done {

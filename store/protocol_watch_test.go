@@ -29,7 +29,7 @@ func TestWatch(t *testing.T) {
 	}{
 		"done": {func(n *meshNode, id jobid.ID) { require.True(t, n.ack(id)) }, wire.Done},
 		"buried": {func(n *meshNode, id jobid.ID) {
-			n.apply(func(s *Shard) { require.True(t, s.Bury(n.mesh.now, &id, []byte("why"), &n.fx)) })
+			n.apply(func(s *Shard) { require.True(t, s.Bury(n.mesh.now, &id, Blame{Reason: []byte("why")}, &n.fx)) })
 		}, wire.Died},
 		"fastack": {func(n *meshNode, id jobid.ID) { n.apply(func(s *Shard) { s.FastAck(n.mesh.now, &id, &n.fx) }) }, wire.Done},
 		"purged":  {func(n *meshNode, _ jobid.ID) { n.apply(func(*Shard) { n.purge("q", Purgeable) }) }, wire.Gone},
@@ -146,7 +146,7 @@ func TestOnlyAcknowledgedJobsAreDone(t *testing.T) {
 	}{
 		"ACKJOB": {func(n *meshNode, id jobid.ID) { require.True(t, n.ack(id)) }, wire.Done},
 		"ACKJOB FAILED": {func(n *meshNode, id jobid.ID) {
-			n.apply(func(s *Shard) { _, _ = s.AckFailed(n.mesh.now, &id, 0, []byte("why"), &n.fx) })
+			n.apply(func(s *Shard) { _, _ = s.AckFailed(n.mesh.now, &id, 0, Blame{Reason: []byte("why")}, &n.fx) })
 		}, wire.Died},
 		"QPURGE": {func(n *meshNode, _ jobid.ID) { n.apply(func(*Shard) { n.purge("q", Purgeable) }) }, wire.Gone},
 		"LREM": {func(n *meshNode, _ jobid.ID) {

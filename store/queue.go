@@ -77,6 +77,8 @@ type queue struct {
 	hasAsked   bool // RequestForWaiters has nothing to do for it; such queues are last in queueTable.waited
 	pause      Pause
 	deadHere   int32                 // dead jobs that this node counts for the cluster; see countsDead
+	retrying   int32                 // delayed jobs that have failed before
+	times      *Times                // nil until a job is delivered
 	jobs       *order                // queued jobs in order of delivery
 	list       list                  // the queue as a list; see queue_lists.go
 	dead       *btree.BTreeG[uint32] // dead jobs, oldest first; nil until there is one
@@ -157,7 +159,7 @@ func (s *queueTable) releaseQueue(q *queue) {
 	s.directory.remove(q)
 	s.queues[q.num], s.lastNamed = nil, nil
 	s.freeQueues = append(s.freeQueues, q.num)
-	s.account(&s.usage.Queues, -QueueBytes(len(q.name)))
+	s.account(&s.usage.Queues, -QueueBytes(len(q.name))-q.timesBytes())
 	if s.limits.Queues != nil {
 		s.limits.Queues.Give()
 	}
@@ -199,7 +201,8 @@ func (s *queueTable) dropIdle(q *queue) {
 // QueueStat has the statistics of a queue. Times are in milliseconds.
 type QueueStat struct {
 	Name    string
-	Live    bool // commands see it
+	At      int64 // the cluster's time of the reading
+	Live    bool  // commands see it
 	Len     int
 	Created int64
 	Active  int64 // when a job was last queued or delivered
@@ -209,6 +212,8 @@ type QueueStat struct {
 	Rate    int         // jobs that they gave per second
 	Oldest  int64       // the creation time of the oldest queued job, in nanoseconds; 0: there is none
 	Counts  Counts
+
+	Retrying int // those of the delayed jobs that have failed before
 
 	Held     Load // the unfinished jobs that this node holds
 	HasQuota bool
@@ -224,9 +229,9 @@ type QueueStat struct {
 
 func (s *queueTable) stat(now int64, q *queue) QueueStat {
 	st := QueueStat{
-		Name: q.name, Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
+		Name: q.name, At: s.toClusterTime(now), Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
 		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: int(q.leased), DeadHere: int(q.deadHere), Imported: q.imported,
-		Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
+		Retrying: int(q.retrying), Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
 	}
 	if q.rules().HasGroups() {
 		st.Groups = q.limiter.occupied

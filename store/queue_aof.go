@@ -10,14 +10,19 @@ import (
 
 // These records need the name of a queue. table_aof.go has those that need only the job.
 
-// putSize is what liveBytes counts for the record of a job. It changes only with the attributes, their reason, a revision and a yield.
+// putSize is what liveBytes counts for the record of a job. It changes only with the attributes, their reason and the notes.
 func (s *queueTable) putSize(h uint32) int64 {
 	j := s.slots.get(h)
 	size := record.PutFixed + int64(len(s.queues[j.queue].name)) + int64(j.bodyLen) + int64(holdersSize(j.repl))
 	if a := s.slots.attributes(h); a != nil {
-		size += a.recordSize(holdersSize(j.repl)) + s.revisionRecordSize(h) + s.yieldRecordSize(h)
+		size += a.recordSize(holdersSize(j.repl)) + s.notesSize(h)
 	}
 	return size
+}
+
+// notesSize returns the size of the notes that follow the put of a job with attributes.
+func (s *queueTable) notesSize(h uint32) int64 {
+	return s.revisionRecordSize(h) + s.yieldRecordSize(h) + int64(FailureSize(s.failure(h)))
 }
 
 // recordSize returns the size of the record that journalJob writes.
@@ -28,7 +33,7 @@ func (s *queueTable) recordSize(h uint32) int64 {
 		holders = 2 + 2 + len(nodeset.ID{})*min(s.holders(h).Len(), wire.MaxNodes)
 	}
 	if a := s.slots.attributes(h); a != nil {
-		size += int(a.recordSize(holders) + s.revisionRecordSize(h) + s.yieldRecordSize(h))
+		size += int(a.recordSize(holders) + s.notesSize(h))
 	}
 	return int64(size + holders)
 }
@@ -61,6 +66,7 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 		return
 	}
 	s.journalYield(h, fx)
+	s.journalFailure(h, fx)
 	if s.journalRevision(h, fx); a.flags&attrExtended != 0 { // version 0.2 ignores further bytes only in a state
 		s.journalStateAndAttributes(h, true, fx)
 		jn.Buf = append(jn.Buf, a.group(&s.arena)...)

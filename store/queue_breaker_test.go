@@ -99,7 +99,7 @@ func TestFreeTrialDecidesNothing(t *testing.T) {
 	for range 4 {
 		r.addTo("", "")
 	}
-	r.s.Bury(r.now, &r.takeUpTo(1)[0], nil, &r.fx)
+	r.s.Bury(r.now, &r.takeUpTo(1)[0], Blame{}, &r.fx)
 	require.Equal(t, ByBreaker, r.obstacle())
 	r.pass(1)
 	first := r.takeAll()

@@ -39,6 +39,9 @@ func (s *queueTable) count(h uint32, n int) {
 			return
 		}
 	}
+	if k == ClassDelayed {
+		s.queues[j.queue].retrying += s.slots.markRetrying(h, n > 0 && s.hasFailed(h))
+	}
 	s.counts.Jobs[k] += n
 	s.queues[j.queue].counts.Jobs[k] += n
 }
@@ -82,6 +85,8 @@ const (
 	EventPurged                 // QPURGE deleted a job here
 	EventQueued                 // a job entered its queue, for whatever reason
 	EventLeft                   // a job left its queue, for whatever reason
+	EventDone                   // a consumer has finished a job here, with success
+	EventFailed                 // a delivery has failed here, in whatever way
 	numEvents
 )
 

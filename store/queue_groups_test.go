@@ -66,7 +66,7 @@ func TestOrderedGroup(t *testing.T) {
 	require.Equal(t, []string{"a"}, r.fetch("q", 9))
 	r.pass(10)
 	require.Equal(t, []string{"a"}, r.fetch("q", 9), "so does one whose lease has ended")
-	r.s.Bury(r.now, &a, nil, &r.fx)
+	r.s.Bury(r.now, &a, Blame{}, &r.fx)
 	require.Equal(t, []string{"b"}, r.fetch("q", 9), "a dead one does not")
 	r.s.KickJob(r.now, &a, &r.fx)
 	require.Empty(t, r.fetch("q", 9), "one at a time")
@@ -182,7 +182,7 @@ func TestRandomCommandsAtALimiter(t *testing.T) {
 			r.s.Nack(r.now, &id, &Refusal{Delay: int64(n % 3), Free: n%2 == 0, Group: n%3 == 1}, &r.fx)
 		case n < 88:
 			[]func(){
-				func() { r.s.Bury(r.now, &id, nil, &r.fx) }, func() { r.s.KickJob(r.now, &id, &r.fx) }, func() { r.s.Dequeue(r.now, &id, &r.fx) },
+				func() { r.s.Bury(r.now, &id, Blame{}, &r.fx) }, func() { r.s.KickJob(r.now, &id, &r.fx) }, func() { r.s.Dequeue(r.now, &id, &r.fx) },
 				func() { r.s.Promote(&id, uint32(n), &r.fx) }, func() { _, _ = r.s.WorkingOn(r.now, &id, 0, &r.fx) },
 			}[n%5]()
 		case n < 90:

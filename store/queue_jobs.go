@@ -98,6 +98,7 @@ func (s *queueTable) remove(h uint32, fx *Effects) {
 	if len(s.slots.paused) > 0 {
 		delete(s.slots.paused[j.queue], h)
 	}
+	s.forgetRun(h)
 	s.dropCopies(h)
 	s.dropAttributes(h)
 	if !s.loading {
@@ -143,11 +144,11 @@ func (s *queueTable) jobView(h uint32) *Job {
 	v.DefaultRepl = s.slots.hasDefaultRepl(h)
 	v.Nacks, v.Redeliveries, v.Retry, v.DeliverySeq = j.nacks, j.redeliveries, j.retry, j.flags>>seqShift
 	v.Created, v.Expires, v.NextQueue, v.Holders = j.ctime, j.etime, j.qtime, s.holders(h)
-	v.Delay, v.Token, v.Attributes, v.Key, v.End, v.Confirmed = 0, 0, nil, "", nil, nodeset.Set{}
+	v.Delay, v.Token, v.Attributes, v.Failure, v.Key, v.End, v.Confirmed = 0, 0, nil, nil, "", nil, nodeset.Set{}
 	if a := s.slots.attributes(h); a != nil {
 		s.shownAttributes = a.view(&s.arena)
 		s.shownAttributes.Revision, s.shownAttributes.Yield = s.revision(h), s.slots.yield(h)
-		v.Attributes = &s.shownAttributes
+		v.Attributes, v.Failure = &s.shownAttributes, s.failure(h)
 	}
 	if j.state == WaitRepl || j.state == Acked {
 		v.Confirmed = s.confirmed(h)

@@ -221,8 +221,9 @@ func (s *queueTable) isOpen(now int64, g *limiter) bool {
 	return why == NoObstacle
 }
 
-// refusalLasts is for how many milliseconds the statistics name the obstacle that a consumer has met.
-const refusalLasts = 20
+// refusalLasts is for how many milliseconds the statistics name the obstacle that a consumer has met. A limiter opens
+// and closes all the time, and the statistics are read each second.
+const refusalLasts = 2000
 
 // armLimiter sets the alarm of a limiter after its waiting consumers have got what they can.
 func (s *queueTable) armLimiter(now int64, g *limiter) {
@@ -303,7 +304,7 @@ func (s *queueTable) obstacleOf(now int64, q *queue) (why Obstacle) {
 		return ByPause
 	case q.limiter != nil:
 		why, _ = s.obstacle(now, q.limiter)
-		if why == NoObstacle && now < q.limiter.refusedAt+refusalLasts { // at a high rate, the limiter opens each millisecond
+		if why == NoObstacle && now < q.limiter.refusedAt+refusalLasts {
 			why = q.limiter.refusedBy
 		}
 	}

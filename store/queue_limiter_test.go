@@ -204,7 +204,7 @@ func TestEachEndOfALeaseFreesItsSlot(t *testing.T) {
 		"ack":        func(r *testShard, id jobid.ID) { r.s.Ack(r.now, &id, &r.fx) },
 		"fastack":    func(r *testShard, id jobid.ID) { r.s.FastAck(r.now, &id, &r.fx) },
 		"delete":     func(r *testShard, id jobid.ID) { r.s.Delete(r.now, &id, &r.fx) },
-		"bury":       func(r *testShard, id jobid.ID) { r.s.Bury(r.now, &id, nil, &r.fx) },
+		"bury":       func(r *testShard, id jobid.ID) { r.s.Bury(r.now, &id, Blame{}, &r.fx) },
 		"nack":       func(r *testShard, id jobid.ID) { r.nack(id, nil) },
 		"nack delay": func(r *testShard, id jobid.ID) { r.nack(id, &Refusal{Delay: 99}) },
 		"enqueue":    func(r *testShard, id jobid.ID) { r.s.Enqueue(r.now, &id, &r.fx) },
@@ -307,7 +307,7 @@ func TestQuotas(t *testing.T) {
 	delayed.Delay = 60
 	r.add(delayed)
 	dead := r.addTo("ann", "2")
-	r.s.Bury(r.now, &dead, nil, &r.fx)
+	r.s.Bury(r.now, &dead, Blame{}, &r.fx)
 	refused(r.groupSpec("ann", "3"), "GROUPMAXJOBS 2")
 	leased := r.addTo("bob", "3")
 	require.Len(t, r.takeAll(), 1)

@@ -82,7 +82,7 @@ func TestJobsWithoutAttributesTakeNoExtraMemory(t *testing.T) {
 	t.Parallel()
 	r := newTestShard(t)
 	id := r.add(r.spec("q", "b"))
-	used := r.s.Used()
+	used := r.s.Used() + timesCost // of the queue
 	require.Nil(t, r.s.slots.slabs[0].attributes)
 	require.Nil(t, r.s.names["q"].jobs.special)
 	r.fetch("q", 1)

@@ -16,7 +16,8 @@ type Rules struct {
 
 	MaxJobs, MaxBytes int64 // in the whole cluster; bytes are those of the bodies
 	GroupMaxJobs      int64
-	KeepsExpired      bool // ONEXPIRE dead
+	KeepsExpired      bool   // ONEXPIRE dead
+	MaxCrashes        uint16 // a job dies when it has lost its worker so often
 
 	Rate          Rate
 	Burst, Active uint32
@@ -63,6 +64,13 @@ func (r *Rules) Ordered() bool { return r != nil && r.Groups.Ordered }
 
 // HasQuota reports whether a queue has MAXJOBS or MAXBYTES.
 func (r *Rules) HasQuota() bool { return r != nil && (r.MaxJobs > 0 || r.MaxBytes > 0) }
+
+func (r *Rules) crashLimit() uint16 {
+	if r == nil {
+		return 0
+	}
+	return r.MaxCrashes
+}
 
 // NeedsLease returns a setting that cannot work with RETRY 0, or "".
 func (r *Rules) NeedsLease() string {

@@ -154,7 +154,13 @@ func (s *Shard) AckDelivery(now int64, id *jobid.ID, token int64, fx *Effects) (
 		}
 		return false, nil
 	}
+	outcome := EventDone
+	if s.bringsFailure(id) {
+		outcome = EventFailed
+	}
+	s.endRun(now, h, j)
 	s.countJobEvent(j, EventAcked)
+	s.countJobEvent(j, outcome)
 	s.acknowledge(now, h, j, fx)
 	return true, nil
 }
@@ -170,10 +176,10 @@ func (s *Shard) AckWithResult(now int64, id *jobid.ID, token int64, result []byt
 	return s.AckDelivery(now, id, token, fx)
 }
 
-// AckFailed is AckDelivery for a job that has failed for good. Up to MaxReason bytes of the reason are kept.
-func (s *Shard) AckFailed(now int64, id *jobid.ID, token int64, reason []byte, fx *Effects) (bool, error) {
+// AckFailed is AckDelivery for a job that has failed for good. Up to MaxTrace bytes of the reason are kept.
+func (s *Shard) AckFailed(now int64, id *jobid.ID, token int64, b Blame, fx *Effects) (bool, error) {
 	if !s.is(id, Acked) { // the first acknowledgement counts
-		s.beginEnding(id, &wire.End{Fate: wire.Failed, At: now, Result: reason[:min(len(reason), wire.MaxReason)]})
+		s.beginEnding(id, &wire.End{Fate: wire.Failed, At: now, Result: wire.CutText(b.Reason, wire.MaxTrace), Worker: b.Worker})
 		defer s.stopEnding()
 	}
 	return s.AckDelivery(now, id, token, fx)
@@ -196,6 +202,10 @@ func (s *Shard) FastAck(now int64, id *jobid.ID, fx *Effects) bool {
 		s.recentEnds.NoteUnknown(now)
 		s.sendAfterAOF(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
+	}
+	if j := s.slots.get(h); live {
+		s.endRun(now, h, j)
+		s.countJobEvent(j, EventDone)
 	}
 	s.noteOutcome(now, h, true)
 	s.finishAs(now, h, wire.Acknowledged, fx)
@@ -335,7 +345,7 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 	if j.retry == 0 || planted.Is(planted.IgnoredWorking) {
 		return j.retry, nil
 	}
-	if j.state == Queued {
+	if s.keepRun(h, j); j.state == Queued {
 		s.takeFromQueue(now, h, j)
 	}
 	c := s.slots.copies(h)
@@ -374,9 +384,14 @@ func (s *Shard) Nack(now int64, id *jobid.ID, how *Refusal, fx *Effects) bool {
 	return s.nack(now, h, how, fx)
 }
 
-// Bury makes an active or queued job dead. reason has up to MaxReason bytes; empty: none. It returns false for other
-// jobs, and for at-most-once jobs that were delivered.
-func (s *Shard) Bury(now int64, id *jobid.ID, reason []byte, fx *Effects) bool {
+// Crash gives a job back because the connection that held it has ended. It returns false where Nack does.
+func (s *Shard) Crash(now int64, id *jobid.ID, worker string, fx *Effects) bool {
+	h := s.index.Find(id)
+	return h != 0 && !planted.Is(planted.DroppedNack) && s.crash(now, h, worker, fx)
+}
+
+// Bury makes an active or queued job dead. It returns false for other jobs, and for at-most-once jobs that were delivered.
+func (s *Shard) Bury(now int64, id *jobid.ID, b Blame, fx *Effects) bool {
 	h := s.index.Find(id)
 	if h == 0 {
 		return false
@@ -385,11 +400,8 @@ func (s *Shard) Bury(now int64, id *jobid.ID, reason []byte, fx *Effects) bool {
 	if deliverable := j.state == Queued || j.returns(); !deliverable || s.generation(h) >= lastGeneration {
 		return false
 	}
-	a := s.addAttributes(h)
-	if len(reason) > 0 {
-		s.setReason(h, a, reason)
-	}
-	s.noteOutcome(now, h, false)
+	s.noteFailure(now, h, b, fx)
+	s.failDelivery(now, h, j)
 	s.die(now, h, fx)
 	return true
 }

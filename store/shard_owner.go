@@ -115,7 +115,7 @@ func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects)
 	case wire.OpAck:
 		switch {
 		case c.Failed:
-			changed, err = s.AckFailed(now, id, t.Token, c.Text, fx)
+			changed, err = s.AckFailed(now, id, t.Token, Blame{c.Text, c.Worker}, fx)
 		case c.Text == nil:
 			changed, err = s.AckDelivery(now, id, t.Token, fx)
 		default:
@@ -124,11 +124,15 @@ func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects)
 	case wire.OpFastAck:
 		changed = s.FastAck(now, id, fx)
 	case wire.OpNack:
-		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Reason: c.Text, Body: c.Body, TTL: c.TTL}
+		if c.Crashed {
+			changed = s.Crash(now, id, c.Worker, fx)
+			break
+		}
+		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Body: c.Body, TTL: c.TTL, Blame: Blame{c.Text, c.Worker}}
 		err = s.CheckRefusal(id, how)
 		changed = err == nil && s.Nack(now, id, how, fx)
 	case wire.OpBury:
-		changed = s.Bury(now, id, c.Text, fx)
+		changed = s.Bury(now, id, Blame{c.Text, c.Worker}, fx)
 	case wire.OpWorking:
 		return s.WorkingOn(now, id, t.Token, fx)
 	case wire.OpKick:

@@ -69,9 +69,9 @@ func shardWithAllStates(t testing.TB) (*testShard, []jobid.ID) {
 		repl, sync uint16
 	}{{300, 1, 1}, {300, 3, 1}, {0, 1, 1}} {
 		dead := add(job.retry, job.repl, job.sync, false, 0)
-		require.True(t, r.s.Bury(r.now, &dead, []byte("why"), &r.fx))
+		require.True(t, r.s.Bury(r.now, &dead, Blame{Reason: []byte("why")}, &r.fx))
 		revived := add(job.retry, job.repl, job.sync, false, 0)
-		require.True(t, r.s.Bury(r.now, &revived, nil, &r.fx))
+		require.True(t, r.s.Bury(r.now, &revived, Blame{}, &r.fx))
 		require.True(t, r.s.KickJob(r.now, &revived, &r.fx))
 		held := add(job.retry, job.repl, job.sync, false, 0)
 		require.True(t, r.s.Promote(&held, 5, &r.fx))

@@ -48,6 +48,10 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		s.replayYield(&r)
 	case record.KindRevision:
 		s.replayRevision(&r)
+	case record.KindFailure:
+		if s.lives(&r.ID) {
+			s.setFailure(s.index.Find(&r.ID), *r.Failure)
+		}
 	case record.KindKey:
 		s.replayKey(&r)
 	case record.KindFinished:

@@ -217,9 +217,9 @@ func (l *loggedShard) step(kinds int, known *[]jobid.ID) {
 		case 0:
 			l.s.Ack(l.now, &id, &l.fx)
 		case 1:
-			l.s.Bury(l.now, &id, fmt.Append(nil, l.rnd.IntN(99)), &l.fx)
+			l.s.Bury(l.now, &id, Blame{Reason: fmt.Append(nil, l.rnd.IntN(99))}, &l.fx)
 		case 2:
-			_, _ = l.s.AckFailed(l.now, &id, 0, []byte("why"), &l.fx)
+			_, _ = l.s.AckFailed(l.now, &id, 0, Blame{Reason: []byte("why")}, &l.fx)
 		default:
 			_, _ = l.s.AckWithResult(l.now, &id, 0, make([]byte, l.rnd.IntN(3)), &l.fx)
 		}
@@ -504,7 +504,7 @@ func FuzzReplay(f *testing.F) {
 	l.add(l.spec("q", "body"))
 	l.fetch("q", 1)
 	dead := l.add(l.specWithPriority("q", "body", 3))
-	require.True(f, l.s.Bury(l.now, &dead, []byte("why"), &l.fx))
+	require.True(f, l.s.Bury(l.now, &dead, Blame{Reason: []byte("why")}, &l.fx))
 	held := l.add(l.specWithPriority("q", "body", 4))
 	l.fetch("q", 1)
 	require.True(f, l.s.Nack(l.now, &held, &Refusal{Delay: 900}, &l.fx))

@@ -31,18 +31,39 @@ type Filter struct {
 	States States
 	Queue  []byte
 	Key    []byte
-	Reason []byte // empty: jobs without a reason
+	Reason []byte // see ReasonIs
+
+	// These leave out some of the Delayed jobs.
+	NotRetrying  bool // those that have failed before
+	NotScheduled bool // the others
+}
+
+// ReasonIs reports whether a text is the reason of a job, or the first line of that. The empty text selects jobs without a reason.
+func ReasonIs(reason, text []byte) bool {
+	return bytes.Equal(reason, wire.CutText(text, wire.MaxReason)) || bytes.Equal(wire.FirstLine(reason), text)
+}
+
+// selectsDelayed reports whether a filter selects a job if that is Delayed.
+func (s *Shard) selectsDelayed(f *Filter, h uint32) bool {
+	if s.hasFailed(h) {
+		return f.States.Has(Delayed) && !f.NotRetrying
+	}
+	return f.States.Has(Delayed) && !f.NotScheduled
 }
 
 // Selects reports whether a filter selects the job of a scan, by the state of this node's copy. An active job may be Delayed, too.
 func (s *Shard) Selects(f *Filter, j *Job) bool {
-	inState := f.States.Has(j.State) || j.State == Active && f.States.Has(Delayed) && s.class(s.index.Find(&j.ID)) == ClassDelayed
+	inState := f.States.Has(j.State)
+	if !inState && j.State == Active && f.States.Has(Delayed) {
+		h := s.index.Find(&j.ID)
+		inState = s.class(h) == ClassDelayed && s.selectsDelayed(f, h)
+	}
 	return inState && s.selectsInAnyState(f, j)
 }
 
 func (s *Shard) selectsInAnyState(f *Filter, j *Job) bool {
 	otherQueue := f.Queue != nil && j.Queue != string(f.Queue)
-	otherReason := f.Reason != nil && !bytes.Equal(j.Reason(), f.Reason)
+	otherReason := f.Reason != nil && !ReasonIs(j.Reason(), f.Reason)
 	if otherQueue || otherReason {
 		return false
 	}
@@ -65,12 +86,25 @@ func (j *Job) Kicks() uint32 {
 	return j.Attributes.Generation / 2
 }
 
-// Reason returns why a job failed last. It is empty if nobody has said.
+// Reason returns why a job failed last, in up to wire.MaxReason bytes. It is empty if nobody has said.
 func (j *Job) Reason() []byte {
 	if j.Attributes == nil {
 		return nil
 	}
 	return j.Attributes.Reason
+}
+
+// LatestEvent returns when the job has ended, died, last failed or else was added, in milliseconds.
+func (j *Job) LatestEvent() int64 {
+	switch {
+	case j.End != nil:
+		return j.End.At
+	case j.Attributes != nil && j.Attributes.DiedAt != 0:
+		return j.Attributes.DiedAt
+	case j.Failure != nil:
+		return j.Failure.At
+	}
+	return j.Created / 1e6
 }
 
 // Sums is a range of the Sum of ids.
@@ -252,7 +286,8 @@ func (v *sieve) passes(j *slot) bool {
 func (s *Shard) selected(now int64, f *Filter, h uint32) *Job {
 	state, _ := s.stateInCluster(now, h)
 	lacksReason := len(f.Reason) > 0 && s.slots.attributes(h) == nil
-	if !f.States.Has(state) || lacksReason {
+	otherDelay := state == Delayed && !s.selectsDelayed(f, h)
+	if !f.States.Has(state) || lacksReason || otherDelay {
 		return nil
 	}
 	if j := s.jobView(h); s.selectsInAnyState(f, j) && !s.isFinished(h) {

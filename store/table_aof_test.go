@@ -77,7 +77,7 @@ func FuzzParseRecord(f *testing.F) {
 	l.fetch("q", 1)
 	l.s.Ack(l.now, &id, &l.fx)
 	dead := l.add(l.specWithPriority("q", "body", 3))
-	require.True(f, l.s.Bury(l.now, &dead, []byte("why"), &l.fx))
+	require.True(f, l.s.Bury(l.now, &dead, Blame{Reason: []byte("why")}, &l.fx))
 	require.NoError(f, l.s.SetPause(l.now, []byte("q"), PauseIn, true, &l.fx))
 	l.s.NotePurge([]byte("q"), Purgeable, l.now, &l.fx)
 	l.s.Flush(l.now, 0, 65535, &l.fx)
@@ -96,6 +96,7 @@ func FuzzParseRecord(f *testing.F) {
 		}
 		require.Contains(t, []string{
 			record.KindPut, record.KindState, record.KindDel, record.KindQueue, record.KindFlush, record.KindClock, record.KindSetting, record.KindList, record.KindExpiry, record.KindToken,
+			record.KindRevision, record.KindYield, record.KindFailure,
 			record.KindKey, record.KindSchedule, record.KindFinished, record.KindRules, record.KindRateUse, record.KindNote,
 		}, r.Kind)
 		if r.Kind == record.KindPut {

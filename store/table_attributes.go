@@ -95,6 +95,7 @@ func (s *jobTable) dropAttributes(h uint32) {
 	delete(s.informed, h)
 	s.dropRevision(h)
 	s.dropYield(h)
+	s.dropFailure(h)
 	*a = attributes{}
 	s.slots.attributed--
 	s.used -= attributesSize
@@ -132,10 +133,10 @@ func (a *attributes) recordSize(holders int) int64 {
 	return int64(size)
 }
 
-// setReason keeps a copy of the reason of a failure.
+// setReason keeps a copy of the beginning of the reason of a failure.
 func (s *jobTable) setReason(h uint32, a *attributes, text []byte) {
 	v := a.view(&s.arena)
-	if text = text[:min(len(text), wire.MaxReason)]; string(text) != string(v.Reason) {
+	if text = wire.CutText(text, wire.MaxReason); string(text) != string(v.Reason) {
 		v.Reason = text
 		s.setChunk(h, a, &v)
 		a.flags |= attrReasonNew

@@ -22,7 +22,7 @@ func TestReasonsCountAsLiveBytes(t *testing.T) {
 	l := newLoggedShard(t, 1)
 	for i := range 50 {
 		id := l.add(l.spec("q", fmt.Sprint(i)))
-		require.True(t, l.s.Bury(l.now, &id, []byte(strings.Repeat("r", 10*i)), &l.fx))
+		require.True(t, l.s.Bury(l.now, &id, Blame{Reason: []byte(strings.Repeat("r", 10*i))}, &l.fx))
 	}
 	l.saveRecords()
 	l.rewrite()
@@ -52,11 +52,11 @@ func TestAttributesAreLogged(t *testing.T) {
 			id := ids[l.rnd.IntN(len(ids))]
 			switch l.rnd.IntN(8) {
 			case 0:
-				l.s.Bury(l.now, &id, []byte(fmt.Sprint("because ", l.rnd.IntN(100))), &l.fx)
+				l.s.Bury(l.now, &id, Blame{Reason: []byte(fmt.Sprint("because ", l.rnd.IntN(100)))}, &l.fx)
 			case 1:
 				l.s.KickJob(l.now, &id, &l.fx)
 			case 2, 3:
-				l.s.Nack(l.now, &id, &Refusal{Delay: int64(l.rnd.IntN(100) - 50), Reason: []byte("n")}, &l.fx)
+				l.s.Nack(l.now, &id, &Refusal{Delay: int64(l.rnd.IntN(100) - 50), Blame: Blame{Reason: []byte("n")}}, &l.fx)
 			case 4:
 				l.s.Promote(&id, l.rnd.Uint32N(2000), &l.fx)
 			case 5:

@@ -70,13 +70,15 @@ func (s *jobTable) mergeEnd(now int64, id *jobid.ID, end *wire.End, fx *Effects)
 
 // finishedView is jobView for a finished job. Expires says when it is dropped.
 func (s *jobTable) finishedView(f *finished.Job) *Job {
+	var failure *wire.Failure
 	if s.shownAttributes = *f.Attributes; f.End.Fate == wire.Failed {
-		s.shownAttributes.Reason = f.End.Result
+		s.shownAttributes.Reason = wire.CutText(f.End.Result, wire.MaxReason)
+		failure = &wire.Failure{At: f.End.At, Worker: f.End.Worker, Trace: f.End.Result}
 	}
 	s.shown = Job{
 		ID: f.ID, Queue: f.Job.Queue, Body: f.Job.Body, State: Finished, Repl: f.Job.Repl, Nacks: f.Counts.Nacks,
 		Redeliveries: f.Counts.Redeliveries, Delay: f.Job.Delay, Retry: f.Job.Retry, Created: f.Job.Created, Expires: f.Until,
-		Attributes: &s.shownAttributes, Key: f.Key, Holders: f.Holders, End: &f.End,
+		Attributes: &s.shownAttributes, Failure: failure, Key: f.Key, Holders: f.Holders, End: &f.End,
 	}
 	return &s.shown
 }

@@ -43,7 +43,7 @@ func (s *jobTable) settleFinished(now int64) {
 	for _, f := range s.finished.Places() {
 		if f != nil && s.shift != 0 {
 			f.Job.Created, f.Attributes.DiedAt = max(0, f.Job.Created+s.shift*1e6), s.nodeTime(f.Attributes.DiedAt)
-			s.finished.SetEnd(f, &wire.End{Fate: f.End.Fate, At: s.nodeTime(f.End.At), Result: f.End.Result}, s.nodeTime(f.Until))
+			s.finished.SetEnd(f, &wire.End{Fate: f.End.Fate, At: s.nodeTime(f.End.At), Result: f.End.Result, Worker: f.End.Worker}, s.nodeTime(f.Until))
 		}
 		if f != nil && f.Until <= now {
 			s.forgetFinished(f)

@@ -50,6 +50,8 @@ type slots struct {
 
 	paused    map[uint32]map[uint32]int64 // by queue and job: the qtime that fell into a pause; see waitForPause
 	revisions map[uint32]uint64           // by job; see table_revisions.go
+	failures  map[uint32]*wire.Failure    // by job; see table_failures.go
+	runs      map[uint32]int64            // by job: when a lease began that WORKING has renewed
 }
 
 // slab has its slots in a separate allocation. These 81,920 bytes are a size that the runtime does not round up.
@@ -61,6 +63,7 @@ type slab struct {
 	standings   *[slabSlots]standing          // nil until a job of the slab has one
 	yields      *[slabSlots]wire.Yield        // nil until a job of the slab has yielded
 	defaultRepl [(slabSlots + 63) / 64]uint64 // a bit for each job; see protocol_growth.go
+	retrying    [(slabSlots + 63) / 64]uint64 // a bit for each job that queue.retrying counts
 	free        uint32                        // the first free slot plus one; slot.next links them
 	oldest      uint32                        // no job needs an AOF segment before this one, so Rewrite may skip the slab
 	bump        uint32
@@ -86,6 +89,19 @@ func (s *slots) setDefaultRepl(h uint32, on bool) {
 	if h--; on {
 		s.slabs[h/slabSlots].defaultRepl[h%slabSlots/64] |= 1 << (h % slabSlots % 64)
 	}
+}
+
+// markRetrying sets or clears the bit of a job in slab.retrying, and returns by how much that changes their number.
+func (s *slots) markRetrying(h uint32, on bool) int32 {
+	h--
+	word, bit := &s.slabs[h/slabSlots].retrying[h%slabSlots/64], uint64(1)<<(h%slabSlots%64)
+	if on == (*word&bit != 0) {
+		return 0
+	}
+	if *word ^= bit; on {
+		return 1
+	}
+	return -1
 }
 
 // recordedIn returns the AOF segment with the newest record that has all of a job, or a later segment. It is 0 if there

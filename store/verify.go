@@ -180,6 +180,7 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 		if s.revision(h) != 0 {
 			sum.used += revisionCost
 		}
+		sum.used += failureCost(s.failure(h))
 		if s.slots.yield(h) != 0 {
 			sum.used += yieldCost
 		}

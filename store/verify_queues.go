@@ -35,6 +35,8 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 		return badQueue(q, "it has no order, or more queued jobs than jobs")
 	case !q.live && (q.pause != 0 || w.len != 0) || q.pause > PauseIn|PauseOut:
 		return badQueue(q, "it is paused or has waiters, but is not visible")
+	case q.retrying < 0 || int(q.retrying) > q.counts.Jobs[ClassDelayed]:
+		return badQueue(q, "%d of its %d delayed jobs wait for a retry", q.retrying, q.counts.Jobs[ClassDelayed])
 	case w.len < 0 || (w.first == nil) != (w.len == 0) || (w.last == nil) != (w.len == 0):
 		return badQueue(q, "the ends of its list of waiters do not fit its length")
 	case w.len == 0 && (q.waitedNext != nil || q.waitedPrev != nil || s.waited == q):
@@ -54,7 +56,7 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if q == nil {
 			continue
 		}
-		sum.used += QueueBytes(len(q.name))
+		sum.used += QueueBytes(len(q.name)) + q.timesBytes()
 		if s.inAOF(q.recordedIn) {
 			sum.live[q.recordedIn] += int64(record.QueueFixed + len(q.name))
 		}

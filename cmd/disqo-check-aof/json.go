@@ -36,6 +36,7 @@ type line struct {
 	Token    int64     `json:"token,omitempty"`
 	Revision uint64    `json:"revision,omitempty,string"`
 	Yield    int64     `json:"yield,omitempty"` // nanoseconds from the creation of a job to its place
+	Failure  *failure  `json:"failure,omitempty"`
 	Key      string    `json:"key,omitempty"`
 	Until    int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
 	Outcome  string    `json:"outcome,omitempty"`
@@ -153,6 +154,8 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.Revision = r.Revision
 	case record.KindYield:
 		l.Yield = r.Yield.Distance()
+	case record.KindFailure:
+		l.Failure = &failure{r.Failure.At, r.Failure.Worker, r.Failure.Crashes, string(r.Failure.Trace)}
 	case record.KindKey:
 		l.queue(r.Queue)
 		l.Key, l.Until = r.Key, r.Until
@@ -176,4 +179,12 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.Name, l.Set, l.Says = rules.Name, rules.At, rules.Text
 	}
 	return l
+}
+
+// failure is the last failure of a job.
+type failure struct {
+	At      int64  `json:"at"`
+	Worker  string `json:"worker,omitempty"`
+	Crashes uint16 `json:"crashes,omitempty"`
+	Trace   string `json:"trace,omitempty"`
 }

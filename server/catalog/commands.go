@@ -101,7 +101,8 @@ var Commands = []Command{
 		"QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [URGENT] [CLUSTER]",
 	}},
 	{Name: "jscan", Arity: -1, Flags: ReadOnly, ACL: ACL{"inspect", 16}, Usage: []string{
-		"JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE QUEUED|ACTIVE|DELAYED|DEAD|FINISHED|ACKED|WAIT-REPL]... [MATCH pattern] [UNIQUE key] [REASON text] [REPLY ID|ALL|FULL|REASONS] [CLUSTER]",
+		"JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE QUEUED|ACTIVE|DELAYED|RETRYING|SCHEDULED|DEAD|FINISHED|ACKED|WAIT-REPL]... " +
+			"[MATCH pattern] [SEARCH text] [UNIQUE key] [REASON text] [LATEST] [REPLY ID|ALL|FULL|REASONS] [CLUSTER]",
 	}},
 	{Name: "enqueue", Arity: -1, Flags: Write | DenyOOM | Fast | NamesJobs, ACL: ACL{"consume", 8}, Usage: []string{
 		"ENQUEUE id [id ...] [CLUSTER]",
@@ -158,7 +159,7 @@ var Commands = []Command{
 	}},
 	{Name: "schedules", Arity: -1, Flags: ReadOnly, ACL: ACL{Category: "inspect"}},
 	{Name: "qset", Arity: -2, Flags: Write, ACL: ACL{Category: "settings"}, Usage: []string{
-		"QSET pattern [TTL s] [RETRY s] [MAXTRIES n] [BACKOFF base max] [KEEP s] [MAXJOBS n] [MAXBYTES size] [GROUPMAXJOBS n] [ONEXPIRE DROP|DEAD] " +
+		"QSET pattern [TTL s] [RETRY s] [MAXTRIES n] [MAXCRASHES n] [BACKOFF base max] [KEEP s] [MAXJOBS n] [MAXBYTES size] [GROUPMAXJOBS n] [ONEXPIRE DROP|DEAD] " +
 			"[RATE n s] [BURST n] [ACTIVE n] [GROUPRATE n s] [GROUPACTIVE n] [ORDERED] [FAIR] [BREAKER n s]",
 	}},
 	{Name: "qunset", Arity: 2, Flags: Write, ACL: ACL{Category: "settings"}},
@@ -167,6 +168,9 @@ var Commands = []Command{
 	}},
 	{Name: "qgroups", Arity: -2, Flags: ReadOnly | NamesQueue, ACL: ACL{Category: "inspect"}, Usage: []string{
 		"QGROUPS queue [AFTER key] [COUNT n]",
+	}},
+	{Name: "qtimes", Arity: 2, Flags: ReadOnly | TakesCluster | NamesQueue, ACL: ACL{Category: "inspect"}, Usage: []string{
+		"QTIMES queue [CLUSTER]",
 	}},
 
 	// The commands of Redis for lists.

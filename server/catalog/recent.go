@@ -6,7 +6,7 @@ import (
 )
 
 // recent has the commands that version 0.2 does not have.
-var recent = strings.Fields("runschedule workers qset qunset qget qgroups linsert lset rename renamenx expire pexpire expireat pexpireat " +
+var recent = strings.Fields("runschedule workers qset qunset qget qgroups qtimes linsert lset rename renamenx expire pexpire expireat pexpireat " +
 	"persist ttl pttl expiretime pexpiretime flushdb flushall watch unwatch role sentinel")
 
 // IsRecent reports whether a command is younger than configuration files whose rename-command may use its name. There the

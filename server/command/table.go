@@ -35,7 +35,7 @@ func table() map[string]*session.Command {
 		// Jobs
 		"ackjob":  {Run: jobs.AckJob, Repeatable: true, Traits: route.Traits{AtOwner: true, IsNew: jobs.AckIsNew}},
 		"addjob":  {Run: jobs.AddJob, Timeout: jobs.TimeoutOfAddJob},
-		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true, IsNew: jobs.BuryIsNew}},
 		"deljob":  {Run: jobs.DelJob, Traits: route.Traits{StaysHere: true}},
 		"dequeue": {Run: jobs.ForJobs(wire.OpDequeue), Traits: route.Traits{AtOwner: true}},
 		"enqueue": {Run: jobs.WithCluster(wire.OpEnqueue, "enqueue"), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
@@ -62,6 +62,7 @@ func table() map[string]*session.Command {
 		"qscan":   {Run: queues.QScan},
 		"qset":    {Run: queues.QSet, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
 		"qstat":   {Run: queues.QStat},
+		"qtimes":  {Run: queues.QTimes, Traits: route.Traits{AsksNodes: true}},
 		"qunset":  {Run: queues.QUnset, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
 
 		// Lists
@@ -165,6 +166,8 @@ func parts() map[string]session.Part {
 		queues.SettledPart: {Run: queues.RulesSettled, Arity: 1},
 		"find-queues":      {Run: queues.FindQueues, Arity: 2},
 		"find-jobs":        {Run: jobs.FindJobs, Arity: 2},
+		jobs.LatestPart:    {Run: jobs.LatestJobs, Arity: 2},
+		queues.TimesPart:   {Run: queues.RecentTimes, Arity: 2},
 		"peek-jobs":        {Run: queues.PeekJobs, Arity: 3},
 		"dead-jobs":        {Run: jobs.DeadJobs, Arity: 4},
 		"sight-jobs":       {Run: inquiry.SightJobs, Arity: 2},

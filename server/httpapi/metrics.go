@@ -127,7 +127,7 @@ var (
 	events = [...]string{
 		store.EventDelivered: "delivered", store.EventReturned: "returned", store.EventAcked: "acked", store.EventNacked: "nacked", store.EventExpired: "expired",
 		store.EventRetried: "retried", store.EventDied: "died", store.EventKicked: "kicked", store.EventPurged: "purged",
-		store.EventQueued: "queued", store.EventLeft: "left",
+		store.EventQueued: "queued", store.EventLeft: "left", store.EventDone: "done", store.EventFailed: "failed",
 	}
 )
 

@@ -33,6 +33,7 @@ var settingOptions = []option{
 	{"ttl", wholeNumber, nil, "default: seconds that a job lives"},
 	{"retry", wholeNumber, nil, "default: seconds that a consumer has; 0: deliver at most once"},
 	{"maxTries", wholeNumber, nil, "default: failed deliveries after which a job is dead"},
+	{"maxCrashes", wholeNumber, nil, "a job is dead when it has lost its worker so often"},
 	{"backoff", numberPair, []string{"base", "max"}, "default: first and longest wait after a failure, in seconds"},
 	{"keep", wholeNumber, nil, "default: seconds that a finished job stays"},
 	{"maxJobs", wholeNumber, nil, "quota: unfinished jobs in the cluster"},

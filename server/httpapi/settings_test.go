@@ -35,7 +35,7 @@ func (s *site) refusal(status int, method, path, body string) string {
 func TestSettingsRoundTrip(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	const all = `{"ttl":600,"retry":30,"maxTries":0,"backoff":{"base":1,"max":60},"keep":5,"maxJobs":100,"maxBytes":2048,"groupMaxJobs":10,"onExpire":"dead",
+	const all = `{"ttl":600,"retry":30,"maxTries":0,"maxCrashes":3,"backoff":{"base":1,"max":60},"keep":5,"maxJobs":100,"maxBytes":2048,"groupMaxJobs":10,"onExpire":"dead",
 		"rate":{"count":50,"seconds":2},"burst":5,"active":4,"groupRate":{"count":3,"seconds":60},"groupActive":1,"ordered":true,"fair":true,"breaker":{"failures":7,"seconds":30}}`
 	s.must(204, "PUT", "/v1/settings/mail:*", all)
 	setting := s.must(200, "GET", "/v1/settings/mail:*", "")

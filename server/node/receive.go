@@ -34,8 +34,6 @@ func (n *Node) receive(from nodeset.ID, session uint64, typ byte, payload []byte
 		err = n.Publisher.ReceiveSubscribers(from, payload)
 	case wire.KindAsk:
 		err = n.Asker.Receive(from, payload)
-	case wire.KindReturned:
-		err = n.Errands.ReceiveReturned(payload)
 	case wire.KindClock:
 		err = n.Time.Receive(peer.Number, payload)
 	case wire.KindCommand:

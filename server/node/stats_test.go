@@ -29,6 +29,7 @@ func requireStats(c *nodetest.Cluster, queue string, want stats.Queue) {
 		}
 		got, n, ok := m.Stats.Queue([]byte(queue))
 		got.Oldest, got.In, got.Out, got.InRate, got.OutRate = 0, 0, 0, 0, 0
+		got.Done, got.Failed, got.DoneRate, got.FailedRate, got.Recent = 0, 0, 0, 0, stats.Recent{}
 		require.Equal(c.T, want, got, "node %d", i)
 		if ok {
 			require.Equal(c.T, nodes, n, "node %d", i)

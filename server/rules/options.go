@@ -56,6 +56,7 @@ var table = []row{
 	{"TTL", []bounds{someSeconds}, func(r *store.Rules, n []int64) { r.Defaults.TTL = uint32(n[0]) }},
 	{"RETRY", []bounds{seconds}, func(r *store.Rules, n []int64) { r.Defaults.Retry, r.Defaults.HasRetry = uint32(n[0]), true }},
 	{"MAXTRIES", []bounds{{0, math.MaxUint16, "a number of tries"}}, func(r *store.Rules, n []int64) { r.Defaults.MaxTries = uint16(n[0]) }},
+	{"MAXCRASHES", []bounds{{1, math.MaxUint16, "a number of crashes"}}, func(r *store.Rules, n []int64) { r.MaxCrashes = uint16(n[0]) }},
 	{"BACKOFF", []bounds{someSeconds, someSeconds}, func(r *store.Rules, n []int64) {
 		r.Defaults.BackoffFirst, r.Defaults.BackoffMax = uint32(n[0]), uint32(n[1])
 	}},

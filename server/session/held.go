@@ -57,7 +57,7 @@ func (s *Session) HoldsJobs() bool {
 
 // returnHeld returns the held jobs that are not done. If the broker stops, the worker may live, so its leases go on.
 func (s *Session) returnHeld() {
-	if s.Stopping() {
+	if s.Stopping() || len(s.held) == 0 {
 		return
 	}
 	var here, elsewhere []wire.Target
@@ -68,7 +68,7 @@ func (s *Session) returnHeld() {
 			here = append(here, t)
 		}
 	}
-	s.Node.Errands.ReturnHeld(here)
-	s.Node.Errands.ReturnToOwners(elsewhere)
+	s.Node.Errands.ReturnHeld(here, s.workerName())
+	s.Node.Errands.ReturnToOwners(elsewhere, s.workerName())
 	s.held = nil
 }

@@ -37,6 +37,9 @@ type pendingErrand struct {
 // It checks all ids first. After an error, some jobs may have changed.
 func (s *Session) Change(c *Change) {
 	s.order = wire.Order{Command: c.Command, Jobs: s.order.Jobs[:0], TakeOver: s.inPart || s.Node.Peers.Size() == 1}
+	if c.HasReason() {
+		s.order.Text, s.order.Worker = wire.CutText(c.Text, wire.MaxTrace), s.workerName() // refusing it would make the job run again
+	}
 	err := s.parseTargets(c.IDs, takesTokens(c.Op))
 	if err == nil && !s.User().Every() {
 		err = s.keepOwnJobs(&s.order)

@@ -101,6 +101,18 @@ func (s *Session) workerBytes() int {
 	return s.worker.Memory()
 }
 
+// workerName returns what the last failure of a job says about the client.
+func (s *Session) workerName() string {
+	addr := s.Client.Addr
+	if s.guest != nil {
+		addr = s.guest.origin.Addr
+	}
+	if name := s.Client.ShownName(); name != "" {
+		addr = wire.CutText(name, wire.MaxWorker/2) + " (" + addr + ")"
+	}
+	return wire.CutText(addr, wire.MaxWorker)
+}
+
 // appendIdentity appends what the leader must know to say who has a job.
 func (s *Session) appendIdentity(b []byte) []byte {
 	id := broker.WorkerID{ID: s.Client.ID, Addr: s.Client.Addr, Joined: s.Client.Joined}

@@ -10,6 +10,7 @@
 // Read the files in this order:
 //
 //	queue.go      the statistics of one queue
+//	failing.go    whether most of its deliveries fail
 //	cluster.go    who takes part, and one round of the exchange
 //	table.go      what is kept for each queue and node
 //	local.go      read the statistics of this node

@@ -13,6 +13,7 @@ func (c *Cluster) readOwn(st *store.QueueStat, ago int64) {
 	case r.own != Queue{} && read != Queue{}:
 		read.setRates(&r.own, ago)
 	}
+	read.setRecent(r.own, st.At)
 	if read != r.own || paused != r.paused {
 		r.paused = paused
 		c.setOwn(r, read)

@@ -88,7 +88,7 @@ func (w *writer) flush() {
 
 // decode reads a payload, and calls yield with each queue. The name is valid during the call.
 func decode(src []byte, yield func(name []byte, total bool, q Queue)) error {
-	if len(src) == 0 || src[0] < numFields {
+	if len(src) == 0 || src[0] < oldFields {
 		return fmt.Errorf("stats: STATS of %d bytes has too few numbers", len(src))
 	}
 	numbers := int(src[0])

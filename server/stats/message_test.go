@@ -30,12 +30,13 @@ func TestPayload(t *testing.T) {
 		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20, 22, 24, 26, 28, 30,
 		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 	}
-	require.Equal(t, [][]byte{released}, encode(entries...))
+	added := make([]byte, numFields-oldFields) // they ignore these
+	require.Equal(t, [][]byte{slices.Concat([]byte{numFields}, released[1:19], added, released[19:], added)}, encode(entries...))
 	read, err := decodeAll(released)
 	require.NoError(t, err)
 	require.Equal(t, entries, read)
 
-	later, err := decodeAll([]byte{16, 2, 'q', 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7})
+	later, err := decodeAll(slices.Concat([]byte{numFields + 1, 2, 'q', 2}, make([]byte, numFields-1), []byte{7}))
 	require.NoError(t, err, "a later version may send more numbers")
 	require.Equal(t, []entry{{"q", false, Queue{Queued: 1}}}, later)
 }

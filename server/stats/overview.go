@@ -30,7 +30,8 @@ type Overview struct {
 // so that many queues with a dead job hide no backlog, nor the other way round.
 var concerns = [...]func(r *row) int64{
 	func(r *row) int64 { return r.best().Queued },
-	func(r *row) int64 { return r.own.Queued }, // metrics show only the jobs of this node
+	func(r *row) int64 { return scoreIf(r.best().Recent.FailingSince != 0, r.best().Recent.At) }, // the latest failures first
+	func(r *row) int64 { return r.own.Queued },                                                   // metrics show only the jobs of this node
 	func(r *row) int64 { return r.best().Dead },
 	func(r *row) int64 { return scoreIf(r.best().Oldest > 0, math.MaxInt64-r.best().Oldest) },
 	func(r *row) int64 { return r.best().Expired },

@@ -15,10 +15,18 @@ type Queue struct {
 	Copies, CopyBytes int64 // unfinished jobs and their bodies, each as often as nodes hold it; only with a quota
 	Groups            int64 // with jobs, if the settings tell them apart
 	Obstacle          int64 // a store.Obstacle: why the queued jobs wait
+
+	Retrying             int64 // those of the delayed jobs that have failed before
+	Done, Failed         int64 // deliveries since the queue was created
+	DoneRate, FailedRate int64 // the same per second
+	Recent               Recent
 }
 
-// numFields is how many numbers a Queue has in a message.
-const numFields = 15
+// numFields is how many numbers a Queue has in a message. Version 0.3 has only the first oldFields.
+const (
+	numFields = 24
+	oldFields = 15
+)
 
 // Jobs returns the number of unfinished jobs.
 func (q *Queue) Jobs() int64 { return q.Queued + q.Active + q.Delayed + q.Dead }
@@ -31,20 +39,18 @@ func (q *Queue) fields() [numFields]*int64 {
 	return [...]*int64{
 		&q.Queued, &q.Active, &q.Delayed, &q.Dead, &q.Consumers, &q.Oldest, &q.In, &q.Out, &q.InRate, &q.OutRate,
 		&q.Expired, &q.Copies, &q.CopyBytes, &q.Groups, &q.Obstacle,
+		&q.Retrying, &q.Done, &q.Failed, &q.DoneRate, &q.FailedRate, &q.Recent.Done, &q.Recent.Failed, &q.Recent.At, &q.Recent.FailingSince,
 	}
 }
 
 // Add adds the statistics of another node or queue.
 func (q *Queue) Add(o Queue) {
-	oldest := min(q.Oldest, o.Oldest)
-	if q.Oldest == 0 || o.Oldest == 0 {
-		oldest = q.Oldest + o.Oldest
-	}
+	oldest, recent := earlier(q.Oldest, o.Oldest), q.Recent.plus(o.Recent)
 	groups, obstacle, from := max(q.Groups, o.Groups), max(q.Obstacle, o.Obstacle), o.fields() // the leader knows best
 	for i, n := range q.fields() {
 		*n += *from[i]
 	}
-	q.Oldest, q.Groups, q.Obstacle = oldest, groups, obstacle
+	q.Oldest, q.Groups, q.Obstacle, q.Recent = oldest, groups, obstacle, recent
 }
 
 // queueOf returns the statistics of a queue of this node, without rates. A job that another node handed over is not
@@ -57,6 +63,7 @@ func queueOf(st *store.QueueStat) Queue {
 		Consumers: int64(st.Blocked), Oldest: st.Oldest / 1e6,
 		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
 		Expired: int64(events[store.EventExpired]), Groups: int64(st.Groups), Obstacle: int64(st.Obstacle),
+		Retrying: int64(st.Retrying), Done: int64(events[store.EventDone]), Failed: int64(events[store.EventFailed]),
 	}
 	if st.HasQuota {
 		q.Copies, q.CopyBytes = st.Held.Jobs, st.Held.Bytes
@@ -67,7 +74,9 @@ func queueOf(st *store.QueueStat) Queue {
 // setRates sets the rates. was has the statistics from ago milliseconds earlier.
 func (q *Queue) setRates(was *Queue, ago int64) {
 	if ago > 0 && q.In >= was.In { // else the queue is a new one
-		q.InRate, q.OutRate = ((q.In-was.In)*1000+ago/2)/ago, ((q.Out-was.Out)*1000+ago/2)/ago
+		rate := func(n int64) int64 { return (n*1000 + ago/2) / ago }
+		q.InRate, q.OutRate = rate(q.In-was.In), rate(q.Out-was.Out)
+		q.DoneRate, q.FailedRate = rate(max(0, q.Done-was.Done)), rate(max(0, q.Failed-was.Failed))
 	}
 }
 

@@ -22,7 +22,8 @@ func (c *Cluster) Queue(name []byte) (q Queue, nodes int, ok bool) {
 	c.mu.Unlock()
 	if st, known := c.node.OneQueue(name); known {
 		if now := queueOf(&st); st.Live || now != (Queue{}) {
-			now.InRate, now.OutRate = q.InRate, q.OutRate
+			now.InRate, now.OutRate, now.DoneRate, now.FailedRate = q.InRate, q.OutRate, q.DoneRate, q.FailedRate
+			now.setRecent(q, st.At)
 			q, ok = now, true
 		}
 	}

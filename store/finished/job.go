@@ -27,8 +27,8 @@ func (f *Job) Cost() (sum int64) {
 	return fixedCost + sum
 }
 
-func lengths(f *wire.Finished) [6]int {
-	return [...]int{len(f.Job.Queue), len(f.Job.Body), len(f.Key), len(f.Attributes.Reason), len(f.Attributes.Group), len(f.End.Result)}
+func lengths(f *wire.Finished) [7]int {
+	return [...]int{len(f.Job.Queue), len(f.Job.Body), len(f.Key), len(f.Attributes.Reason), len(f.Attributes.Group), len(f.End.Result), len(f.End.Worker)}
 }
 
 // EndAt returns the end of a finished job as messages have it.

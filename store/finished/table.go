@@ -96,7 +96,7 @@ func (t *Table) Remove(f *Job) {
 // SetEnd gives a job a copy of another end. The times of a job must change in no other way, because they order the table.
 func (t *Table) SetEnd(f *Job, end *wire.End, until int64) {
 	t.unlist(f)
-	f.End, f.Until = wire.End{Fate: end.Fate, At: end.At, Result: bytes.Clone(end.Result)}, until
+	f.End, f.Until = wire.End{Fate: end.Fate, At: end.At, Result: bytes.Clone(end.Result), Worker: end.Worker}, until
 	t.list(f)
 }
 

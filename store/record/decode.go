@@ -127,6 +127,13 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 			return wire.Corrupt("the place of a job in %d bytes", len(rec))
 		}
 		r.ID, r.Yield = jobid.ID(note), wire.Yield(binary.LittleEndian.Uint64(note[len(jobid.ID{}):]))
+	case noteFailure:
+		r.Kind = KindFailure
+		if len(rec) < FailureHead {
+			return wire.Corrupt("the last failure of a job in %d bytes", len(rec))
+		}
+		r.ID = jobid.ID(note)
+		r.Failure, err = wire.ReadFailure(rec[FailureHead:])
 	case noteKey:
 		r.Kind = KindKey
 		if len(note) < len(jobid.ID{}) {

@@ -28,6 +28,7 @@ const (
 	noteRevision = 10 // id 24 | revision 8: of the put before it
 	noteYield    = 11 // id 24 | wire.Yield 8
 	noteRateUse  = 12 // see settings.RateUse
+	noteFailure  = 13 // id 24 | wire.Failure
 )
 
 // Sizes of notes in bytes, without names.
@@ -38,6 +39,7 @@ const (
 	KeyFixed     = NoteHead + len(jobid.ID{}) + 8 + 2 + 2
 	RevisionSize = NoteHead + len(jobid.ID{}) + 8
 	YieldSize    = NoteHead + len(jobid.ID{}) + 8
+	FailureHead  = NoteHead + len(jobid.ID{})
 	TokenSize    = NoteHead + len(jobid.ID{}) + 8
 )
 
@@ -116,6 +118,11 @@ func AppendRevision(dst []byte, id *jobid.ID, revision uint64) []byte {
 // AppendYield appends the note that says how far a job has moved back in its queue.
 func AppendYield(dst []byte, id *jobid.ID, y wire.Yield) []byte {
 	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteYield), id[:]...), uint64(y))
+}
+
+// AppendFailure appends the note with the last failure of a job.
+func AppendFailure(dst []byte, id *jobid.ID, f *wire.Failure) []byte {
+	return f.Append(append(appendNote(dst, id.Hash(), noteFailure), id[:]...))
 }
 
 // AppendKey appends the note with the key of a job. added becomes the time of the note.

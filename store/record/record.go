@@ -23,6 +23,7 @@ const (
 	KindToken    = "token"    // the latest token of a job
 	KindRevision = "revision" // NACK has changed the body or the TTL of a job
 	KindYield    = "yield"    // NACK has moved a job back in its queue
+	KindFailure  = "failure"  // the last failure of a job
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
 	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
@@ -34,7 +35,7 @@ const (
 // Record is a decoded record. Which fields count depends on its kind. Times are in milliseconds.
 type Record struct {
 	Kind  string
-	ID    jobid.ID // of a put, state, del, token, revision, yield, key or finished job
+	ID    jobid.ID // of a put, state, del, token, revision, yield, failure, key or finished job
 	Queue []byte   // of a put, queue, list, expiry, key or finished job
 
 	// Of a put or state. Of Job, a state has only State, NextQueue, Nacks and Redeliveries.
@@ -52,6 +53,7 @@ type Record struct {
 	Token     int64
 	Revision  uint64
 	Yield     wire.Yield
+	Failure   *wire.Failure
 	Key       string         // "": it is free
 	Finished  *wire.Finished // nil: it was dropped
 	Bodiless  bool           // an earlier record has the body of the finished job

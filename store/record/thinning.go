@@ -15,6 +15,9 @@ const thinningJobs = 1 << 17
 
 // Keeps reports whether the next record must stay. knows reports whether the node has a job, or keeps it as a finished one.
 func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
+	if kind, note := cutNote(rec); kind == noteFailure && len(rec) >= FailureHead { // it may be large, and brings no job back
+		return knows((*jobid.ID)(note))
+	}
 	id, _ := JobID(rec)
 	if id == nil {
 		return true

@@ -39,11 +39,24 @@ type Command struct {
 	Free     bool   // NACK counts no failure
 	Group    bool   // NACK lets the group rest
 	Yield    bool   // NACK gives up the place of the job
+	Crashed  bool   // the connection that held the job has ended, and no client has sent this NACK
+	Worker   string // who reports a reason, or has crashed; up to MaxWorker bytes
 	Failed   bool   // ACKJOB reports a failure, and Text is its reason
 	Priority uint32 // of PROMOTE
 	Text     []byte // the reason of NACK and BURY, or the result of ACKJOB; nil: there is none
 	Body     []byte // NACK gives the job this one; nil: it keeps its body
 	TTL      uint32 // NACK lets the job live at least so many seconds from now
+}
+
+// HasReason reports whether Text says why jobs have failed.
+func (c *Command) HasReason() bool { return c.Text != nil && (c.Op != OpAck || c.Failed) }
+
+// Trace returns the reason of the command if it is longer than MaxReason, and otherwise nil.
+func (c *Command) Trace() []byte {
+	if len(c.Text) <= MaxReason || !c.HasReason() {
+		return nil
+	}
+	return c.Text
 }
 
 // Target is a job that a command names, and says which delivery the client means.
@@ -97,16 +110,16 @@ type Receipts struct {
 }
 
 // Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
-// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body, with length 4.
+// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4.
 func (m *Order) Append(dst []byte) []byte {
-	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield))
+	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield, m.Crashed))
 	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for i := range m.Jobs {
 		t := &m.Jobs[i]
 		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed))
 	}
-	return appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body)
+	return appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body), []byte(m.Worker))
 }
 
 // Append appends the encoding: 2 | round 8 | error, with length 4 | jobs 4, each with role 1 | flags 1 | value 4 | generation 4 | number 4.
@@ -143,7 +156,7 @@ const maxDelay = 1<<32 - 1
 func (r *reader) order() *Order {
 	m, hasText := &Order{Round: r.uint64()}, false
 	m.Op = Op(r.uint8())
-	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield)
+	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield, &m.Crashed)
 	m.Delay, m.Priority = int64(r.uint64()), r.uint32()
 	if text := r.bytes(r.uint32()); hasText {
 		m.Text = append([]byte{}, text...)
@@ -159,6 +172,7 @@ func (r *reader) order() *Order {
 	if body := r.bytes(r.uint32()); hasBody {
 		m.Body = append([]byte{}, body...)
 	}
+	m.Worker = r.worker()
 	if m.Op >= numOps || m.Delay > maxDelay || len(m.Text) > MaxResult {
 		r.fail(errors.New("an unknown operation, or a value beyond its limit"))
 	}

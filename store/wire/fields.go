@@ -54,7 +54,7 @@ type Attributes struct {
 	WaitsElsewhere           bool   // it does so at another node
 	RestsGroup               bool   // and its group waits with it
 	LeaseCounted             bool   // only in records: a consumer has the job, but Tries includes that delivery already
-	Reason                   []byte // what the consumer said about the last failure
+	Reason                   []byte // the beginning of what the consumer said about the last failure; see Failure
 	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
 
 	// The extension.
@@ -72,9 +72,6 @@ type Attributes struct {
 
 // MaxGroup is the maximum length of the key of a group, in bytes.
 const MaxGroup = 512
-
-// MaxReason is the maximum length of the reason of NACK and BURY, in bytes.
-const MaxReason = 512
 
 // The encoding of attributes, little-endian:
 //

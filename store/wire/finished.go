@@ -37,6 +37,7 @@ type End struct {
 	At     int64  // milliseconds since the epoch, by the clock of the node where it ended
 	Left   int64  // milliseconds for which the job is still kept; 0: not known
 	Result []byte // nil: there is none. With the fate Failed, it is the reason
+	Worker string // only with the fate Failed
 }
 
 // Precedes reports whether e counts instead of other, if a job has ended in two ways. All nodes decide alike.
@@ -62,13 +63,13 @@ func (e *End) rank() int {
 //
 // Version 0.3 rejects the fate Failed, but ignores further bytes. So a failure is an acknowledgement without a result, and then:
 //
-//	Failed 1 | reason length 4 | reason
+//	Failed 1 | reason length 4 | reason | worker length 4 | worker
 const endText = "-"
 
 func (e *End) append(dst []byte) []byte {
 	if e.Fate == Failed {
 		plain := End{At: e.At, Left: e.Left}
-		return appendSized(append(plain.append(dst), byte(Failed)), e.Result)
+		return appendSized(appendSized(append(plain.append(dst), byte(Failed)), e.Result), []byte(e.Worker))
 	}
 	dst = le.AppendUint64(le.AppendUint64(append(dst, byte(e.Fate), bit(e.Result != nil, 1)), uint64(e.At)), uint64(e.Left))
 	return append(le.AppendUint32(dst, uint32(len(e.Result))), e.Result...)
@@ -83,7 +84,10 @@ func (r *reader) end() *End {
 	}
 	known, limit := e.Fate < Failed, MaxResult
 	if len(r.rest) > 0 && Fate(r.rest[0]) == Failed {
-		e.Fate, e.Result, limit = Fate(r.uint8()), r.bytes(r.uint32()), MaxReason
+		e.Fate, e.Result, limit = Fate(r.uint8()), r.bytes(r.uint32()), MaxTrace
+		if len(r.rest) > 0 {
+			e.Worker = r.worker()
+		}
 	}
 	if !known || len(e.Result) > limit {
 		r.fail(fmt.Errorf("the fate %d with a result of %d bytes", e.Fate, len(e.Result)))

@@ -53,7 +53,7 @@ const (
 	KindRules
 	KindSurvey   // see Survey
 	KindCommand  // see Order
-	KindReturned // see Returned
+	KindFailure  // see LastFailure
 	KindClock    // see Clock
 	KindRevision // see Revised
 	KindRateUse
@@ -119,7 +119,7 @@ var kinds = [endOfKinds]struct {
 	KindRules:       {"RULES", partTime | partName},
 	KindSurvey:      {"SURVEY", 0},
 	KindCommand:     {"COMMAND", 0},
-	KindReturned:    {"RETURNED", 0},
+	KindFailure:     {"FAILURE", partName},
 	KindClock:       {"CLOCK", 0},
 	KindRateUse:     {"RATEUSE", partTime | partName},
 	KindRevision:    {"REVISION", partOtherID},

@@ -136,6 +136,8 @@ func (p *packet) unpack(r *Reused) Message {
 		return &GotUpdate{Update: p.update(), Known: p.has(updateKnown)}
 	case KindRevision:
 		return p.revised()
+	case KindFailure:
+		return &LastFailure{ID: p.id, Failure: *p.failure}
 	case KindLookup:
 		return &Lookup{ID: p.id, Round: p.serial}
 	case KindFound:

@@ -43,6 +43,7 @@ type packet struct {
 	stamp, textLeft  int64
 	text             string
 	end              *End
+	failure          *Failure // FAILURE has it in the place of the name
 }
 
 const (
@@ -188,6 +189,11 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 	}
 	if p.kind == KindFinished && p.end == nil {
 		r.fail(errNoEnd)
+	}
+	if p.kind == KindFailure {
+		inner := reader{rest: p.name}
+		p.failure = inner.failure()
+		r.fail(inner.err)
 	}
 	badKey := p.needsKey() && (p.text == "" || p.id.Hash() != jobid.Hash16(p.name))
 	if badKey {

@@ -85,13 +85,14 @@ func examples() []Message {
 		&Finished{ID: id, Job: job, Attributes: &Attributes{Keep: 45, Reason: []byte("why"), Group: []byte("group")}, Holders: holders, End: End{At: 47, Left: 48}},
 		&Refused{ID: id, QueuedAt: 19},
 		&RateUse{Queue: queue, At: 49, Next: 50, Until: 51},
+		&LastFailure{ID: id, Failure: Failure{At: 52, Worker: "worker", Trace: []byte("why\nwhere"), Crashed: true, Crashes: 53, Kicks: 54}},
 	}
 }
 
 func TestMessagesArriveAsSent(t *testing.T) {
 	t.Parallel()
 	seen := map[Kind]bool{KindStats: true, KindPublish: true, KindBundle: true, KindLead: true, KindGather: true, KindForward: true, KindSubscribers: true, KindAsk: true,
-		KindSurvey: true, KindCommand: true, KindReturned: true, KindClock: true}
+		KindSurvey: true, KindCommand: true, KindClock: true}
 	for _, m := range examples() {
 		for _, token := range []int64{0, 37} {
 			data, kind := Append(nil, m, node{token})

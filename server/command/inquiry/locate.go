@@ -55,7 +55,7 @@ func SightJobs(s *session.Session, args [][]byte) {
 				found, reasons = append(found, sighting{Index: uint32(i), Foreign: true}), append(reasons, nil)
 				return
 			}
-			size := len(j.Queue) + len(j.Body) + len(j.Reason()) + shownExtra
+			size := len(j.Queue) + len(j.Body) + len(j.WholeReason()) + shownExtra
 			if j.End != nil {
 				size += len(j.End.Result)
 			}

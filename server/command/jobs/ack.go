@@ -1,8 +1,6 @@
 package jobs
 
 import (
-	"unicode/utf8"
-
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/jobid"
@@ -21,7 +19,7 @@ func AckJob(s *session.Session, args [][]byte) {
 	case at >= len(args):
 		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck}, IDs: args[1:]})
 	case arg.Is(args[at], "FAILED") && at == 2 && len(args) == 4:
-		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Failed: true, Text: cutReason(args[3])}, IDs: args[1:2]})
+		s.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Failed: true, Text: args[3]}, IDs: args[1:2]})
 	case arg.Is(args[at], "FAILED"):
 		s.Reply.Error("ERR FAILED belongs to one job, and takes one text: ACKJOB id FAILED reason")
 	case at != 2 || len(args) != 4:
@@ -40,18 +38,6 @@ func AckJob(s *session.Session, args [][]byte) {
 
 // AckIsNew is route.Traits.IsNew for ACKJOB. A leader of version 0.3 hears of a failure like any other holder.
 func AckIsNew(args [][]byte) bool { return len(args) > 2 && arg.Is(args[2], "FAILED") }
-
-// cutReason shortens a reason to its limit, without splitting a character. Refusing it would make the job run again.
-func cutReason(text []byte) []byte {
-	if len(text) <= wire.MaxReason {
-		return text
-	}
-	end := wire.MaxReason
-	for end > wire.MaxReason-utf8.UTFMax+1 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return text[:end]
-}
 
 // WAITJOB id ms-timeout [WITHRESULT]
 func WaitJob(s *session.Session, args [][]byte) {

@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"fmt"
 	"math"
 
 	"github.com/disqo/disqo/server/arg"
@@ -40,7 +39,15 @@ func needsUpgrade(c *wire.Command) bool { return c.Body != nil || c.TTL > 0 || c
 func NackIsNew(args [][]byte) bool {
 	c := wire.Command{Op: wire.OpNack}
 	_, err := splitOptions("NACK", args, &c)
-	return err == nil && needsUpgrade(&c)
+	return err == nil && (needsUpgrade(&c) || c.Trace() != nil)
+}
+
+// BuryIsNew is route.Traits.IsNew for BURY.
+func BuryIsNew(args [][]byte) bool {
+	args, _ = arg.CutCluster(args)
+	c := wire.Command{Op: wire.OpBury}
+	_, err := splitOptions("BURY", args, &c)
+	return err == nil && c.Trace() != nil
 }
 
 // BURY id[:token] [id[:token] ...] [REASON text] [CLUSTER]
@@ -82,9 +89,7 @@ func splitOptions(name string, args [][]byte, c *wire.Command) (ids [][]byte, er
 func setOption(c *wire.Command, option, value []byte) (words int, err error) {
 	switch {
 	case arg.Is(option, "REASON"):
-		if c.Text = value; len(value) > wire.MaxReason {
-			err = fault.Reply(fmt.Sprintf("ERR REASON of %d bytes exceeds %d", len(value), wire.MaxReason))
-		}
+		c.Text = value
 	case c.Op != wire.OpNack:
 		return 0, nil
 	case arg.Is(option, "FREE"):

@@ -14,6 +14,7 @@ import (
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // replyForm is the value of the option REPLY.
@@ -36,18 +37,31 @@ type jScanArgs struct {
 	scan.Options
 	filter  store.Filter
 	pattern []byte // nil: any body
+	text    []byte // of SEARCH, or nil
+	latest  bool
 	reply   replyForm
+
+	retrying, scheduled bool // a STATE selects such delayed jobs
 }
 
 func parseJScan(s *session.Session, args [][]byte) (a jScanArgs, err error) {
 	err = a.Parse("JSCAN", args, func(word []byte, rest [][]byte) (int, error) {
+		if arg.Is(word, "LATEST") {
+			a.latest = true
+			return scan.NoValue, nil
+		}
 		if len(rest) == 0 {
 			return 0, nil
 		}
 		return a.parseOption(s, word, rest[0])
 	})
+	a.filter.NotRetrying, a.filter.NotScheduled = a.scheduled && !a.retrying, a.retrying && !a.scheduled
 	switch states := &a.filter.States; {
 	case err != nil:
+	case a.pattern != nil && a.text != nil:
+		err = fault.Reply("ERR give either MATCH or SEARCH")
+	case a.latest && (a.pattern != nil || a.text != nil || a.reply == replyReasons):
+		err = fault.Reply("ERR LATEST sorts all jobs for each page, so it does not go with MATCH, SEARCH or REPLY reasons")
 	case a.reply == replyReasons && *states&^store.Dead.Of() != 0:
 		err = fault.Reply("ERR REPLY reasons counts dead jobs only; leave STATE out")
 	case a.reply == replyReasons:
@@ -70,8 +84,9 @@ func (a *jScanArgs) parseOption(s *session.Session, word, value []byte) (int, er
 		a.filter.Queue = append([]byte{}, s.FullName(value)...)
 	case arg.Is(word, "STATE"):
 		state, ok := store.ParseState(arg.Lower(value))
-		if arg.Is(value, store.Delayed.String()) {
-			state, ok = store.Delayed, true
+		delayed := arg.Is(value, store.Delayed.String())
+		if retrying, scheduled := delayed || arg.Is(value, "retrying"), delayed || arg.Is(value, "scheduled"); retrying || scheduled {
+			state, ok, a.retrying, a.scheduled = store.Delayed, true, a.retrying || retrying, a.scheduled || scheduled
 		}
 		if !ok {
 			return 0, fault.WithAdvice("ERR Invalid job state name", value, "try queued, active, delayed, dead, finished, acked or wait-repl")
@@ -86,6 +101,10 @@ func (a *jScanArgs) parseOption(s *session.Session, word, value []byte) (int, er
 		return 0, fault.Reply(fmt.Sprintf("ERR a pattern of %d bytes exceeds %d; search for a part of the text", len(value), glob.MaxPattern))
 	case arg.Is(word, "MATCH"):
 		once = &a.pattern
+	case arg.Is(word, "SEARCH") && (len(value) == 0 || len(value) > search.MaxText):
+		return 0, fault.Reply(fmt.Sprintf("ERR SEARCH takes a text of 1 to %d bytes", search.MaxText))
+	case arg.Is(word, "SEARCH"):
+		once = &a.text
 	case arg.Is(word, "UNIQUE") && len(value) == 0:
 		return 0, fault.Reply("ERR UNIQUE needs a key that is not empty")
 	case arg.Is(word, "UNIQUE"):
@@ -110,18 +129,29 @@ func (a *jScanArgs) search(s *session.Session) *search.Query {
 	if a.pattern != nil {
 		q.Body = glob.NewMatcher(string(a.pattern))
 	}
+	if a.text != nil {
+		q.Text = search.NewText(a.text)
+	}
 	return q
+}
+
+// isNew reports whether the arguments have an option that version 0.3 does not know.
+func (a *jScanArgs) isNew() bool {
+	return a.latest || a.text != nil || a.filter.NotRetrying || a.filter.NotScheduled
 }
 
 // JSCAN shows the jobs in the queues that the user may access.
 //
-// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern] [UNIQUE key] [REASON text] [REPLY id|all|full|reasons] [CLUSTER]
+// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern | SEARCH text] [UNIQUE key] [REASON text] [LATEST]
+// [REPLY id|all|full|reasons] [CLUSTER]
 func JScan(s *session.Session, args [][]byte) {
 	a, err := parseJScan(s, args)
 	switch {
 	case err != nil:
 		s.Fail(err)
-	case a.Cluster:
+	case a.Cluster && a.isNew() && s.Node.Peers.HasOutdated():
+		s.Reply.Error("OLDNODE a node of version 0.3 does not know SEARCH, LATEST, or the states retrying and scheduled: leave them out")
+	case a.Cluster, a.latest:
 		jScanCluster(s, &a, args)
 	case a.reply == replyReasons:
 		scanReasons(s, &a)
@@ -161,13 +191,14 @@ func scanReasons(s *session.Session, a *jScanArgs) {
 	scan.InsertHead(s, from, next, reasons.write(s))
 }
 
-// reasonCounts counts dead jobs by their reason. The zero value is empty.
+// reasonCounts counts dead jobs by the first line of their reason. The zero value is empty.
 type reasonCounts struct {
 	jobs  map[string]*int64
 	bytes int // at most the size of the elements that write writes
 }
 
 func (c *reasonCounts) add(reason []byte) {
+	reason = wire.FirstLine(reason)
 	n := c.jobs[string(reason)]
 	if n == nil {
 		if c.jobs == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/command/scan"
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
 
@@ -23,12 +24,27 @@ func FindJobs(s *session.Session, args [][]byte) {
 	inquiry.ReplyRecords(s, ids, inquiry.Pack(next))
 }
 
-// jScanCluster is JSCAN ... CLUSTER. Each holder names the jobs that match as far as it knows, so a job that moves is not missed. Then
+// LatestPart is the name of LatestJobs.
+const LatestPart = "latest-jobs"
+
+// LatestJobs is FindJobs for the option LATEST. The records are search.Ranked.
+func LatestJobs(s *session.Session, args [][]byte) {
+	step, err := inquiry.Unpack[scan.Step](args[1], 1)
+	a, badArgs := parseJScan(s, args[1:])
+	if err = cmp.Or(err, badArgs); err != nil {
+		s.Fail(err)
+		return
+	}
+	jobs, next := s.Node.Searcher.LatestJobs(a.search(s), step[0].From, step[0].BatchSize())
+	inquiry.ReplyRecords(s, jobs, inquiry.Pack(next))
+}
+
+// jScanCluster is JSCAN with CLUSTER or LATEST. Each holder names the jobs that match as far as it knows, so a job that moves is not missed. Then
 // their owners decide.
 func jScanCluster(s *session.Session, a *jScanArgs, args [][]byte) {
 	var reasons reasonCounts
-	scan.Cluster(s, &a.Options, func(p *scan.Page, from uint64) (uint64, error) {
-		jobs, next, err := a.nextJobs(p, from, args)
+	scan.Cluster(s, &a.Options, a.end(), func(p *scan.Page, from uint64) (uint64, error) {
+		jobs, cursors, next, err := a.nextJobs(p, from, args)
 		switch {
 		case err != nil:
 			return 0, err
@@ -45,67 +61,85 @@ func jScanCluster(s *session.Session, a *jScanArgs, args [][]byte) {
 				p.Missing = 0
 			}
 		default:
-			return a.showPage(p, jobs, next)
+			return a.showPage(p, jobs, cursors, next)
 		}
 		return next, nil
 	}, func(p *scan.Page) { p.Elements += reasons.write(s) })
 }
 
-// nextJobs returns the jobs that match, from one position to just before next, in order.
-func (a *jScanArgs) nextJobs(p *scan.Page, from uint64, args [][]byte) (jobs []inquiry.Job, next uint64, err error) {
-	limit := min(p.Missing, inquiry.Batch)
-	answers, err := p.Inquiry.AskAll("find-jobs", append([][]byte{inquiry.Pack(scan.Step{From: from, Limit: uint32(limit)})}, args[1:]...)...)
-	if err != nil {
-		return nil, 0, err
+// end returns the cursor after all jobs.
+func (a *jScanArgs) end() uint64 {
+	if a.latest {
+		return search.EndRank
 	}
-	var ids []jobid.ID
-	next = search.EndPosition
-	for _, answer := range answers {
-		found, texts, err := inquiry.ReadRecords[jobid.ID](answer, 0, 1)
-		if err == nil {
-			next, err = scan.EarlierEnd(from, next, texts[0])
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-		ids = append(ids, found...)
-	}
-	ids, next = firstJobs(ids, next, limit)
-	jobs, err = inquiry.Locate(p.Inquiry, ids)
-	return slices.DeleteFunc(jobs, func(j inquiry.Job) bool {
-		otherReason := a.filter.Reason != nil && string(j.Reason) != string(a.filter.Reason)
-		return j.Owner == "" || j.Foreign || !a.filter.States.Has(j.State) || otherReason
-	}), next, err
+	return search.EndPosition
 }
 
-// firstJobs returns about limit different jobs before the position end, in order, and the position after them.
-func firstJobs(ids []jobid.ID, end uint64, limit int) ([]jobid.ID, uint64) {
-	slices.SortFunc(ids, func(a, b jobid.ID) int {
-		if c := cmp.Compare(search.PositionOf(&a), search.PositionOf(&b)); c != 0 {
-			return c
+// nextJobs returns the jobs that match, from one cursor to just before next, in order, and the cursor of each.
+func (a *jScanArgs) nextJobs(p *scan.Page, from uint64, args [][]byte) (jobs []inquiry.Job, cursors map[jobid.ID]uint64, next uint64, err error) {
+	limit, part := min(p.Missing, inquiry.Batch), "find-jobs"
+	if a.latest {
+		part = LatestPart
+	}
+	answers, err := p.Inquiry.AskAll(part, append([][]byte{inquiry.Pack(scan.Step{From: from, Limit: uint32(limit)})}, args[1:]...)...)
+	if err != nil {
+		return nil, nil, 0, err
+	}
+	var named []search.Ranked
+	cursors, next = map[jobid.ID]uint64{}, a.end()
+	for _, answer := range answers {
+		found, end, err := a.readFound(answer)
+		if err == nil {
+			next, err = scan.EarlierEnd(from, next, end)
 		}
-		return slices.Compare(a[:], b[:])
-	})
-	ids = slices.Compact(ids)
-	for i := range ids {
-		at := search.PositionOf(&ids[i])
-		enough := i >= limit && at != search.PositionOf(&ids[i-1])
-		if at >= end || enough {
-			return ids[:i], min(at, end)
+		if err != nil {
+			return nil, nil, 0, err
+		}
+		for _, j := range found {
+			if _, known := cursors[j.ID]; !known {
+				named, cursors[j.ID] = append(named, j), j.Rank
+			}
 		}
 	}
-	return ids, end
+	named, next = search.FirstRanked(named, next, limit)
+	ids := make([]jobid.ID, len(named))
+	for i := range named {
+		ids[i] = named[i].ID
+	}
+	jobs, err = inquiry.Locate(p.Inquiry, ids)
+	return slices.DeleteFunc(jobs, func(j inquiry.Job) bool {
+		otherReason := a.filter.Reason != nil && !store.ReasonIs(j.Reason, a.filter.Reason)
+		return j.Owner == "" || j.Foreign || !a.filter.States.Has(j.State) || otherReason
+	}), cursors, next, err
+}
+
+// readFound returns the jobs in the answer of a node with their cursors, and the record that says how far it has searched.
+func (a *jScanArgs) readFound(answer session.Answer) (jobs []search.Ranked, end []byte, err error) {
+	var texts [][]byte
+	if a.latest {
+		jobs, texts, err = inquiry.ReadRecords[search.Ranked](answer, 0, 1)
+	} else {
+		var ids []jobid.ID
+		ids, texts, err = inquiry.ReadRecords[jobid.ID](answer, 0, 1)
+		for _, id := range ids {
+			jobs = append(jobs, search.Ranked{Rank: search.PositionOf(&id), ID: id})
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return jobs, texts[0], nil
 }
 
 // fetchBytes is the size of the jobs that are fetched with one request.
 const fetchBytes = 2 << 20
 
-// showPage writes jobs, and returns next. If the page has no space or time for all, it returns the position of the first one that is left.
-func (a *jScanArgs) showPage(p *scan.Page, jobs []inquiry.Job, next uint64) (uint64, error) {
+// showPage writes jobs, and returns next. If the page has no space or time for all, it returns the cursor of the first one that is left.
+func (a *jScanArgs) showPage(p *scan.Page, jobs []inquiry.Job, cursors map[jobid.ID]uint64, next uint64) (uint64, error) {
 	for len(jobs) > 0 {
 		n, space := 1, min(fetchBytes, p.S.ReplyLimit()-(len(p.S.Reply.B)-p.From))-int(jobs[0].Size)
 		for ; n < len(jobs); n++ {
-			if space <= 0 && search.PositionOf(&jobs[n].ID) != search.PositionOf(&jobs[n-1].ID) {
+			if space <= 0 && cursors[jobs[n].ID] != cursors[jobs[n-1].ID] {
 				break
 			}
 			space -= int(jobs[n].Size)
@@ -121,7 +155,7 @@ func (a *jScanArgs) showPage(p *scan.Page, jobs []inquiry.Job, next uint64) (uin
 		jobs = jobs[n:]
 		pageEnds := p.TooLarge() || p.Late()
 		if len(jobs) > 0 && pageEnds {
-			return search.PositionOf(&jobs[0].ID), nil
+			return cursors[jobs[0].ID], nil
 		}
 	}
 	return next, nil

@@ -144,7 +144,7 @@ func (a *kickArgs) kickBatch(s *session.Session, q *session.Inquiry, ids []jobid
 		return 0, err
 	}
 	jobs = slices.DeleteFunc(jobs, func(j inquiry.Job) bool {
-		otherReason := a.reason != nil && string(j.Reason) != string(a.reason)
+		otherReason := a.reason != nil && !store.ReasonIs(j.Reason, a.reason)
 		return j.State != store.Dead || otherReason
 	})
 	kicked, _, err = change{op: wire.OpKick, direct: s.Node.Peers.HasOutdated(), part: "kickjob"}.runAtOwners(q, jobs)

@@ -50,7 +50,7 @@ func fullFields(j *store.Job) []field {
 		{"backoff-max", int64(a.BackoffMax)},
 		{"backing-off", int64(reply.Bit(a.BackingOff))},
 		{"generation", int64(a.Generation)},
-		{"reason", bytesIf(len(a.Reason) > 0, a.Reason)},
+		{"reason", bytesIf(len(a.Reason) > 0, j.WholeReason())},
 	}
 	if j.Key != "" {
 		fields = append(fields, field{"unique", j.Key})
@@ -67,6 +67,10 @@ func fullFields(j *store.Job) []field {
 	if e := j.End; e != nil {
 		hasResult := e.Result != nil && e.Fate != wire.Failed
 		fields = append(fields, field{"outcome", e.Fate.String()}, field{"ended-at", e.At}, field{"result", bytesIf(hasResult, e.Result)})
+	}
+	if f := j.Failure; f != nil {
+		fields = append(fields, field{"failed-at", f.At}, field{"failed-by", bytesIf(f.Worker != "", []byte(f.Worker))},
+			field{"crashed", int64(reply.Bit(f.Crashed))}, field{"crashes", int64(j.Crashes())})
 	}
 	return fields
 }

@@ -156,7 +156,7 @@ func nextQueues(q *session.Inquiry, from uint64, limit int) (queues []search.Que
 // qScanCluster is QSCAN ... CLUSTER.
 func qScanCluster(s *session.Session, a *scan.Options, wanted func(length, rate int) bool) {
 	limit := 0
-	scan.Cluster(s, a, func(p *scan.Page, from uint64) (uint64, error) {
+	scan.Cluster(s, a, search.EndPosition, func(p *scan.Page, from uint64) (uint64, error) {
 		limit = min(max(p.Missing, 4*limit), inquiry.Batch) // another step means that few queues are wanted
 		queues, next, err := nextQueues(p.Inquiry, from, limit)
 		for i, q := range queues {

@@ -148,6 +148,23 @@ func QStat(s *session.Session, args [][]byte) {
 		number(e.Short, int64(q.Counts.Events[e.Event]))
 	}
 	addSettingsFields(s, from, args[1], q.Groups, q.Obstacle.String())
+	addNumbers(s, from, named{"retrying", int64(q.Retrying)},
+		named{"done", int64(q.Counts.Events[store.EventDone])}, named{"failed", int64(q.Counts.Events[store.EventFailed])})
+}
+
+// named is a field of QSTAT.
+type named struct {
+	name string
+	n    int64
+}
+
+// addNumbers adds fields to the reply of QSTAT that begins at from.
+func addNumbers(s *session.Session, from int, fields ...named) {
+	s.ExtendArray(from, 2*len(fields))
+	for _, f := range fields {
+		s.Reply.BulkString(f.name)
+		s.Reply.Int(f.n)
+	}
 }
 
 // addSettingsFields adds fields to the reply of QSTAT that begins at from, if the queue has settings.
@@ -177,26 +194,21 @@ func qStatCluster(s *session.Session, name []byte) {
 	if q.Oldest > 0 {
 		age = max(0, s.Node.Time.Now()-q.Oldest) / 1000
 	}
-	numbers := [...]struct {
-		name string
-		n    int64
-	}{
-		{"len", q.Queued}, {"blocked", q.Consumers}, {"jobs-in", q.In}, {"jobs-out", q.Out}, {"in-rate", q.InRate}, {"out-rate", q.OutRate},
-		{"active", q.Active}, {"delayed", q.Delayed}, {"dead", q.Dead}, {"oldest-age", age}, {"nodes", int64(nodes)},
-	}
 	from := len(s.Reply.B)
-	s.Reply.Array(2 + 2*len(numbers))
+	s.Reply.Array(2)
 	s.Reply.BulkString("name")
 	s.Reply.BulkString(s.ShownName(string(name)))
-	for _, f := range numbers {
-		s.Reply.BulkString(f.name)
-		s.Reply.Int(f.n)
-	}
+	addNumbers(s, from, []named{
+		{"len", q.Queued}, {"blocked", q.Consumers}, {"jobs-in", q.In}, {"jobs-out", q.Out}, {"in-rate", q.InRate}, {"out-rate", q.OutRate},
+		{"active", q.Active}, {"delayed", q.Delayed}, {"dead", q.Dead}, {"oldest-age", age}, {"nodes", int64(nodes)},
+	}...)
 	addSettingsFields(s, from, name, int(q.Groups), q.WaitsFor())
+	addNumbers(s, from, []named{
+		{"retrying", q.Retrying}, {"done", q.Done}, {"failed", q.Failed}, {"done-rate", q.DoneRate}, {"failed-rate", q.FailedRate},
+		{"failing-since", q.FailingSince(s.Node.Time.Now())},
+	}...)
 	if incomplete {
-		s.ExtendArray(from, 2)
-		s.Reply.BulkString("incomplete")
-		s.Reply.Int(1)
+		addNumbers(s, from, named{"incomplete", 1})
 	}
 }
 

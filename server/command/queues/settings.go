@@ -50,8 +50,11 @@ const errOldBrackets fault.Reply = `OLDNODE a node of version 0.3 cannot read br
 func set(s *session.Session, setting *rules.Setting) error {
 	setting.Classes = s.Node.Rules.Book().MeansClasses(setting.Pattern)
 	setting.Classes = setting.Classes && mayReach(s, setting)
-	if setting.Classes && !s.Node.Peers.View().OldNodes.Empty() {
+	switch old := !s.Node.Peers.View().OldNodes.Empty(); {
+	case old && setting.Classes:
 		return errOldBrackets
+	case old && setting.MaxCrashes > 0:
+		return fault.Reply("OLDNODE a node of version 0.3 does not know MAXCRASHES: upgrade it first")
 	}
 	return s.Node.Rules.Set(setting, &s.Logged)
 }

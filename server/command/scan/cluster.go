@@ -8,7 +8,6 @@ import (
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -56,16 +55,19 @@ const pageTime = 120 * time.Millisecond
 // Late reports whether the client should get what was found so far.
 func (p *Page) Late() bool { return !p.busyloop && p.deadline.Passed() }
 
-// Cluster replies to a scan. step writes the elements from a position on, and returns the next position. finish may be nil; it
-// writes the last elements.
-func Cluster(s *session.Session, a *Options, step func(p *Page, from uint64) (uint64, error), finish func(p *Page)) {
-	q, err := s.Inquire()
+// Cluster replies to a scan whose positions are below end. step writes the elements from a position on, and returns the next position.
+// finish may be nil; it writes the last elements. Without the option CLUSTER, only this node is asked.
+func Cluster(s *session.Session, a *Options, end uint64, step func(p *Page, from uint64) (uint64, error), finish func(p *Page)) {
+	q, err := s.InquireHere(), error(nil)
+	if a.Cluster {
+		q, err = s.Inquire()
+	}
 	p := &Page{S: s, Inquiry: q, busyloop: a.Busyloop, deadline: s.Node.Waits.DeadlineIn(pageTime), From: len(s.Reply.B), Missing: math.MaxInt}
 	if _, enough := a.Steps(); enough >= 0 {
 		p.Missing = enough
 	}
 	next := a.Cursor
-	for more := true; more && err == nil && next < search.EndPosition; more = !p.Full() && !p.Late() {
+	for more := true; more && err == nil && next < end; more = !p.Full() && !p.Late() {
 		next, err = step(p, next)
 		interrupted := s.Stopping() || s.Client.Killed.Load()
 		if err == nil && a.Busyloop && interrupted {
@@ -83,7 +85,7 @@ func Cluster(s *session.Session, a *Options, step func(p *Page, from uint64) (ui
 		s.Fail(err)
 		return
 	}
-	if next >= search.EndPosition {
+	if next >= end {
 		next = 0
 	}
 	InsertHead(s, p.From, next, p.Elements)

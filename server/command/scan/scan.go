@@ -20,8 +20,11 @@ type Options struct {
 	Cluster  bool
 }
 
+// NoValue is for an option that is a single word.
+const NoValue = -1
+
 // Parse parses the arguments of a command. It first calls own for each word, to handle the options that only this
-// command has. own returns how many values the option has, or 0 if the word is not such an option.
+// command has. own returns how many values the option has, NoValue, or 0 if the word is not such an option.
 func (a *Options) Parse(name string, args [][]byte, own func(word []byte, rest [][]byte) (int, error)) error {
 	a.Count = 100
 	cursor := false
@@ -30,8 +33,8 @@ func (a *Options) Parse(name string, args [][]byte, own func(word []byte, rest [
 		switch took, err := own(word, rest); {
 		case err != nil:
 			return err
-		case took > 0:
-			i += took
+		case took != 0:
+			i += max(0, took)
 			continue
 		}
 		switch {

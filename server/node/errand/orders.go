@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
@@ -30,9 +31,8 @@ type state struct {
 	peers     *peers.Peers
 	errorText func(error) string
 
-	rounds      rounds
-	heldReturns heldReturns
-	renewals    renewals
+	rounds   rounds
+	renewals renewals
 }
 
 // New returns the Errands of a node.
@@ -131,12 +131,12 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 				note(r, hint)
 			}
 		}
-		need := shards.ForJobs(k)
-		if o.Body != nil {
-			need = shards.ForBody(len(o.Body))
+		err := es.shards.Apply(sh, spaceFor(&o.Command, k), logged, run)
+		if err != nil && o.Trace() != nil { // a full disk costs only the trace
+			o.Text = wire.CutText(o.Text, wire.MaxReason)
+			continue
 		}
-		need.Bytes += k * len(o.Text)
-		if err := es.shards.Apply(sh, need, logged, run); err != nil {
+		if err != nil {
 			refused = err // that matters only if this node owns one of the jobs
 			es.shards.ApplyUnlogged(sh, run)
 		}
@@ -145,6 +145,22 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 		}
 	}
 	return kept
+}
+
+// spaceFor returns what a command for some jobs may write to the AOF. A trace cannot use the space that is kept for acknowledgements.
+func spaceFor(c *wire.Command, jobs int) shards.Reservation {
+	need := shards.ForJobs(jobs)
+	if c.Body != nil {
+		need = shards.ForBody(len(c.Body))
+	}
+	if len(c.Text) == 0 && !c.Crashed {
+		return need
+	}
+	if c.Trace() != nil {
+		need.Class = aof.Ordinary
+	}
+	need.Bytes += jobs * (min(len(c.Text), wire.MaxReason) + shards.ForFailure(&wire.Failure{Worker: c.Worker, Trace: c.Text}).Bytes)
+	return need
 }
 
 // isUnfit reports whether another holder should rather take a job over.

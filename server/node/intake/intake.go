@@ -96,6 +96,9 @@ func (in *Intake) spaceFor(message wire.Message) (need shards.Reservation, ok bo
 		need.Bytes += reasonSize(m.Attributes)
 	case *wire.Revised:
 		need = shards.ForBody(len(m.Job.Queue) + len(m.Job.Body))
+	case *wire.LastFailure:
+		need = shards.ForFailure(&m.Failure)
+		need.Bytes += shards.ChangeSize
 	case *wire.SetAck:
 		need.Bytes += resultSize(m.End)
 	case *wire.OrphanAck:
@@ -117,7 +120,7 @@ func resultSize(end *wire.End) int {
 	if end == nil {
 		return 0
 	}
-	return len(end.Result)
+	return len(end.Result) + len(end.Worker)
 }
 
 func reasonSize(a *wire.Attributes) int {

@@ -4,4 +4,6 @@
 //	search.go      what a query selects; read it first
 //	positions.go   an order of jobs that is the same at all nodes
 //	queues.go      the same for queues
+//	latest.go      the order with the latest failure or end first
+//	text.go        find a text as people read it
 package search

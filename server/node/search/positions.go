@@ -126,8 +126,8 @@ func (f *finder) worthSweeping(jobs int, bytes int64, left, sampled, found int) 
 	if found > 0 {
 		needed = min(needed, 2*int64(f.limit-len(f.ids))*int64(sampled)/int64(found))
 	}
-	if f.Body != nil {
-		needed = min(needed, int64(jobs)*sweepBytes/max(1, bytes*int64(f.Body.Cost())))
+	if f.cost() > 0 {
+		needed = min(needed, int64(jobs)*sweepBytes/max(1, bytes*int64(f.cost())))
 	}
 	if min(needed, int64(left))*sweepSpeedup < int64(jobs) {
 		return 0

@@ -2,6 +2,7 @@ package search
 
 import (
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/disqo/disqo/server/glob"
@@ -33,6 +34,7 @@ const (
 type Query struct {
 	store.Filter
 	Body    *glob.Matcher           // nil: any
+	Text    *Text                   // nil: any. A search has at most one of these two
 	Visible func(queue string) bool // it runs under a shard's lock
 
 	began       time.Time // zero: the step has no time limit
@@ -64,24 +66,73 @@ func (q *Query) judge(j *store.Job) finding {
 	switch {
 	case !q.lastVisible:
 		return unwanted
-	case q.Body == nil:
+	case q.cost() == 0:
 		return wanted
 	case j.State == store.Acked: // it has no body
 		return unwanted
-	case len(j.Body)*q.Body.Cost() > q.stepsLeft:
+	case len(j.Body)*q.cost() > q.stepsLeft, q.stepsLeft < 0:
 		return unread
+	case q.matches(j):
+		return wanted
+	}
+	return unwanted
+}
+
+// cost returns the steps of matching for each byte of a body; 0 if the search reads none.
+func (q *Query) cost() int {
+	switch {
+	case q.Body != nil:
+		return q.Body.Cost()
+	case q.Text != nil:
+		return textCost
+	}
+	return 0
+}
+
+func (q *Query) matches(j *store.Job) bool {
+	if q.Text != nil {
+		return q.hasText(j.Body) || q.detailsHaveText(j)
 	}
 	q.Body.Reset()
-	if q.feed(j.Body); !q.Body.Matches() {
-		return unwanted
-	}
-	return wanted
+	q.feed(j.Body)
+	return q.Body.Matches()
+}
+
+func (q *Query) spend(bytes int) {
+	steps := bytes * q.cost()
+	q.stepsLeft, q.work = q.stepsLeft-steps, q.work+steps/matchUnit
 }
 
 func (q *Query) feed(text []byte) {
-	steps := len(text) * q.Body.Cost()
-	q.stepsLeft, q.work = q.stepsLeft-steps, q.work+steps/matchUnit
+	q.spend(len(text))
 	q.Body.Feed(text)
+}
+
+func (q *Query) hasText(b []byte) bool {
+	q.spend(len(b))
+	return len(b) > 0 && q.Text.in(b)
+}
+
+func (q *Query) detailsHaveText(j *store.Job) bool {
+	texts := details(j)
+	return slices.ContainsFunc(texts[:], q.hasText)
+}
+
+// hasText is bodyMatches for a Text. It reads the body without the shard's lock.
+func (sr *Searcher) hasText(q *Query, id *jobid.ID) (found bool) {
+	var window []byte
+	for at, more := 0, true; more && !found; at += textWindow - textOverlap {
+		window, more = window[:0], false
+		q.read(sr.shards.ByHash(id.Hash()), func(s *store.Shard) {
+			if j, ok := s.Show(id); ok && j.State != store.Acked && at <= len(j.Body) {
+				end := min(len(j.Body), at+textWindow)
+				window, more = append(window, j.Body[at:end]...), end < len(j.Body)
+				found = at == 0 && q.detailsHaveText(j)
+			}
+		})
+		found = found || q.hasText(window)
+	}
+	return found
 }
 
 // read is Shard.Read for a search. Those who wait for the lock, or for a processor, go first.
@@ -93,6 +144,9 @@ func (q *Query) read(sh *shards.Shard, look func(s *store.Shard)) {
 
 // bodyMatches matches the body of a job piece by piece. A body never changes. It returns false if the job has ended meanwhile.
 func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
+	if q.Text != nil {
+		return sr.hasText(q, id)
+	}
 	q.Body.Reset()
 	for at, size := 0, 1; at < size && !q.Body.Settled(); {
 		exists := false
@@ -114,7 +168,7 @@ func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
 // ScanJobs is [shards.Shards.ScanJobs] for the jobs that a search selects, by the states of this node's copies. The views have their keys.
 // With timed, a search of bodies ends after searchTime.
 func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yield func(*store.Job) bool) uint64 {
-	if timed && q.Body != nil {
+	if timed && q.cost() > 0 {
 		q.began = time.Now()
 	}
 	for more := true; more && steps != 0 && !q.spent(); {
@@ -175,7 +229,7 @@ func (sr *Searcher) DeadJobs(queue, reason []byte, after store.Place, limit int)
 		runtime.Gosched()
 		sr.shards.ByQueue(queue).Read(func(s *store.Shard) {
 			visited = s.DeadAfter(queue, until, shards.ScanBatch, func(j *store.Job, p store.Place) {
-				if until = p; reason == nil || string(j.Reason()) == string(reason) {
+				if until = p; reason == nil || store.ReasonIs(j.Reason(), reason) {
 					found = append(found, p)
 				}
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Journal is the AOF that changes are appended to. Package persistence makes it.
@@ -96,6 +97,11 @@ func FramedSize(j *store.Journal) int { return len(j.Buf) + len(j.Ends)*aof.Reco
 // keeps for acknowledgements.
 func ForBody(bytes int) Reservation {
 	return Reservation{Bytes: store.RevisedSize(bytes) + 3*aof.RecordOverhead + ChangeSize, Class: aof.Ordinary}
+}
+
+// ForFailure returns the reservation for the note of a job's last failure.
+func ForFailure(f *wire.Failure) Reservation {
+	return Reservation{Bytes: store.FailureSize(f) + aof.RecordOverhead, Class: aof.Ordinary}
 }
 
 // ForJobs returns the reservation for a change of n jobs that adds none.

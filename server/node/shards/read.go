@@ -71,6 +71,12 @@ func (ss *Shards) QueueStat(name []byte) (st store.QueueStat, ok bool) {
 	return st, ok
 }
 
+// QueueTimes returns how long the jobs of a queue have waited and run. ok is false if this node has delivered none.
+func (ss *Shards) QueueTimes(name []byte) (t store.Times, ok bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { t, ok = s.TimesOf(name) })
+	return t, ok
+}
+
 // PauseState returns in which directions a queue is paused.
 func (ss *Shards) PauseState(name []byte) (p store.Pause) {
 	ss.ByQueue(name).Read(func(s *store.Shard) { p = s.PauseState(name) })

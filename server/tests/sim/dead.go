@@ -3,9 +3,11 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file has what clients do with jobs that fail, and three rules for dead jobs. A job dies when its tries are used,
@@ -33,7 +35,7 @@ func drawRefusal(seed uint64, j *job) (words []string) {
 		words = append(words, "DELAY", fmt.Sprint(draw(81)%20))
 	}
 	if draw(83)%2 == 0 {
-		words = append(words, "REASON", fmt.Sprint("delivery ", j.delivered))
+		words = append(words, "REASON", fmt.Sprint("delivery ", j.delivered, strings.Repeat("\n at", int(draw(85)%2)*wire.MaxReason)))
 	}
 	if draw(82)%5 == 0 {
 		words = append(words, "FREE")

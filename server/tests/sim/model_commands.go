@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file draws the commands of a comparison. Their names and options come from the catalog.
@@ -100,7 +101,7 @@ var generators = map[string]generator{
 	"qlen": {4, "$queue", anywhere}, "qpeek": {5, "$queue 2|-2|100", anywhere}, "qstat": {2, "$queue", anywhere}, "qscan": {2, "0", anywhere},
 	"pause": {5, "$queue NONE|NONE|NONE|NONE|IN|OUT|ALL|STATE", anywhere}, "qpurge": {3, "$queue", anywhere},
 	"qset": {3, "a:limited|b:limited|*:plain|a:list", anywhere}, "qunset": {1, "a:limited|*:plain|a:list", anywhere},
-	"qget": {1, "$queue?", anywhere}, "qgroups": {3, "a:limited|b:limited", anywhere},
+	"qget": {1, "$queue?", anywhere}, "qgroups": {3, "a:limited|b:limited", anywhere}, "qtimes": {1, "$queue", anywhere},
 	"schedule":   {2, "s1|s2 $minutely " + scheduledQueue + " " + scheduledBody + " 0 TTL 3600 RETRY,5? MAXTRIES,2?", anywhere},
 	"unschedule": {1, "s1|s2", anywhere}, "runschedule": {2, "s1|s2", anywhere}, "schedules": {1, "", anywhere},
 
@@ -123,14 +124,17 @@ var generators = map[string]generator{
 	"watch": {4, "$list $list?", anywhere}, "unwatch": {1, "", anywhere}, "select": {3, "0|0|1", anywhere},
 }
 
+// longReason has a trace that attributes have no space for.
+var longReason = "r1" + strings.Repeat("-", wire.MaxReason)
+
 // optionValues has the arguments of each option that takes some. Each time, and each sum of a lease and a back-off, ends at least
 // three seconds after the beginning of a round, and as long before the next one. No TTL ends within the jitter of a back-off.
 var optionValues = map[string]string{
 	"REPLICATE": "1|" + manyCopies, "SYNC": "1", "DELAY": "4|24", "RETRY": "5|5|25|25|0", "TTL": "63|103", "MAXLEN": "3", "PRIORITY": "1|2000",
 	"MAXTRIES": "1|2|3", "BACKOFF": "5,6|27,27", "UNIQUE": "k1|k2", "FOR": "10|30", "KEEP": "25|1000", "GROUP": "g1|g2",
-	"TIMEOUT": "20", "COUNT": "1|2|5", "REASON": "r1|r2", "QUEUE": "$queue", "MATCH": "*1*", "MINLEN": "1|2", "IMPORTRATE": "1", "AFTER": "g1",
+	"TIMEOUT": "20", "COUNT": "1|2|5", "REASON": "r1|r2|" + longReason, "QUEUE": "$queue", "MATCH": "*1*", "MINLEN": "1|2", "IMPORTRATE": "1", "AFTER": "g1",
 	"MAXJOBS": "6", "MAXBYTES": "24", "GROUPMAXJOBS": "3", "RATE": "1,5", "BURST": "2", "ACTIVE": "1|2", "BREAKER": "2,5",
-	"GROUPRATE": "1,5", "GROUPACTIVE": "1|2", "BODY": "$new",
+	"GROUPRATE": "1,5", "GROUPACTIVE": "1|2", "BODY": "$new", "SEARCH": "R1|1", "MAXCRASHES": "1|2",
 }
 
 // optionChances has how often an option is drawn, in per cent, where that is not 25.

@@ -133,7 +133,7 @@ func (r reply) without(other reply) reply {
 
 // ownFields are the fields of a job that say where its copies are, or that have a time.
 var ownFields = []string{
-	"repl", "nodes-delivered", "nodes-confirmed", "node", "generation", "worker-name", "worker-addr",
+	"repl", "nodes-delivered", "nodes-confirmed", "node", "generation", "worker-name", "worker-addr", "failed-by", "failed-at",
 	"ttl", "ctime", "next-requeue-within", "next-awake-within", "died-at", "ended-at", "delivered-at",
 }
 
@@ -166,6 +166,8 @@ func (m *comparison) essence(from *side, cmd argv, r reply) reply {
 		if !cmd.has("IMPORTRATE") && !cmd.has("URGENT") { // these go by statistics
 			return r.parts[1].sorted()
 		}
+		return notCompared
+	case "QTIMES": // statistics
 		return notCompared
 	case "KEYS":
 		return r.sorted()
@@ -250,7 +252,7 @@ func (m *comparison) totals(cmd argv, r reply) reply {
 	case cmd.is("QLEN"):
 		return r
 	case cmd.has("CLUSTER"):
-		fields = append(fields, "delayed", "dead")
+		fields = append(fields, "delayed", "retrying", "dead")
 	}
 	var numbers reply
 	for _, name := range fields {

@@ -1,0 +1,87 @@
+package queues
+
+import (
+	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// recentTimes is the record with the recent durations of a queue at one node.
+type recentTimes struct{ Waiting, Running [store.Buckets]uint16 }
+
+// TimesPart is the name of RecentTimes.
+const TimesPart = "queue-times"
+
+// RecentTimes is the part "queue-times queue".
+func RecentTimes(s *session.Session, args [][]byte) {
+	t, _ := s.Node.Shards.QueueTimes(args[1])
+	inquiry.ReplyRecords(s, []recentTimes{{t.Waiting.Recent, t.Running.Recent}})
+}
+
+// QTIMES queue [CLUSTER]
+func QTimes(s *session.Session, args [][]byte) {
+	q, err := s.InquireHere(), error(nil)
+	if len(args) > 2 {
+		if q, err = s.Inquire(); err != nil {
+			s.Fail(err)
+			return
+		}
+	}
+	answers, _ := q.AskAll(TimesPart, args[1]) // nodes of version 0.3 measure nothing, and reply with an error
+	var waiting, running durations
+	for _, a := range answers {
+		times, _, err := inquiry.ReadRecords[recentTimes](a, 0, 0)
+		if err != nil {
+			s.Fail(err)
+			return
+		}
+		for _, t := range times {
+			waiting.add(t.Waiting)
+			running.add(t.Running)
+		}
+	}
+	from := len(s.Reply.B)
+	s.Reply.Array(2 * 2 * (1 + len(percentiles)))
+	waiting.write(s, "waiting")
+	running.write(s, "running")
+	q.MarkIncomplete(from)
+}
+
+var percentiles = [...]struct {
+	name  string
+	share float64
+}{{"-p50", 0.5}, {"-p90", 0.9}, {"-p99", 0.99}}
+
+// durations has the sums of the buckets of several nodes.
+type durations struct {
+	buckets [store.Buckets]int64
+	count   int64
+}
+
+func (d *durations) add(buckets [store.Buckets]uint16) {
+	for i, n := range buckets {
+		d.buckets[i], d.count = d.buckets[i]+int64(n), d.count+int64(n)
+	}
+}
+
+// percentile returns the milliseconds that a share of the durations does not exceed. It takes them to be spread evenly in their bucket.
+func (d *durations) percentile(share float64) int64 {
+	rank := share * float64(d.count)
+	for i, n := range d.buckets {
+		if n > 0 && rank <= float64(n) {
+			low := float64(int64(1) << i / 2)
+			return int64(low + (float64(int64(1)<<i)-low)*rank/float64(n) + 0.5)
+		}
+		rank -= float64(n)
+	}
+	return 0
+}
+
+func (d *durations) write(s *session.Session, name string) {
+	s.Reply.BulkString(name + "-samples")
+	s.Reply.Int(d.count)
+	for _, p := range percentiles {
+		s.Reply.BulkString(name + p.name)
+		s.Reply.Int(d.percentile(p.share))
+	}
+}

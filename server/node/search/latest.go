@@ -1,0 +1,76 @@
+package search
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// A rank orders jobs by their latest event, the latest first. Like a position, it is the same at all nodes and serves as a cursor:
+//
+//	the milliseconds from the event to lastMoment, 43 bits | the top 20 bits of the Sum of the id
+const (
+	lastMoment = 1<<43 - 1
+	tieBits    = 20
+
+	// EndRank is after all ranks.
+	EndRank = (lastMoment + 1) << tieBits
+)
+
+// Ranked is a job with its rank.
+type Ranked struct {
+	Rank uint64
+	ID   jobid.ID
+}
+
+// Compare orders jobs by their ranks.
+func (a Ranked) Compare(b Ranked) int {
+	return cmp.Or(cmp.Compare(a.Rank, b.Rank), jobid.Compare(a.ID, b.ID))
+}
+
+func rankOf(j *store.Job) uint64 {
+	return uint64(lastMoment-min(max(0, j.LatestEvent()), lastMoment))<<tieBits | uint64(j.ID.Sum()>>(32-tieBits))
+}
+
+// FirstRanked sorts jobs, and returns about limit of them that come before the rank end, and the rank after those.
+func FirstRanked(jobs []Ranked, end uint64, limit int) (first []Ranked, next uint64) {
+	slices.SortFunc(jobs, Ranked.Compare)
+	for i, j := range jobs {
+		enough := i >= limit && j.Rank != jobs[i-1].Rank
+		if j.Rank >= end || enough {
+			return jobs[:i], min(j.Rank, end)
+		}
+	}
+	return jobs, end
+}
+
+// LatestJobs returns about limit jobs from one rank to just before next that a search selects, by the State of their Sighting. It looks at
+// all jobs, but not into their bodies.
+func (sr *Searcher) LatestJobs(q *Query, from uint64, limit int) (jobs []Ranked, next uint64) {
+	next = EndRank
+	for _, sh := range sr.shards.All() {
+		pos := int64(0)
+		sh.Read(func(s *store.Shard) {
+			if n, _ := s.SearchSize(&q.Filter); n == 0 {
+				pos = -1
+			}
+		})
+		for pos >= 0 {
+			q.read(sh, func(s *store.Shard) {
+				pos = s.SweepBetween(sr.clock.Now(), &q.Filter, store.Sums{High: math.MaxUint32}, pos, sweepSlots, func(j *store.Job) bool {
+					if rank := rankOf(j); rank >= from && rank < next && q.judge(j) == wanted {
+						jobs = append(jobs, Ranked{rank, j.ID})
+					}
+					return true
+				})
+			})
+			if len(jobs) > 2*limit {
+				jobs, next = FirstRanked(jobs, next, limit)
+			}
+		}
+	}
+	return FirstRanked(jobs, next, limit)
+}

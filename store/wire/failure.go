@@ -1,0 +1,97 @@
+package wire
+
+import (
+	"bytes"
+	"errors"
+	"unicode/utf8"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// Limits of the texts of a failure, in bytes.
+const (
+	MaxTrace  = 8 << 10 // a whole reason
+	MaxReason = 512     // its beginning, which is all that Attributes have, and all that version 0.3 takes
+	MaxWorker = 255
+)
+
+// CutText returns at most limit bytes of a text, and splits no character.
+func CutText[T string | []byte](text T, limit int) T {
+	if len(text) <= limit {
+		return text
+	}
+	end := limit
+	for end > limit-utf8.UTFMax+1 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end]
+}
+
+// FirstLine returns the first line of a reason. That names the error, and the other lines are its trace.
+func FirstLine(reason []byte) []byte {
+	line, _, several := bytes.Cut(reason, []byte("\n"))
+	if several {
+		return bytes.TrimSuffix(line, []byte("\r"))
+	}
+	return line
+}
+
+// Failure describes the last failure of a job, if that had a reason or was a crash: the end of the connection that held the job.
+type Failure struct {
+	At      int64  // the cluster's time in milliseconds. The later of two failures counts
+	Worker  string // "": not known
+	Trace   []byte // the whole reason, if Attributes have only its beginning
+	Crashed bool   // this failure was a crash
+	Crashes uint16 // of all deliveries since the job was added or put back
+	Kicks   uint32 // how often it had been put back by then
+}
+
+// FailureFixed is the size of the encoding of a Failure without its texts.
+const FailureFixed = 8 + 4 + 2 + 1 + 4 + 4
+
+// Size returns the size of the encoding.
+func (f *Failure) Size() int { return FailureFixed + len(f.Worker) + len(f.Trace) }
+
+// Append appends the encoding: at 8 | kicks 4 | crashes 2 | flags 1 | worker and trace, each with length 4. Later versions may add more.
+func (f *Failure) Append(dst []byte) []byte {
+	dst = le.AppendUint16(le.AppendUint32(le.AppendUint64(dst, uint64(f.At)), f.Kicks), f.Crashes)
+	return appendSized(appendSized(append(dst, flagsOf(f.Crashed)), []byte(f.Worker)), f.Trace)
+}
+
+// ReadFailure reads what Append has written. The trace aliases src.
+func ReadFailure(src []byte) (*Failure, error) {
+	r := reader{rest: src}
+	f := r.failure()
+	if r.err != nil {
+		return nil, Corrupt("the last failure of a job: %s", r.err)
+	}
+	return f, nil
+}
+
+func (r *reader) failure() *Failure {
+	f := &Failure{At: r.time(), Kicks: r.uint32(), Crashes: r.uint16()}
+	r.unpackFlags(&f.Crashed)
+	f.Worker, f.Trace = r.worker(), r.bytes(r.uint32())
+	if len(f.Trace) > MaxTrace {
+		r.fail(errors.New("a reason beyond its limit"))
+	}
+	return f
+}
+
+func (r *reader) worker() string {
+	name := r.bytes(r.uint32())
+	if len(name) > MaxWorker {
+		r.fail(errors.New("the name of a worker beyond its limit"))
+	}
+	return string(name)
+}
+
+// LastFailure brings a holder the last failure of a job. It has no answer.
+type LastFailure struct {
+	ID jobid.ID
+	Failure
+}
+
+func (m *LastFailure) pack() packet {
+	return packet{kind: KindFailure, id: m.ID, name: m.Failure.Append(nil)}
+}
