@@ -58,6 +58,15 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} has jobs older than ten minutes, and nobody takes them"
           description: "No job was delivered for ten minutes. Are its consumers running, or all busy, and is it paused? Look at QSTAT."
+      # The brokers judge, as for the badge in the dashboard. They also count the jobs that wait
+      # for a retry, so the alert lasts while those back off and no counter moves.
+      - alert: DisqoQueueFails
+        expr: max by (job, queue) (disqo_queue_failing) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most deliveries of queue {{ $labels.queue }} fail"
+          description: "The dashboard lists its retrying jobs. SHOW id FULL has the reason and the worker."
       - alert: DisqoJobsDie
         expr: increase(disqo_job_events_total{event="died"}[15m]) > 0
         labels: {severity: warning}

@@ -177,6 +177,57 @@ func take(t *testing.T, c *servertest.Client, queue string) {
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", got[0].([]any)[1].(string)))
 }
 
+// fail gets a job and gives it back for some hours.
+func fail(t *testing.T, c *servertest.Client, queue string) {
+	t.Helper()
+	got := servertest.Decode(t, c.Do("GETJOB", "FROM", queue)).([]any)
+	require.Equal(t, ":1\r\n", c.Do("NACK", got[0].([]any)[1].(string), "DELAY", "10000"))
+}
+
+// The alert about failures lasts while the jobs back off. It ignores a single failure, and a few among many successes.
+func TestFailureAlert(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	a, b := nodes[0].Dial(t), nodes[1].Dial(t)
+	p := watch(t, a, b)
+	work := func(c *servertest.Client, queue string, jobs int, end func(*testing.T, *servertest.Client, string)) {
+		for range jobs {
+			c.Job(queue, "x", "REPLICATE", "1")
+			end(t, c, queue)
+		}
+	}
+	// await waits until both nodes have these totals.
+	await := func(queue string, done, failed int) {
+		want := fmt.Sprintf(" done %d failed %d ", done, failed)
+		for _, c := range []*servertest.Client{a, b} {
+			servertest.Until(t, queue+want, patience, func() bool {
+				return strings.Contains(fmt.Sprint(servertest.Decode(t, c.Do("QSTAT", queue, "CLUSTER"))), want)
+			})
+		}
+	}
+	work(a, "once", 1, fail)
+	work(a, "busy", 100, take)
+	work(b, "busy", 5, fail) // all that this node sees of the queue
+	await("once", 0, 1)
+	await("busy", 100, 5)
+	p.pass(10 * time.Minute)
+	p.fires()
+
+	work(b, "mail", 5, fail)
+	await("mail", 0, 5)
+	p.pass(time.Minute)
+	p.fires()
+	for _, span := range []time.Duration{2 * time.Minute, 30 * time.Minute} {
+		p.pass(span)
+		p.firesFor("DisqoQueueFails", "mail")
+	}
+	work(a, "mail", 10, take)
+	await("mail", 10, 5)
+	p.pass(time.Minute)
+	p.fires()
+	p.check()
+}
+
 // The alert about a backlog is about what is delivered, not about who waits.
 func TestBacklogAlert(t *testing.T) {
 	t.Parallel()
@@ -377,6 +428,7 @@ func TestPanels(t *testing.T) {
 			c.Job("mail", "x", "REPLICATE", "2", "SYNC", "2")
 		}
 		take(t, c, "mail")
+		fail(t, c, "mail")
 	}
 	p := watch(t, c, nodes[1].Dial(t))
 	require.Equal(t, "+OK\r\n", c.Do("QSET", "limited", "ACTIVE", "1", "MAXJOBS", "10", "MAXBYTES", "1kb"))
@@ -401,7 +453,7 @@ func TestPanels(t *testing.T) {
 		}
 	}
 	require.NoError(t, json.Unmarshal(text, &dashboard))
-	require.Len(t, dashboard.Panels, 12)
+	require.Len(t, dashboard.Panels, 16)
 	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", (4 * scrapeEvery).String())
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {

@@ -10,6 +10,7 @@ import (
 
 // Broker is the server behind the HTTP API. Its methods may be called from any goroutine.
 type Broker interface {
+	QueueTimer
 	// Ready returns nil if clients can be sent to this node, and else the reason why not.
 	Ready() error
 	// Full returns why no jobs can be added until consumers free some memory or disk space. It is "" if jobs can be

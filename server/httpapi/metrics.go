@@ -58,6 +58,18 @@ var metrics = []metric{
 			emit(float64(q.Counts.Events[k]), event)
 		}
 	}),
+	queueCounters("queue_outcomes_total", "Deliveries of a queue that have ended at this node: done, or failed in any way.", []string{"outcome"}, func(q *store.QueueStat, emit emit) {
+		emit(float64(q.Counts.Events[store.EventDone]), "done")
+		emit(float64(q.Counts.Events[store.EventFailed]), "failed")
+	}),
+	queueGauges("queue_retrying_jobs", "Those of the delayed jobs of a queue that have failed before.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Retrying)) }),
+	gauges("queue_failing", "1 if most recent deliveries of a queue in the whole cluster have failed; do not sum over nodes.", []string{"queue"}, func(s *scrape, emit emit) {
+		for i, failing := range s.failing {
+			emit(oneIf(failing), s.labels[i])
+		}
+	}),
+	queueHistograms("queue_waiting_seconds", "Time that jobs were queued before this node delivered them.", func(t *steadyTimes) *steadyHistogram { return &t.waiting }),
+	queueHistograms("queue_running_seconds", "Time from a delivery until its consumer finished the job or gave it back.", func(t *steadyTimes) *steadyHistogram { return &t.running }),
 	queueGauges("queue_blocked_consumers", "Consumers waiting for jobs of a queue.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Blocked)) }),
 	queueGauges("queue_paused", "1 if a queue is paused in that direction.", []string{"direction"}, func(q *store.QueueStat, emit emit) {
 		emit(oneIf(q.Pause&store.PauseIn != 0), "in")
@@ -118,7 +130,8 @@ var metrics = []metric{
 	histograms("replication_duration_seconds", "Time that ADDJOBs waited for copies on other nodes.", nil, func(s *scrape, emit emitHistogram) { emit(&s.Copies) }),
 }
 
-// Labels for the job states and events in node.Counts.
+// Labels for the job states and events in node.Counts. Done and failed deliveries have their own metric: they overlap with the
+// events, so a sum over those would change.
 var (
 	states = [...]string{
 		store.ClassWaiting: "wait-repl", store.ClassActive: "active", store.ClassDelayed: "delayed", store.ClassQueued: "queued", store.ClassAcked: "acked",
@@ -127,7 +140,7 @@ var (
 	events = [...]string{
 		store.EventDelivered: "delivered", store.EventReturned: "returned", store.EventAcked: "acked", store.EventNacked: "nacked", store.EventExpired: "expired",
 		store.EventRetried: "retried", store.EventDied: "died", store.EventKicked: "kicked", store.EventPurged: "purged",
-		store.EventQueued: "queued", store.EventLeft: "left", store.EventDone: "done", store.EventFailed: "failed",
+		store.EventQueued: "queued", store.EventLeft: "left",
 	}
 )
 

@@ -41,9 +41,11 @@ const (
 // scrape has all numbers that one scrape shows.
 type scrape struct {
 	Stats
-	queues []store.QueueStat // those that have their own samples
-	labels []string          // the label of each queue
-	ruled  []ruledQueue      // those of them that have settings
+	queues  []store.QueueStat // those that have their own samples
+	labels  []string          // the label of each queue
+	times   []steadyTimes     // the histograms of each
+	failing []bool            // of each, whether most of its deliveries in the cluster fail
+	ruled   []ruledQueue      // those of them that have settings
 }
 
 // ruledQueue is a queue with its settings.
@@ -167,6 +169,18 @@ func histograms(name, help string, labels []string, samples func(*scrape, emitHi
 	}
 }
 
+// queueHistograms returns a metric with a histogram for each queue.
+func queueHistograms(name, help string, choose func(*steadyTimes) *steadyHistogram) metric {
+	desc := prometheus.NewDesc("disqo_"+name, help, []string{"queue"}, nil)
+	return func(s *scrape, ch chan<- prometheus.Metric) {
+		for i := range s.times {
+			h := choose(&s.times[i])
+			buckets, count := h.cumulative()
+			ch <- prometheus.MustNewConstHistogram(desc, count, float64(h.sumMs)/1e3, buckets, s.labels[i])
+		}
+	}
+}
+
 // cumulative returns the buckets in the form that Prometheus wants: the key is the upper limit in seconds, and the
 // value counts all shorter durations. sum is the count of all buckets.
 func (h *Histogram) cumulative() (buckets map[float64]uint64, sum uint64) {
@@ -191,12 +205,14 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends all samples.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	s := scrape{Stats: c.broker.Stats(), queues: c.counters.scrapedQueues(c.broker)}
+	s := scrape{Stats: c.broker.Stats()}
+	s.queues, s.times = c.counters.scrapedQueues(c.broker)
 	for i := range s.queues {
 		q := &s.queues[i]
-		s.labels = append(s.labels, label(q.Name))
+		total := c.broker.Totals(q.Name)
+		s.labels, s.failing = append(s.labels, label(q.Name)), append(s.failing, total.FailingSince(q.At) != 0)
 		if r := c.broker.Rules(q.Name); r != nil {
-			s.ruled = append(s.ruled, ruledQueue{r, q, s.labels[i], newQuotaUse(r, c.broker.Totals(q.Name))})
+			s.ruled = append(s.ruled, ruledQueue{r, q, s.labels[i], newQuotaUse(r, total)})
 		}
 	}
 	for _, send := range metrics {

@@ -116,3 +116,31 @@ func TestScrapeOfOddNames(t *testing.T) {
 	}
 	require.Equal(t, len(names), series)
 }
+
+func TestMetricsOfFailures(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.c.Job("later", "x", "DELAY", "10000")
+	for _, end := range [][]string{{"ACKJOB"}, {"NACK", "DELAY", "10000"}, {"NACK", "DELAY", "10000"}, {"NACK", "DELAY", "10000"}} {
+		id := s.c.Job("mail", "x", "RETRY", "1000")
+		require.Contains(t, s.c.Do("GETJOB", "FROM", "mail"), id)
+		require.Equal(t, ":1\r\n", s.c.Do(append([]string{end[0], id}, end[1:]...)...))
+	}
+	got := s.samples()
+	for series, want := range map[string]float64{
+		`disqo_queue_outcomes_total{outcome="done",queue="mail"}`:        1,
+		`disqo_queue_outcomes_total{outcome="failed",queue="mail"}`:      3,
+		`disqo_queue_jobs{queue="mail",state="delayed"}`:                 3,
+		`disqo_queue_retrying_jobs{queue="mail"}`:                        3,
+		`disqo_queue_retrying_jobs{queue="later"}`:                       0,
+		`disqo_queue_failing{queue="mail"}`:                              1,
+		`disqo_queue_failing{queue="later"}`:                             0,
+		`disqo_queue_waiting_seconds_count{queue="mail"}`:                4,
+		`disqo_queue_waiting_seconds_count{queue="later"}`:               0,
+		`disqo_queue_running_seconds_bucket{queue="mail",le="1048.576"}`: 4,
+	} {
+		require.Contains(t, got, series)
+		require.Equal(t, want, got[series], series)
+	}
+	require.NotContains(t, got, `disqo_job_events_total{event="done"}`, "a sum over the events would change")
+}

@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// queuesRememberedMax is how many queues are remembered. Each needs about 300 bytes and its name.
+// queuesRememberedMax is how many queues are remembered. Each needs about 1,000 bytes and its name.
 const queuesRememberedMax = 10 * queuesScrapedMax
 
 // steadyCounters makes sure that the counters of a queue never fall, because Prometheus would take that for a restart.
@@ -19,24 +19,28 @@ type steadyCounters struct {
 
 // queueEvents has the counters of a queue at the last scrape.
 type queueEvents struct {
-	created int64               // when the queue was created, Unix milliseconds
-	events  [len(events)]uint64 // since then
-	earlier [len(events)]uint64 // before that, when it existed earlier
+	created int64       // when the queue was created, Unix milliseconds
+	events  eventCounts // since then
+	earlier eventCounts // before that, when it existed earlier
+	times   steadyTimes
 }
+
+type eventCounts = [len(store.Counts{}.Events)]uint64
 
 func newSteadyCounters() *steadyCounters {
 	return &steadyCounters{byQueue: map[string]*queueEvents{}}
 }
 
-// scrapedQueues returns the queues that have their own samples in a scrape.
-func (c *steadyCounters) scrapedQueues(b Broker) []store.QueueStat {
+// scrapedQueues returns the queues that have their own samples in a scrape, and the histograms of each.
+func (c *steadyCounters) scrapedQueues(b Broker) ([]store.QueueStat, []steadyTimes) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := b.Queues()
 	list = list[:min(len(list), queuesScrapedMax)]
-	named := make(map[string]bool, len(list))
+	named, times := make(map[string]bool, len(list)), make([]steadyTimes, len(list))
 	for i := range list {
 		c.addEarlier(&list[i])
+		times[i] = c.byQueue[list[i].Name].times.advance(b.QueueTimes(list[i].Name))
 		named[list[i].Name] = true
 	}
 	if len(c.byQueue) > queuesRememberedMax {
@@ -46,7 +50,7 @@ func (c *steadyCounters) scrapedQueues(b Broker) []store.QueueStat {
 			}
 		}
 	}
-	return list
+	return list, times
 }
 
 // addEarlier adds the counts from before the queue was dropped. The caller holds c.mu.

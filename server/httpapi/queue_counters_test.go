@@ -9,6 +9,8 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
+func (s *fakeBroker) QueueTimes(string) store.Times { return store.Times{} }
+
 // The counts of a dropped queue are remembered, for a limited number of queues.
 func TestCountersOfDroppedQueues(t *testing.T) {
 	t.Parallel()
@@ -17,7 +19,8 @@ func TestCountersOfDroppedQueues(t *testing.T) {
 		q := store.QueueStat{Name: name, Created: created}
 		q.Counts.Events[store.EventAcked] = acked
 		b.update(func(f *brokerState) { f.Queues = []store.QueueStat{q} })
-		return p.scrapedQueues(b)[0].Counts.Events[store.EventAcked]
+		list, _ := p.scrapedQueues(b)
+		return list[0].Counts.Events[store.EventAcked]
 	}
 	require.EqualValues(t, 5, scrape("mail", 1, 5))
 	require.EqualValues(t, 7, scrape("mail", 1, 7))
@@ -29,4 +32,24 @@ func TestCountersOfDroppedQueues(t *testing.T) {
 		scrape(fmt.Sprint(i), 5, 1)
 		require.LessOrEqual(t, len(p.byQueue), queuesRememberedMax)
 	}
+}
+
+func TestHistogramsNeverFall(t *testing.T) {
+	t.Parallel()
+	var times steadyTimes
+	scrape := func(short, endless uint32, sumMs uint64) []uint64 {
+		h := store.Histogram{Sum: sumMs}
+		h.Counts[1], h.Counts[store.Buckets-1] = short, endless
+		steady := times.advance(store.Times{Running: h}).running
+		buckets, count := steady.cumulative()
+		require.Len(t, buckets, 13)
+		require.Zero(t, buckets[0.001])
+		require.Equal(t, buckets[0.004], buckets[16777.216])
+		return []uint64{buckets[0.004], count, steady.sumMs}
+	}
+	require.Equal(t, []uint64{2, 2, 4}, scrape(2, 0, 4))
+	require.Equal(t, []uint64{3, 3, 6}, scrape(3, 0, 6))
+	require.Equal(t, []uint64{4, 5, 1e8 + 6}, scrape(1, 1, 1e8), "it has begun again")
+	require.Equal(t, []uint64{4, 5, 1e8 + 6}, scrape(0, 0, 0), "dropped and created again")
+	require.Equal(t, []uint64{5, 7, 2e8 + 6}, scrape(1, 1, 1e8))
 }
