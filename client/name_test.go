@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -41,6 +42,25 @@ func TestWorkerName(t *testing.T) {
 		}
 		stop()
 	}
+}
+
+// A failure shows its worker by the connection that has sent the NACK.
+func TestAllConnectionsHaveOneName(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c := connect(t, srv.Addr)
+	add(t, c, "q", client.MaxTries(1))
+	next(t, ended(t, c, returning(errors.New("busy"))))
+	list, err := c.Do(t.Context(), "CLIENT", "LIST")
+	require.NoError(t, err)
+	var named int
+	for line := range strings.Lines(list.(string)) {
+		if strings.Contains(line, fmt.Sprintf(":%d:client.test", os.Getpid())) {
+			named++
+		}
+		require.NotRegexp(t, "name= .*cmd=(nack|client.list|client )", line)
+	}
+	require.GreaterOrEqual(t, named, 2)
 }
 
 func TestWorkerWithoutName(t *testing.T) {

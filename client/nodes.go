@@ -27,7 +27,7 @@ type nodes struct {
 type node struct {
 	addr       string
 	redis      *redis.Client
-	blocking   *redis.Client // for commands that wait, such as GETJOB; its connections have names
+	blocking   *redis.Client // for commands that wait, such as GETJOB
 	kicksFrom  atomic.Int64  // leave out WITHKICKS before this Unix time: the node or its leader had version 0.3
 	lacksTries atomic.Bool   // the node has version 0.2, which does not know WITHTRIES
 
@@ -47,6 +47,7 @@ const (
 
 func (l *nodes) init(o *redis.UniversalOptions) {
 	l.options = connectionOptions(o)
+	l.options.OnConnect = naming(l.options.OnConnect)
 	if l.given = slices.Clone(o.Addrs); len(l.given) == 0 {
 		l.given = []string{"127.0.0.1:7711"}
 	}
@@ -65,7 +66,6 @@ func (l *nodes) add(addr string) {
 	n := &node{addr: addr, redis: redis.NewClient(&o)}
 	// Handlers that wait for jobs would use up a limited pool, and no lease could be renewed.
 	o.PoolSize, o.MaxActiveConns, o.MinIdleConns = connectionsMax, 0, 0
-	o.OnConnect = naming(o.OnConnect)
 	n.blocking = redis.NewClient(&o)
 	l.list = append(l.list, n)
 }

@@ -15,8 +15,6 @@ const (
 	firstBackoff   = time.Second
 	longestBackoff = 300 * time.Second
 
-	reasonMax = 512 // bytes of a REASON
-
 	// These come first among the options, so that tell can leave them out.
 	restGroup  = "GROUP"
 	yieldPlace = "YIELD"
@@ -48,8 +46,7 @@ func (h *handler) outcome(ctx context.Context, j *Job, err error) (command strin
 // fail is the outcome of a job that failed.
 func (h *handler) fail(ctx context.Context, j *Job, err error) (command string, options []any) {
 	h.log.Error("disqo: a job failed", "id", j.ID, "queue", j.Queue, "try", j.Tries+1, "error", err)
-	reason := fmt.Sprint(err) // survives an Error method that panics
-	options = []any{"REASON", reason[:min(len(reason), reasonMax)]}
+	options = []any{"REASON", reasonOf(err)}
 	if errors.As(err, new(*buried)) {
 		return "BURY", options
 	}
@@ -162,6 +159,8 @@ func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time
 	if err != nil && withResult {
 		h.dropResult(j, err)
 		h.tell(ctx, j, first, until, command)
+	} else if short := withShortReason(options, err); short != nil {
+		h.tell(ctx, j, first, until, command, short...)
 	} else if unrevised(err) && j.revision.instead != nil {
 		command, options = j.revision.instead()
 		j.revision = revision{}

@@ -24,7 +24,7 @@ func (j *Job) SetResult(result []byte) { j.result = result }
 type Outcome struct {
 	Status string // Done, Dead or Gone
 	Result []byte // of a job that is done; nil if it has none, which differs from an empty one
-	Reason string // why a job is dead
+	Reason string // why a job is dead: the first line of its reason
 }
 
 // waitTime is the longest wait of one WAITJOB. A node that hangs is noticed only after it. Tests shorten it.
@@ -80,7 +80,7 @@ func parseOutcome(reply []any) (o Outcome, err error) {
 	}
 	o.Status, _ = reply[0].(string)
 	if text, ok := reply[1].(string); o.Status == Dead {
-		o.Reason = text
+		o.Reason, _, _ = strings.Cut(text, "\n")
 	} else if ok {
 		o.Result = []byte(text)
 	}

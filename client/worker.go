@@ -129,18 +129,20 @@ func (h *handler) run(ctx, handling context.Context) error {
 	return nil
 }
 
-var errGoexit = errors.New("the handler called runtime.Goexit")
-
 // do calls the function for a job, and tells the broker how it ended, also if the function does not return.
 func (h *handler) do(ctx context.Context, j *Job) {
 	defer j.release()
 	j.client = h.w.Client
 	l := keepLease(ctx, h.w.Client, j)
-	err := errGoexit
+	var err error
+	returned := false
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-			h.log.Error("disqo: a handler panics", "id", j.ID, "panic", p, "stack", string(debug.Stack()))
+			stack := debug.Stack()
+			err = &crashed{fmt.Sprintf("panic: %v", p), stack}
+			h.log.Error("disqo: a handler panics", "id", j.ID, "panic", p, "stack", string(stack))
+		} else if !returned {
+			err = &crashed{"the handler called runtime.Goexit", debug.Stack()}
 		}
 		took := time.Since(j.got)
 		command, options := h.outcome(l.ctx, j, err)
@@ -151,4 +153,5 @@ func (h *handler) do(ctx context.Context, j *Job) {
 		}
 	}()
 	err = h.w.Handle(l.ctx, j)
+	returned = true
 }

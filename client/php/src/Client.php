@@ -40,6 +40,7 @@ final class Client
      * @param ?array<string, mixed> $tls PHP's SSL context options, [] for the usual ones; null: no TLS
      * @param float $connectTimeout in seconds
      * @param ?LoggerInterface $log gets a line for each node that is lost; null: PHP's error log
+     * @param ?string $name of a worker's connections, without blanks; null: host:pid:script
      */
     public function __construct(
         array $nodes = ['127.0.0.1:7711'],
@@ -48,13 +49,14 @@ final class Client
         private readonly ?array $tls = null,
         private readonly float $connectTimeout = 1.0,
         ?LoggerInterface $log = null,
+        private readonly ?string $name = null,
     ) {
         if ($nodes === []) {
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
         }
         $this->log = new Log($log);
         $this->queueSettings = new Settings();
-        $create = fn (string $address): Node => new Node($address, $user, $password, $tls, $connectTimeout);
+        $create = fn (string $address): Node => new Node($address, $user, $password, $tls, $connectTimeout, $name);
         $this->nodes = new Nodes($nodes, $create);
     }
 
@@ -71,6 +73,7 @@ final class Client
             'user' => $this->user,
             'tls' => $this->tls,
             'connectTimeout' => $this->connectTimeout,
+            'name' => $this->name,
         ];
     }
 
@@ -315,7 +318,7 @@ final class Client
      */
     public function tell(string $command, string $delivery, array $options = [], float $limit = self::ANSWER_TIME): int
     {
-        $call = fn (Node $node): mixed => $node->call([$command, $delivery, ...$options], $limit);
+        $call = fn (Node $node): mixed => $node->callAsWorker([$command, $delivery, ...$options], $limit);
         $without = 0;
         $refused = null;
         $lost = new Unreachable('no node that can be reached has the job');

@@ -144,6 +144,7 @@ final class Consumer
 
     /**
      * Repeats a command until a node takes it. It throws if the broker refuses it for good, or the lease is over.
+     * A reason that is too long for a node is cut.
      *
      * @param list<string|int> $options
      */
@@ -157,6 +158,11 @@ final class Consumer
                 $this->client->tell($command, $job->delivery(), $options);
                 return;
             } catch (DisqoException $e) {
+                $shortened = Reason::shortened($options, $e);
+                if ($shortened !== null) {
+                    $options = $shortened;
+                    continue;
+                }
                 $mayPass = !$e instanceof Refused || ($e->class() === 'OOM' ? $waitsForMemory : $e->isTransient());
                 if (!$mayPass || Clock::now() + $pause > $end) {
                     throw $e;

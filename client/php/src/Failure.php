@@ -10,9 +10,6 @@ final class Failure
     /** The longest pause of a job without a BACKOFF, in seconds. */
     private const LONGEST_PAUSE = 300;
 
-    /** The broker takes so many bytes of a REASON. */
-    private const REASON_MAX = 512;
-
     /**
      * Returns the options of NACK. The broker would queue a job without a BACKOFF at once, and a job that always fails
      * would spin. So after its second failure and later ones, it waits 1, 2, 4 ... seconds.
@@ -32,6 +29,6 @@ final class Failure
     /** @return list<string> the option REASON of NACK and BURY */
     public static function reason(string $text): array
     {
-        return ['REASON', substr($text, 0, self::REASON_MAX)];
+        return ['REASON', Reason::cut($text)];
     }
 }

@@ -64,6 +64,7 @@ final class Lease
     {
         $this->prepare();
         $settings = $this->client->settings();
+        $settings['name'] ??= ProcessName::get(); // the other process speaks for this one
         if ($settings !== $this->settings) { // for example, HELLO has named more nodes
             $this->settings = $settings;
             @fwrite($this->pipes[0], json_encode($settings, JSON_THROW_ON_ERROR) . "\n");

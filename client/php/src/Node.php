@@ -38,13 +38,17 @@ final class Node
     /** @var WeakMap<Redis, float> when the name of a connection is checked again, in seconds of Clock */
     private readonly WeakMap $nameAt;
 
-    /** @param ?array<string, mixed> $tls PHP's SSL context options; null: no TLS */
+    /**
+     * @param ?array<string, mixed> $tls PHP's SSL context options; null: no TLS
+     * @param ?string $name of a worker's connections; null: that of this process
+     */
     public function __construct(
         public readonly string $address,
         private readonly ?string $user,
         private readonly ?string $password,
         private readonly ?array $tls,
         private readonly float $connectTimeout,
+        private readonly ?string $name = null,
     ) {
         $this->nameAt = new WeakMap();
     }
@@ -60,6 +64,17 @@ final class Node
     }
 
     /**
+     * Like call(), but the connection gets the name of the worker first.
+     *
+     * @param list<string|int> $words
+     */
+    public function callAsWorker(array $words, float $limit): mixed
+    {
+        $this->name(min($limit, Client::ANSWER_TIME));
+        return $this->call($words, $limit);
+    }
+
+    /**
      * Runs a GETJOB. If its first option is WITHTRIES, it leaves out what an old node does not know: WITHKICKS in
      * version 0.3, and also WITHTRIES in 0.2.
      *
@@ -67,7 +82,7 @@ final class Node
      */
     public function fetch(array $words, float $limit): mixed
     {
-        $this->name();
+        $this->name(Client::ANSWER_TIME);
         if (($words[1] ?? null) !== 'WITHTRIES') {
             return $this->call($words, $limit);
         }
@@ -124,8 +139,8 @@ final class Node
         [$this->redis, $this->aside] = [$this->aside, $this->redis];
     }
 
-    /** Names the connection, unless it has a name. */
-    private function name(): void
+    /** Names the connection, unless it has a name. Each reply may take $limit seconds. */
+    private function name(float $limit): void
     {
         $this->redis ??= $this->open();
         if (Clock::now() < ($this->nameAt[$this->redis] ?? 0.0)) {
@@ -133,8 +148,8 @@ final class Node
         }
         $this->nameAt[$this->redis] = Clock::now() + self::NAME_AGAIN;
         try {
-            if (!is_string($this->call(['CLIENT', 'GETNAME'], Client::ANSWER_TIME))) {
-                $this->call(['CLIENT', 'SETNAME', ProcessName::get()], Client::ANSWER_TIME);
+            if (!is_string($this->call(['CLIENT', 'GETNAME'], $limit))) {
+                $this->call(['CLIENT', 'SETNAME', $this->name ?? ProcessName::get()], $limit);
             }
         } catch (Refused) {
             return; // CLIENT may be disabled, and a worker needs no name to work

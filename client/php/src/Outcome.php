@@ -16,7 +16,7 @@ final class Outcome
     /**
      * @param string $status DONE, DEAD or GONE
      * @param ?string $result of a job that is done; null if it has none, which differs from an empty one
-     * @param ?string $reason why a job is dead
+     * @param ?string $reason why a job is dead: the first line of its reason
      */
     public function __construct(
         public readonly string $status,
@@ -30,7 +30,7 @@ final class Outcome
     {
         [$status, $text] = $reply;
         if ($status === self::DEAD) {
-            return new self($status, reason: (string) $text);
+            return new self($status, reason: explode("\n", (string) $text, 2)[0]);
         }
         return new self($status, is_string($text) ? $text : null);
     }

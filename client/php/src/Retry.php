@@ -27,12 +27,15 @@ final class Retry extends RuntimeException
         parent::__construct($reason);
     }
 
-    /** @return list<string|int> the options of NACK */
-    public function options(): array
+    /**
+     * @param ?string $reason by default the message
+     * @return list<string|int> the options of NACK
+     */
+    public function options(?string $reason = null): array
     {
         return [
             ...($this->seconds === null ? [] : ['DELAY', max(0, min($this->seconds, Client::LONGEST_TTL))]),
-            ...($this->free ? ['FREE'] : Failure::reason($this->getMessage())),
+            ...($this->free ? ['FREE'] : Failure::reason($reason ?? $this->getMessage())),
             ...($this->yieldPlace ? ['YIELD'] : []),
             ...($this->ttl === null ? [] : ['TTL', $this->ttl]),
             ...($this->body === null ? [] : ['BODY', $this->body]),

@@ -187,7 +187,7 @@ final class Worker
     /** If the broker cannot change the job as asked, a new job replaces it. */
     private function retry(Job $job, Retry $retry): void
     {
-        if ($this->consumer->offer($job, 'NACK', ...$retry->options())) {
+        if ($this->consumer->offer($job, 'NACK', ...$retry->options(Reason::of($retry->getMessage(), $retry)))) {
             return;
         }
         $shown = $this->client->show($job->id);
@@ -223,7 +223,8 @@ final class Worker
 
     private function fail(Job $job, Throwable $error): void
     {
-        $reason = $error->getMessage() ?: $error::class;
+        $message = $error->getMessage() ?: $error::class;
+        $reason = Reason::of($message, $error);
         if ($error instanceof Bury) {
             $this->consumer->finish($job, 'BURY', ...Failure::reason($reason));
         } elseif ($error instanceof Fail) {
@@ -232,6 +233,6 @@ final class Worker
             $this->consumer->finish($job, 'NACK', ...Failure::options($this->client, $job->id, $job->tries, $reason));
         }
         $place = basename($error->getFile()) . ':' . $error->getLine();
-        $this->log->error('a job failed', ['error' => $reason, 'at' => $place] + $job->context());
+        $this->log->error('a job failed', ['error' => $message, 'at' => $place] + $job->context());
     }
 }

@@ -24,6 +24,20 @@ return [
         Check::until('it has a name', fn (): bool => $name() === gethostname() . ':' . getmypid() . ':run.php');
     },
 
+    'the connections for GETJOB, WORKING and NACK have one name' => function (): void {
+        foreach ([ProcessName::get() => null, 'mailer' => 'mailer'] as $name => $given) {
+            [$broker] = Broker::cluster(1);
+            $client = new Client([$broker->address], name: $given);
+            $client->add('q', 'x', retry: 1);
+            $consumer = new Consumer($client, new Log(null), held: true);
+            $job = $consumer->next(['q'], 5);
+            $list = fn (): string => $broker->do('CLIENT', 'LIST');
+            Check::until('the lease is renewed', fn (): bool => str_contains($list(), 'cmd=working'));
+            $consumer->finish($job, 'NACK');
+            Check::same(3, substr_count($list(), " name=$name "));
+        }
+    },
+
     'a name has only valid characters' => function (): void {
         [$script, $_SERVER['SCRIPT_NAME']] = [$_SERVER['SCRIPT_NAME'], '/srv/bü shop.php'];
         $name = ProcessName::get();

@@ -80,9 +80,10 @@ return [
             Check::same([$name, $state, $fails ? 'LogicException: no' : '', $fails], [
                 $name,
                 $broker->show($id, 'outcome') ?? $broker->show($id, 'state'),
-                (string) $broker->show($id, 'reason'),
+                (string) strtok((string) $broker->show($id, 'reason'), "\n"),
                 !$broker->do('GETJOB', 'NOHANG', 'FROM', $name),
             ]);
+            Check::same($fails, str_contains((string) $broker->show($id, 'reason'), 'LogicException at ' . __FILE__));
         }
     },
 

@@ -51,7 +51,7 @@ return [
         Check::until('the first job is done', $gone($broker, $ok));
         foreach ([$bad => 'no recipient', $worse => 'no such task'] as $id => $reason) {
             Check::until('the job is dead', fn (): bool => $broker->show($id, 'state') === 'dead');
-            Check::same($reason, $broker->show($id, 'reason'));
+            Check::same($reason, strtok($broker->show($id, 'reason'), "\n"));
         }
         Check::same(2, $record->count('begin fail no recipient'));
         $worker->end(SIGTERM);
@@ -111,7 +111,7 @@ return [
         $last = $client->add('q', 'postpone 100');
         $worker = $start($broker, $record, 'long,q');
         Check::until('the last job waits', fn (): bool => $broker->show($last, 'backing-off') === 1);
-        Check::same('postponed beyond its TTL', $broker->show($deadline, 'reason'));
+        Check::same('postponed beyond its TTL', strtok($broker->show($deadline, 'reason'), "\n"));
         Check::same(true, $broker->show($long, 'ttl') > 280000);
     },
 

@@ -17,7 +17,7 @@ while (true) {
         } elseif (($head = fgets($socket)) === false) {
             unset($sockets[$key]);
         } else {
-            $word = fn (): string => fgets($socket) ? trim(fgets($socket)) : ''; // its length comes first
+            $word = fn (): string => substr(stream_get_contents($socket, (int) substr(fgets($socket), 1) + 2), 0, -2);
             $command = implode(' ', array_map($word, range(1, (int) substr($head, 1))));
             file_put_contents($argv[2], "$command\n", FILE_APPEND);
             $matches = fn (string $pattern): bool => preg_match($pattern, $command) === 1;

@@ -33,6 +33,7 @@ from .message import USUAL_PRIORITY, decode, is_reply, options, priority
 from .node import ANSWER_TIME
 from .nodes import DEFAULT_PORT
 from .options import of_client, warn_of_ignored
+from .reasons import reason_of
 from .routing import Routing
 from .turns import Turns
 from .worker import Job, jobs_of
@@ -194,7 +195,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             if celery_tasks.is_task(message):
                 celery_attempts.update(self._client, job, message)
         except Exception as e:  # whatever kombu makes of it, every consumer would fail in the same way
-            self.qos.bury(job.delivery, f"{type(e).__name__}: {e}")
+            self.qos.bury(job.delivery, reason_of(e))
             return None
         return message
 

@@ -1,6 +1,7 @@
 """Why Celery publishes a message. It does not tell the transport, so this module reads the call stack."""
 
 import sys
+import traceback
 from types import FrameType
 from typing import Any, Iterator, List, Optional, Tuple
 
@@ -40,10 +41,15 @@ def continues_work() -> bool:
 
 def retry_error() -> Any:
     """Return the error that causes a retry: the argument exc, or else the one that the task is handling, or None."""
-    given, (_, handled, traceback) = _retry_argument("exc"), sys.exc_info()
+    given, (_, handled, trace) = _retry_argument("exc"), sys.exc_info()
     if given is not None:
         return given
-    return handled if traceback and any(frame is traceback.tb_frame for _, frame in _calls()) else None
+    return handled if trace and any(frame is trace.tb_frame for _, frame in _calls()) else None
+
+
+def retry_stack() -> str:
+    """Return the calls that have led to retry(), in the format of a traceback."""
+    return next(("".join(traceback.format_stack(frame.f_back)) for name, frame in _calls() if name == _RETRY), "")
 
 
 def retry_is_bounded() -> bool:

@@ -18,11 +18,12 @@ from .celery_retries import Attempt, Refused
 from .client import SECONDS_MAX
 from .compat import too_old, warn_of_old_node
 from .errors import DisqoError
-from .failures import describe, pause, shorten
+from .failures import pause
 from .held import Held
 from .leases import Fallback
 from .message import GROUP, seconds_until
 from .node import Command
+from .reasons import describe, reason_of, shorten, trace_of, with_trace
 
 log = logging.getLogger("disqo")
 
@@ -112,7 +113,8 @@ class _Delivery:
         elif isinstance(error, Reject) and isinstance(error.reason, Refused):
             self._held.finish(self._tag, *self._repeat(_REFUSAL_PAUSE, error.reason))
         elif isinstance(error, Refused) and self._info.internal:
-            self._held.bury(self._tag, f"the task is done, but the next one was refused: {error}")
+            summary = f"the task is done, but the next one was refused: {error}"
+            self._held.bury(self._tag, with_trace(summary, self._trace()))
         else:
             self._held.finish(self._tag, *_acknowledgement(failure))
 
@@ -121,7 +123,11 @@ class _Delivery:
         error = self._error.exc if isinstance(self._error, Retry) else self._error
         if error is None or isinstance(error, (Ignore, Terminated)) or self._request._already_revoked:
             return None
-        return f"Reject: {error.reason!r}" if isinstance(error, Reject) else describe(error)
+        return with_trace(f"Reject: {error.reason!r}" if isinstance(error, Reject) else describe(error), self._trace())
+
+    def _trace(self) -> str:
+        """Return the traceback of the task. Only its text survives the way from another process."""
+        return str(self._info.traceback) if self._info is not None else trace_of(self._error)
 
     def _retry(self, attempt: Attempt) -> None:
         """Let the job come again as the retry. If its delay is rounded down, the next worker waits for the rest."""
@@ -200,5 +206,5 @@ def on_decode_error(handle: Callable[[Any, Exception], None], message: Any, erro
     """End a message whose arguments cannot be decoded as failed. Celery would acknowledge it."""
     held = getattr(message.channel, "qos", None)
     if isinstance(held, Held):
-        held.finish(message.delivery_tag, *_acknowledgement(describe(error)))
+        held.finish(message.delivery_tag, *_acknowledgement(reason_of(error)))
     handle(message, error)

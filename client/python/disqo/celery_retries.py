@@ -17,8 +17,8 @@ from kombu.utils.json import dumps, loads
 
 from . import celery_calls, celery_chords, celery_tasks
 from .errors import QueueFull, code
-from .failures import describe
 from .options import warn_once
+from .reasons import describe, trace_of, with_trace
 
 # The property of a task that keeps its job: its queue, and the name of the file for its retry. Celery passes
 # properties to the process that runs the task.
@@ -64,7 +64,9 @@ def hand_over(queue: str, message: Dict[str, Any]) -> bool:
         return False
     error = celery_calls.retry_error()
     bounded = celery_calls.retry_is_bounded() and not celery_chords.is_poll(message)
-    text = dumps([message, None if error is None else describe(error), bounded])
+    # The error of retry(exc=...) has no traceback if it was never raised.
+    reason = None if error is None else with_trace(describe(error), trace_of(error) or celery_calls.retry_stack())
+    text = dumps([message, reason, bounded])
     try:
         with open(_path(kept[1]), "x", encoding="utf-8", opener=functools.partial(os.open, mode=0o600)) as file:
             file.write(text)

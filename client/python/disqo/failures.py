@@ -10,11 +10,11 @@ from .compat import too_old, warn_of_old_node
 from .errors import DisqoError
 from .leases import Leases
 from .node import Command
+from .reasons import shorten
 
 log = logging.getLogger("disqo")
 
 _PAUSE_MAX = 300  # seconds
-_REASON_BYTES_MAX = 512
 
 
 def pause(tries: int) -> int:
@@ -108,16 +108,3 @@ def show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
     except DisqoError:
         return None
     return job if job and job["state"] != b"acked" else None
-
-
-def describe(error: object) -> str:
-    """Return an error as the reason of a failure."""
-    try:
-        return f"{type(error).__name__}: {error}"
-    except Exception:  # a broken __str__ must not keep the job from ending
-        return type(error).__name__
-
-
-def shorten(reason: str) -> bytes:
-    """Return as much of a REASON as the broker takes."""
-    return reason.encode(errors="backslashreplace")[:_REASON_BYTES_MAX]

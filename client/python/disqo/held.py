@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from typing import Any, Dict, Optional, Set, Union
 
 from . import celery_worker
-from .failures import bury, describe, pause, shorten
+from .failures import bury, pause
 from .inbox import Inbox
 from .leases import Fallback, Leases
+from .reasons import describe, shorten, trace_of, with_trace
 
 log = logging.getLogger("disqo")
 
@@ -113,7 +114,7 @@ class Held:
             self._leases.finish(tag, "NACK", *delay)
         elif entry:
             error = sys.exc_info()[1]  # Celery rejects an unknown or invalid task while it handles the error
-            reason = f"rejected: {describe(error)}" if error else "rejected"
+            reason = with_trace(f"rejected: {describe(error)}", trace_of(error)) if error else "rejected"
             self._leases.finish(tag, "ACKJOB", "FAILED", shorten(reason))
 
     def finish(self, tag: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
@@ -125,7 +126,7 @@ class Held:
         """Make a job dead."""
         entry = self._forget(tag)
         if entry:
-            log.error("job %s of %s is dead: %s", tag, entry.queue, reason)
+            log.error("job %s of %s is dead: %s", tag, entry.queue, reason.partition("\n")[0])
             bury(self._leases, tag, reason)
 
     def _forget(self, tag: str) -> Optional[_Entry]:

@@ -11,6 +11,7 @@ from .compat import too_old, warn_of_old_node
 from .errors import code, temporary
 from .node import ANSWER_TIME, Command
 from .pauses import pauses
+from .reasons import with_short_reason
 from .results import drop_result
 
 log = logging.getLogger("disqo")
@@ -121,7 +122,10 @@ class Leases:
             refused = not temporary(reply) or code(reply) == "OOM"
             final = not temporary(reply) or time.monotonic() + wait > until
             falls_back = otherwise is not None and too_old(reply)
-            if name == "ACKJOB" and words and (final or refused):
+            shorter = with_short_reason(command, reply)
+            if shorter:
+                command = shorter
+            elif name == "ACKJOB" and words and (final or refused):
                 (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
                 command = [name]
             elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:

@@ -21,6 +21,8 @@ Release = Callable[[], None]
 
 _LOST = (redis.ConnectionError, redis.TimeoutError, OSError)
 
+_WORKER_COMMANDS = ("GETJOB", "WORKING", "ACKJOB", "NACK", "BURY")
+
 
 def _process_name() -> str:
     """Return host:pid:program, in the characters that CLIENT SETNAME takes."""
@@ -57,6 +59,7 @@ class Node:
         self._idle: List[Any] = []
         self._open: "weakref.WeakSet[Any]" = weakref.WeakSet()
         self._named: "weakref.WeakSet[Any]" = weakref.WeakSet()
+        self._works = False  # whether this process has sent a command of a worker; then all its connections get a name
 
     def run(self, commands: Sequence[Command], limit: float,
             kept: Optional[List[Release]] = None) -> List[Any]:
@@ -71,8 +74,10 @@ class Node:
         connection = self._connect()
         done = False
         try:
-            if commands and commands[0][0] == "GETJOB" and connection not in self._named:
-                self._name(connection)
+            if commands and commands[0][0] in _WORKER_COMMANDS:
+                self._works = True
+            if self._works and connection not in self._named:
+                self._name(connection, min(limit, ANSWER_TIME))
             connection.send_packed_command(connection.pack_commands(commands), check_health=False)
             replies = [self._read(connection, limit) for _ in commands]
             done = True
@@ -93,16 +98,16 @@ class Node:
             raise Unreachable(f"{self.address}: {replies[0]}")
         return replies
 
-    def _name(self, connection: Any) -> None:
+    def _name(self, connection: Any, limit: float) -> None:
         """Name a worker's connection, unless the user has. The broker shows that name as the worker of a job.
 
         A refusal is no error: CLIENT may be disabled, and a worker needs no name to work.
         """
         connection.send_command("CLIENT", "GETNAME", check_health=False)
-        reply = self._read(connection, ANSWER_TIME)
+        reply = self._read(connection, limit)
         if reply is None:
             connection.send_command("CLIENT", "SETNAME", _process_name(), check_health=False)
-            reply = self._read(connection, ANSWER_TIME)
+            reply = self._read(connection, limit)
         if code(reply) == "DENIED":  # the node turns the connection itself away
             raise reply
         if not temporary(reply):
@@ -150,6 +155,9 @@ class Node:
         """Return a redis.client.PubSub that has subscribed to a channel."""
         pubsub = redis.Redis(connection_pool=self._pool).pubsub()
         try:
+            pubsub.ping()  # it takes its connection with the first command, and CLIENT is refused after SUBSCRIBE
+            self._read(pubsub.connection, ANSWER_TIME)
+            self._name(pubsub.connection, ANSWER_TIME)
             pubsub.subscribe(channel)
             if pubsub.get_message(timeout=ANSWER_TIME) is None:
                 raise redis.TimeoutError("no reply to SUBSCRIBE")
@@ -173,7 +181,7 @@ class Node:
 
         They are closed here. Otherwise the broker would not see when the parent ends.
         """
-        self._idle = []
+        self._idle, self._works = [], False
         for connection in list(self._open):
             connection.disconnect()
         self._open.clear()

@@ -21,14 +21,14 @@ class Outcome:
     result: Optional[bytes] = None
     """The result of a job that is done. None if it has none, which differs from an empty one."""
     reason: Optional[str] = None
-    """Why a job is dead."""
+    """Why a job is dead: the first line of its reason."""
 
 
 def outcome_of(reply: List[Any]) -> Outcome:
     """Return the outcome in a reply to WAITJOB WITHRESULT."""
     status, text = reply[0].decode(), reply[1]
     if status == "dead":
-        return Outcome(status, reason=(text or b"").decode(errors="replace"))
+        return Outcome(status, reason=(text or b"").decode(errors="replace").partition("\n")[0])
     return Outcome(status, result=text)
 
 

@@ -12,9 +12,10 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Union
 
 from .client import Client, Text, fields
 from .errors import DisqoError
-from .failures import bury, describe, fail, postpone, shorten
+from .failures import bury, fail, postpone
 from .leases import Leases
 from .pauses import pauses
+from .reasons import describe, reason_of, shorten
 from .results import result_option
 
 log = logging.getLogger("disqo")
@@ -251,14 +252,15 @@ class Worker:
             postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group,
                      job._next_body, error.yield_place)
         else:
-            reason = describe(error)
+            reason = reason_of(error)
             if isinstance(error, Bury):
                 bury(self._leases, job.delivery, reason)
             elif isinstance(error, Fail):
                 self._leases.finish(job.delivery, "ACKJOB", "FAILED", shorten(reason))
             else:
                 fail(self._client, self._leases, job.delivery, job.tries, reason, job._next_body)
-            log.error("job %s of %s failed at try %d: %s (%s)", job.id, job.queue, job.tries + 1, reason, _place(error))
+            log.error("job %s of %s failed at try %d: %s (%s)", job.id, job.queue, job.tries + 1, describe(error),
+                      _place(error))
 
     def _finish(self) -> None:
         """Wait for running jobs, and give back those that take too long."""

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import closing
 from pathlib import Path
 from typing import List, Optional
 
@@ -32,6 +33,17 @@ def test_name_survives_a_reconnect(
             assert [n[-len(name):] for n in names(broker)] == [name]
             broker.run("CLIENT", "KILL", "TYPE", "normal")
             until(lambda: not names(broker), "the connection has ended")
+
+
+def test_all_connections_of_a_worker_have_one_name(broker: Broker) -> None:
+    with disqo.Client(broker.address) as client:
+        job = client.add("q", "x")
+        assert not names(broker), "a producer needs none"
+        client.getjob(["q"], 1, 0, True)  # a held job keeps its connection, so the NACK takes another
+        assert client.tell("NACK", [job]) == [1]
+        with closing(client.subscribe("news")):
+            first, *others = names(broker)
+        assert f":{os.getpid()}:" in first and others == [first] * 2
 
 
 def test_worker_needs_no_name(tmp_path: Path) -> None:

@@ -107,6 +107,22 @@ def test_history(
     assert not failure or job[b"reason"].startswith(failure)
 
 
+@pytest.mark.parametrize("actions, state", [
+    (["fail"], "finished"), (["retry"] * 3, "dead"), (["handle"] * 3, "dead"), (["unpicklable"] * 3, "dead")])
+def test_reason_has_the_traceback_of_the_task(site: Site, actions: List[str], state: str) -> None:
+    error, trace = site.job("history", site.send("history", *actions), state)[b"reason"].split(b"\n", 1)
+    assert error in (b"ValueError: no", b"Unpicklable: no")
+    assert b"in play" in trace
+
+
+def test_connections_of_the_worker_have_its_name(site: Site) -> None:
+    site.job("history", site.send("history", "fail"), "finished")
+    clients = [dict(word.split("=", 1) for word in line.split())
+               for line in site.broker.run("CLIENT", "LIST").decode().splitlines()]
+    [name] = {c["name"] for c in clients if c["cmd"] in ("getjob", "ackjob", "nack", "working", "subscribe")}
+    assert name.endswith(":celery")
+
+
 def nacks(site: Site, queue: str) -> int:
     return int(disqo.client.fields(site.broker.run("QSTAT", queue, "FULL") or []).get("nacked", 0))
 

@@ -63,8 +63,8 @@ def test_jobs_end_as_their_handler_does(broker: Broker) -> None:
             until(lambda: len(ends) == 103, "all jobs are done, and the bad one twice")
     assert broker.jobs() == 2
     assert sorted(done, key=int) == [str(i).encode() for i in range(100)]
-    assert broker.show(bad)[b"reason"] == b"ValueError: no recipient"
-    assert broker.show(worse)[b"reason"] == b"Bury: no such task"
+    assert broker.show(bad)[b"reason"].startswith(b"ValueError: no recipient\nTraceback")
+    assert broker.show(worse)[b"reason"].startswith(b"Bury: no such task\nTraceback")
     assert broker.show(worse)[b"state"] == b"dead"
 
 

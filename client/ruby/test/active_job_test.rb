@@ -33,7 +33,7 @@ class ActiveJobTest < DisqoTest
     id = ReportJob.perform_later("try", error: "KeyError").provider_job_id
     assert_equal id, report.last
     wait("the job is dead") { BROKER.show(id)["state"] == "dead" }
-    assert_equal "KeyError: as told", BROKER.show(id)["reason"]
+    assert_match(/\AKeyError: as told\n.*jobs\.rb:\d+/, BROKER.show(id)["reason"])
   end
 
   def test_delays

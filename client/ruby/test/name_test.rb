@@ -22,6 +22,19 @@ class NameTest < DisqoTest
     end
   end
 
+  def test_all_connections_of_a_worker_have_one_name
+    program = $PROGRAM_NAME
+    @ends << -> { $PROGRAM_NAME = program }
+    worker = client(@broker.url)
+    worker.add("q", "x")
+    assert_empty names, "a producer needs none"
+    job = worker.get("q", held: true)
+    $PROGRAM_NAME = "busy"
+    worker.tell(job, "NACK")
+    assert_match(/:#{Process.pid}:/, @broker.call("CLIENT", "LIST").lines.grep(/cmd=nack/).first)
+    assert_equal 1, names.size
+  end
+
   def test_the_users_name_stays
     named = Disqo::Client.new(@broker.url, id: "mailer")
     @ends << -> { named.close }

@@ -49,7 +49,8 @@ class OutcomesTest < DisqoTest
       shown = @broker.show(id)
       open = @broker.call("GETJOB", "NOHANG", "FROM", queue).nil?
       assert_equal [state, fail ? "#{error}: no" : "", fail],
-                   [shown["outcome"] || shown["state"], shown["reason"].to_s, open], queue
+                   [shown["outcome"] || shown["state"], shown["reason"].to_s[/.*/], open], queue
+      assert_includes shown["reason"].lines[1], __FILE__, "the trace begins in the job" if fail
     end
   end
 
@@ -78,7 +79,8 @@ class OutcomesTest < DisqoTest
     end
     lose.call(Adapter::MAXTRIES)
     perform(1) { nil }
-    assert_equal ["dead", "its worker was lost 10 times"], @broker.show(id).values_at("state", "reason")
+    assert_equal ["dead", "its worker was lost 10 times"],
+                 @broker.show(id).values_at("state", "reason").map { _1[/.*/] }
     @client.call("KICKJOB", id)
     assert_equal [nil], perform(1) { nil }
   end

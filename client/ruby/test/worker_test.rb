@@ -17,8 +17,8 @@ class WorkerTest < DisqoTest
     all = Array.new(53) { ends.pop }
     assert_equal({ ["good", NilClass] => 50, ["bad", RuntimeError] => 2, ["worse", Disqo::Bury] => 1 },
                  all.map { |body, _, error| [body, error] }.tally)
-    assert_equal ["dead", "RuntimeError: no recipient"], b.show(bad).values_at("state", "reason")
-    assert_equal ["dead", "no such task"], b.show(worse).values_at("state", "reason")
+    assert_equal ["dead", "RuntimeError: no recipient"], b.show(bad).values_at("state", "reason").map { _1[/.*/] }
+    assert_equal ["dead", "no such task"], b.show(worse).values_at("state", "reason").map { _1[/.*/] }
     assert_equal 2, b.jobs
     assert_includes @log.string, "#{bad} of queue q failed, try 2: RuntimeError: no recipient"
     assert_equal 3, @log.string.lines.size

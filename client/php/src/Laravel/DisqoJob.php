@@ -10,6 +10,7 @@ use DateTimeInterface;
 use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\Job as Delivery;
+use Disqo\Reason;
 use Illuminate\Bus\Dispatcher;
 use Illuminate\Container\Container;
 use Illuminate\Contracts\Bus\Dispatcher as DispatcherContract;
@@ -169,6 +170,6 @@ final class DisqoJob extends Job implements JobContract
     private function reason(): ?string
     {
         $error = Caller::exception() ?? $this->error;
-        return $error instanceof Throwable ? $error::class . ": {$error->getMessage()}" : $error;
+        return $error instanceof Throwable ? Reason::of($error::class . ": {$error->getMessage()}", $error) : $error;
     }
 }

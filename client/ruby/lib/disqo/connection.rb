@@ -38,7 +38,8 @@ module Disqo
     # Sends the commands at once, and returns their replies. An error that the broker answered is a Refused among them.
     def run(commands)
       @runs += 1
-      name if !@named && commands.first.first == "GETJOB"
+      node.process_name.assign if commands.first.first == "GETJOB"
+      name if !@named && node.process_name.text
       commands.first.first(2) == %w[GETJOB WITHTRIES] ? get(commands.first) : exchange(commands)
     rescue *BROKEN => e
       close
@@ -85,10 +86,7 @@ module Disqo
     # worker of a job. A refusal is no error: CLIENT may be disabled, and a worker needs no name to work.
     def name
       reply = exchange([%w[CLIENT GETNAME]]).first
-      if reply.nil?
-        parts = [Socket.gethostname, Process.pid.to_s, File.basename($PROGRAM_NAME)]
-        reply = exchange([["CLIENT", "SETNAME", parts.map(&:b).join(":").tr("^!-~", "_")]]).first
-      end
+      reply ||= exchange([["CLIENT", "SETNAME", node.process_name.text]]).first
       @named = !reply.is_a?(Refused) || reply.permanent?
     end
 

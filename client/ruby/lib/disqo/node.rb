@@ -1,16 +1,18 @@
 # frozen_string_literal: true
 
 require_relative "connection"
+require_relative "process_name"
 
 module Disqo
   # Node is one node of the cluster, with its idle connections. It is safe for concurrent use.
   class Node
-    attr_reader :url, :options
+    attr_reader :url, :options, :process_name
 
-    # The options are those of Redis.new.
-    def initialize(url, options)
+    # The options are those of Redis.new. The nodes of a client share their process_name.
+    def initialize(url, options, process_name = ProcessName.new)
       @url = url
       @options = options
+      @process_name = process_name
       @idle = {}
       @mutex = Mutex.new
     end

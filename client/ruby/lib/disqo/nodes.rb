@@ -19,6 +19,7 @@ module Disqo
     # Takes what Client.new takes.
     def initialize(urls, options)
       @options = options
+      @process_name = ProcessName.new
       @mutex = Mutex.new
       @states = []
       urls.split(",").each do |text|
@@ -109,8 +110,8 @@ module Disqo
       url.scheme = %w[disqos rediss].include?(@first.scheme) ? "rediss" : "redis"
       url.hostname = host
       url.port = port
-      @states << State.new(Node.new(url, @options), 0, 0, 0) if @states.none? { |s| s.node.url == url }
-      @states.find { |s| s.node.url == url }.node
+      @states << State.new(Node.new(url, @options, @process_name), 0, 0, 0) if @states.none? { _1.node.url == url }
+      @states.find { _1.node.url == url }.node
     end
   end
 end

@@ -22,7 +22,7 @@ module Disqo
     # Whether version 0.3 retries the jobs of such a queue by NACK, and therefore gives them no MAXTRIES.
     def self.in_place?(settings) = settings.key?("ordered") || settings.key?("breaker")
 
-    attr_reader :job
+    attr_reader :job, :error # what the job has raised, if anything
 
     def initialize(job)
       @job = job

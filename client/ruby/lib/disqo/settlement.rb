@@ -2,6 +2,7 @@
 
 require "json"
 require_relative "errors"
+require_relative "reason"
 require_relative "timing"
 
 module Disqo
@@ -200,14 +201,16 @@ module Disqo
     end
 
     # Repeats a command as long as the block returns true for its error. Then it raises that error.
+    # A reason that is too long for a node is cut.
     def persist(command, *options)
       failures = 0
       begin
         @client.tell(@job, command, *options)
       rescue Error => e
-        raise unless yield(e)
+        shortened = Reason.shortened(options, e)
+        raise unless shortened || yield(e)
 
-        sleep(Timing.pause(failures += 1, LONGEST_PAUSE))
+        shortened ? options = shortened : sleep(Timing.pause(failures += 1, LONGEST_PAUSE))
         retry
       end
     end

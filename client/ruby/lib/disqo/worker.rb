@@ -2,6 +2,7 @@
 
 require_relative "client"
 require_relative "lease"
+require_relative "reason"
 require_relative "settlement"
 
 module Disqo
@@ -12,7 +13,7 @@ module Disqo
   class Worker
     LONGEST_PAUSE = 5 # seconds after an error
     LAST_WAIT = 5     # seconds for handlers to end after Stopped
-    REASON_MAX = 512  # bytes; the longest REASON that the broker takes
+    REASON_MAX = Reason::MAX # bytes; the longest REASON that the broker keeps
 
     # The error of a job whose handler ended its thread, with Thread.exit or Thread#kill.
     class ThreadKilled < StandardError; end
@@ -173,14 +174,14 @@ module Disqo
       elsif error.is_a?(Postpone)
         settlement.postpone(error.seconds, group: error.group?)
       elsif error.is_a?(Retry)
-        settlement.retry_in(error.seconds, reason(error), error)
+        settlement.retry_in(error.seconds, Reason.of(error), error)
       elsif error.is_a?(Fail)
-        settlement.fail_for_good(reason(error))
+        settlement.fail_for_good(Reason.of(error))
       elsif cut_off? && stopped?(error)
         @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
         settlement.give_back
       else
-        error.is_a?(Bury) ? settlement.bury(reason(error)) : settlement.nack(reason(error))
+        error.is_a?(Bury) ? settlement.bury(Reason.of(error)) : settlement.nack(Reason.of(error))
         log_failure(job, error)
       end
     end
@@ -191,21 +192,13 @@ module Disqo
     def log_failure(job, error)
       origin = (error.cause if error.is_a?(Bury)) || error
       @logger.error("disqo: job #{job.id} of queue #{job.queue} failed, try #{job.tries + 1}: " \
-                    "#{reason(error).tr("\n", ' ')} (#{origin.backtrace&.first})")
+                    "#{Reason.first_line(error)} (#{origin.backtrace&.first})")
     end
 
     def report(job, seconds, error)
       @done&.call(job, seconds, error)
     rescue Exception => e # rubocop:disable Lint/RescueException
-      @logger.error("disqo: the done hook failed: #{reason(e)}")
-    end
-
-    def reason(error)
-      own = [Bury, Fail, Retry].any? { |kind| error.is_a?(kind) }
-      text = own ? error.message.b : "#{error.class.to_s.b}: #{error.message.b}"
-      text.byteslice(0, REASON_MAX).force_encoding(Encoding::UTF_8).scrub("")
-    rescue StandardError
-      error.class.to_s # its message is broken
+      @logger.error("disqo: the done hook failed: #{Reason.first_line(e)}")
     end
   end
 end

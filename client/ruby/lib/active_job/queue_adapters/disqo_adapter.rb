@@ -54,7 +54,7 @@ module ActiveJob
         raise Disqo::Stopped, "the worker stops" if job.cut_off? # discard_on or rescue_from has swallowed it
 
         ending = run.ending
-        ending ? raise(ending) : result
+        ending ? raise(ending, cause: run.error) : result
       ensure
         RUNS.delete(Thread.current)
       end

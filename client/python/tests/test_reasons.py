@@ -1,0 +1,65 @@
+"""A reason has the error on its first line, and then the traceback."""
+
+from typing import Any, Callable, Type
+
+import pytest
+import redis
+from broker import Broker
+from test_failures import raising, work
+
+import disqo
+from disqo.reasons import with_trace
+
+KINDS = [ValueError, disqo.Bury, disqo.Fail]
+
+
+def fail_once(broker: Broker, handle: Callable[[disqo.Job], object]) -> str:
+    """Let a job fail, and return its reason, which must be valid UTF-8."""
+    with disqo.Client(broker.address) as client:
+        job = client.add("q", "x", maxtries=1, keep=600)
+        work(client, "q", handle)
+        reason: str = broker.show(job)[b"reason"].decode()
+        assert client.wait(job) == disqo.Outcome("dead", reason=reason.partition("\n")[0])
+    return reason
+
+
+def descend(depth: int, error: Exception) -> None:
+    """Raise an error below many frames. They alternate, because Python folds equal ones."""
+    if depth == 0:
+        raise error
+    (lambda: descend(depth - 1, error))()
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_error_then_traceback(broker: Broker, kind: Type[Exception]) -> None:
+    line, trace = fail_once(broker, raising(kind("a\r\nb\n\udcff"))).split("\n", 1)
+    assert line == f"{kind.__name__}: a b \\udcff"
+    assert trace.startswith("Traceback") and "in handle" in trace
+
+
+@pytest.mark.parametrize("message", ["no", "€" * 9000, "€\n" * 9000], ids=["short", "long", "many lines"])
+def test_the_nearest_frames_survive(broker: Broker, message: str) -> None:
+    reason = fail_once(broker, lambda _: descend(100, ValueError(message)))
+    line, trace = reason.split("\n", 1)
+    assert line.startswith(f"ValueError: {message[0]}") and len(line.encode()) <= 512
+    assert trace.startswith("  ...\n  File") and "raise error" in trace
+    assert 7900 < len(reason.encode()) <= 8192
+
+
+def test_an_error_without_a_traceback_is_one_line() -> None:
+    assert with_trace("a\nb", "") == "a b"
+
+
+@pytest.mark.parametrize("kind", [ValueError, disqo.Bury])
+def test_an_old_node_gets_the_beginning(broker: Broker, monkeypatch: pytest.MonkeyPatch, kind: Type[Exception]) -> None:
+    run = disqo.node.Node.run
+
+    def as_old_node(node: Any, commands: Any, *args: Any) -> Any:
+        size = len(commands[0][-1]) if "REASON" in commands[0] else 0
+        if size > 512:
+            return [redis.ResponseError(f"REASON of {size} bytes exceeds 512")]
+        return run(node, commands, *args)
+
+    monkeypatch.setattr("disqo.node.Node.run", as_old_node)
+    reason = fail_once(broker, lambda _: descend(100, kind("no")))
+    assert reason.startswith(f"{kind.__name__}: no\n") and len(reason.encode()) == 512

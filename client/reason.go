@@ -1,0 +1,82 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// The sizes of a reason's parts, in bytes.
+const (
+	reasonMax    = 8192
+	firstLineMax = 512           // all that a node of version 0.3 takes
+	messageMax   = reasonMax / 2 // of a message that is too long for the first line; the rest is for the trace
+)
+
+var lineBreaks = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ")
+
+// crashed is the error of a handler that did not return.
+type crashed struct {
+	message string
+	stack   []byte
+}
+
+func (c *crashed) Error() string { return c.message }
+
+// reasonOf returns the error on one line, by which the broker groups jobs, and then its trace. A trace of Go begins with the
+// frames nearest the error, so a long one loses its end.
+func reasonOf(err error) string {
+	message := fmt.Sprint(err) // survives an Error method that panics
+	reason := cutText(lineBreaks.Replace(message), firstLineMax)
+	if len(message) > firstLineMax {
+		reason += "\n" + cutText(message, messageMax)
+	}
+	if trace := strings.Trim(traceOf(err), "\n"); trace != "" {
+		reason += "\n" + trace
+	}
+	return cutText(reason, reasonMax)
+}
+
+// traceOf returns the stack of a crash, or else what %+v adds to the first error in the chain that has details. Wrappers such as
+// those of [Bury] and [fmt.Errorf] have none.
+func traceOf(err error) string {
+	if c, ok := errors.AsType[*crashed](err); ok {
+		return string(c.stack)
+	}
+	for ; err != nil; err = errors.Unwrap(err) {
+		if message, details := fmt.Sprint(err), fmt.Sprintf("%+v", err); details != message {
+			return strings.TrimPrefix(details, message+"\n")
+		}
+	}
+	return ""
+}
+
+// cutText returns at most size bytes of a text, without splitting a character.
+func cutText(text string, size int) string {
+	if len(text) <= size {
+		return text
+	}
+	end := size
+	for end > size-utf8.UTFMax+1 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end]
+}
+
+// withShortReason returns the options with as much of their reason as every node takes, if err has refused its size; otherwise nil.
+// Version 0.3 refuses a long reason, and so does a node whose max-job-size is smaller.
+func withShortReason(options []any, err error) []any {
+	hasReason := len(options) >= 2 && (options[0] == "REASON" || options[0] == asFailure)
+	if !hasReason || !isRefusal(err) {
+		return nil
+	}
+	reason, _ := options[1].(string)
+	if len(reason) <= firstLineMax || !strings.Contains(err.Error(), fmt.Sprintf(" of %d bytes exceeds ", len(reason))) {
+		return nil
+	}
+	short := slices.Clone(options)
+	short[1] = cutText(reason, firstLineMax)
+	return short
+}
