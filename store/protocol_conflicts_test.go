@@ -109,26 +109,15 @@ func TestHoldersAskRightAfterEachOther(t *testing.T) {
 // and the loser's QUEUED is slow.
 func TestWinnerOfATieAnswersAtOnce(t *testing.T) {
 	t.Parallel()
-	m := newMesh(t, 3)
-	id, _ := m.nodes[0].add(m.spec("q", "a", 3, 3, 60))
-	m.pass(10)
-	m.nodes[0].silent = true
-	m.fail(0)
-	winner, loser := 1, 2
-	if !greaterFor(m.nodes[winner].id, m.nodes[loser].id, &id) {
-		winner, loser = loser, winner
-	}
-	for n, left := range map[int]int64{loser: 300, winner: 365} {
-		s := m.nodes[n].s
-		h := s.index.Find(&id)
-		s.reschedule(h, func() { s.slots.get(h).qtime, s.slots.copies(h).asked = m.now+left, askedOne })
-	}
-	m.extraDelay = map[[2]int]int64{{winner, loser}: 200}
+	m, id, winner, loser := rivals(t)
+	loser.hasAskedOne(id, 300)
+	winner.hasAskedOne(id, 365)
+	m.extraDelay = map[[2]int]int64{{winner.num, loser.num}: 200}
 	m.pass(100)
-	m.extraDelay[[2]int{loser, winner}] = 100
+	m.extraDelay[[2]int{loser.num, winner.num}] = 100
 	m.pass(270)
-	require.Equal(t, "queued", m.states(id)[winner])
-	require.Equal(t, "active", m.states(id)[loser])
+	require.Equal(t, "queued", m.states(id)[winner.num])
+	require.Equal(t, "active", m.states(id)[loser.num])
 }
 
 // The job is in the queue of a node that the other side of the partition gets to know only afterwards.
@@ -386,5 +375,62 @@ func TestPausedHoldersDoNotKeepAsking(t *testing.T) {
 		n.apply(func(s *Shard) { require.NoError(t, s.SetPause(m.now, []byte("q"), 0, false, &n.fx)) })
 		m.pass(1500)
 		require.Equal(t, "queued", m.states(id)[first])
+	}
+}
+
+// rivals returns a job whose owner is silent, and its other two holders.
+func rivals(t *testing.T) (m *mesh, id jobid.ID, winner, loser *meshNode) {
+	m = newMesh(t, 3)
+	id, _ = m.nodes[0].add(m.spec("q", "a", 3, 3, 60))
+	m.pass(10)
+	m.nodes[0].silent = true
+	m.fail(0)
+	if winner, loser = m.nodes[1], m.nodes[2]; !greaterFor(winner.id, loser.id, &id) {
+		winner, loser = loser, winner
+	}
+	return m, id, winner, loser
+}
+
+// hasAskedOne makes a job due at a node after so many milliseconds. The node has asked only the owner so far.
+func (n *meshNode) hasAskedOne(id jobid.ID, left int64) {
+	s, h := n.s, n.s.index.Find(&id)
+	s.reschedule(h, func() { s.slots.get(h).qtime, s.slots.copies(h).asked = n.mesh.now+left, askedOne })
+}
+
+// The winner of a tie has been waiting for the owner, so its turn comes long after the loser's question.
+func TestWinnerOfATieAsksAgainInItsTurn(t *testing.T) {
+	t.Parallel()
+	for left := int64(300); left <= askOneBefore+ownerRecheck; left += 20 {
+		m, id, winner, loser := rivals(t)
+		m.extraDelay = map[[2]int]int64{{1, 2}: 40, {2, 1}: 40}
+		loser.hasAskedOne(id, 300)
+		winner.hasAskedOne(id, left)
+		for range 200 {
+			m.pass(10)
+			require.LessOrEqual(t, m.countInState(id, "queued"), 1, "the winner's turn is after %d ms", left)
+		}
+		require.Equal(t, 1, m.countInState(id, "queued"))
+	}
+}
+
+// Holders keep asking while the owner is alive but cannot answer. When that ends, the loser of the tie still gives way.
+func TestDeferralAfterWaitingForTheOwner(t *testing.T) {
+	t.Parallel()
+	m, id, winner, loser := rivals(t)
+	m.partition([]int{1}, []int{2})
+	loser.s.view.Distant = nodeset.Of(loser.numberOf(0))
+	loser.hasAskedOne(id, 300)
+	ask := func(s *Shard) {
+		_ = s.Receive(m.now, loser.numberOf(winner.num), wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.fx)
+	}
+	for range 3 * maxDeferrals {
+		loser.apply(ask)
+		m.pass(2 * askAllBefore)
+	}
+	m.updateViews()
+	for range maxDeferrals - 1 {
+		loser.apply(ask)
+		m.pass(2 * askAllBefore)
+		require.Equal(t, "active", m.states(id)[loser.num])
 	}
 }

@@ -166,7 +166,7 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 		}
 		c.setDeferrals(c.deferralsSoFar() + 1)
 		c.asked = deferred
-		if s.queues[j.queue].pause&PauseIn != 0 { // it could not queue the job anyway, and must still give way after the pause
+		if s.queues[j.queue].pause&PauseIn != 0 || s.awaitsOwner(h) { // it could not queue the job anyway, and must still give way afterwards
 			c.setDeferrals(0)
 		}
 		j.qtime = max(j.qtime, now+wait)
@@ -175,8 +175,14 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 
 // goFirst is the other side of deferTo. If this node has asked only one holder so far, the loser of the tie may not know
 // that it must wait. So it asks all now. In its turn, one late message would let both queue the job.
+//
+// Invariant: a question counts as the last one only if the job is due before the loser's wait ends.
 func (s *protocol) goFirst(now int64, h uint32, loser uint16, fx *Effects) {
-	if j, c := s.slots.get(h), s.slots.copies(h); j.state == Active && c.asked == askedOne && s.winsTie(nodeset.Self, loser, &j.id) {
+	switch j, c := s.slots.get(h), s.slots.copies(h); {
+	case j.state != Active || c.asked != askedOne || !s.winsTie(nodeset.Self, loser, &j.id):
+	case j.qtime > now+askOneBefore:
+		s.ask(now, h, s.others(h), fx)
+	default:
 		s.askHolders(now, h, c, fx)
 	}
 }

@@ -95,23 +95,27 @@ func (s *protocol) isAbandoned(h uint32) bool {
 // ownerRecheck is how long a job waits because of leaveToOwner, in milliseconds.
 const ownerRecheck = 1000
 
-// leaveToOwner is called when a job is due. If another node may have it but cannot say so, or has a later body, it lets the job
-// wait, and reports true.
-func (s *protocol) leaveToOwner(now int64, h uint32) bool {
-	j, c, v := s.slots.get(h), s.slots.copies(h), s.view
-	var waits bool
-	switch {
-	case c == nil || j.retry == 0:
+// awaitsOwner reports whether another node may have a job but cannot say so, or has a later body.
+func (s *protocol) awaitsOwner(h uint32) bool {
+	switch c, v := s.slots.copies(h), s.view; {
+	case c == nil || s.slots.get(h).retry == 0:
+		return false
 	case s.isStale(h):
-		waits = true
+		return true
 	case v.Minority:
-		waits = !s.others(h).Empty()
+		return !s.others(h).Empty()
 	case v.Distant.Empty() || !s.isStandby(h):
+		return false
 	case v.ByMajority && !c.isSetAside(): // it may have moved to any holder
-		waits = !s.others(h).And(v.Distant).Empty()
+		return !s.others(h).And(v.Distant).Empty()
 	default:
-		waits = v.Distant.Has(c.node)
+		return v.Distant.Has(c.node)
 	}
+}
+
+// leaveToOwner is called when a job is due. If it awaits its owner, it lets the job wait, and reports true.
+func (s *protocol) leaveToOwner(now int64, h uint32) bool {
+	j, c, waits := s.slots.get(h), s.slots.copies(h), s.awaitsOwner(h)
 	if waits {
 		s.reschedule(h, func() {
 			if j.qtime = now + askOneBefore + ownerRecheck; c.asked != askNever {
