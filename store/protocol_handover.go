@@ -141,8 +141,9 @@ const introduceAfter = 100
 // takeJob queues the job of a YOURJOB, or returns why it does not.
 func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
 	q := s.lookup([]byte(m.Job.Queue))
+	listed := m.ForLeader || s.IsList(now, []byte(m.Job.Queue)) // the giver may not know of the mark yet
 	switch {
-	case m.ForLeader && s.view.Role.leads():
+	case listed && s.view.Role.leads():
 	case q != nil && s.refusesImports(q):
 		return ErrPaused
 	case !m.Stopping && !s.needs(now, q):

@@ -53,3 +53,16 @@ func TestJobIsInTransitAfterItsMarkHasEnded(t *testing.T) {
 	require.True(t, share.Moving)
 	require.False(t, n.s.Share(m.now+transitTime, listName).Moving)
 }
+
+// A follower answers an old request for jobs just before it learns that the leader gathers their queue.
+func TestLeaderTakesEachJobOfAQueueThatItGathers(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	leader, follower := m.nodes[0], m.nodes[1]
+	id, _ := follower.add(m.spec("q", "b", 1, 1, 300))
+	leader.apply(func(s *Shard) { s.Yield(m.now, listName, true, &leader.fx) })
+	follower.apply(func(s *Shard) { s.handOver(m.now, s.index.Find(&id), follower.numberOf(0), &follower.fx) })
+	m.pass(10)
+	require.Equal(t, []string{"queued", "active"}, m.states(id))
+}
