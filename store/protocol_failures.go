@@ -107,12 +107,9 @@ func (s *protocol) postpone(now int64, h uint32, wait int64, restsGroup bool, fx
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.noteOutcome(now, h, false)
-	if c := s.slots.copies(h); s.leased(h, j, c) {
+	if s.leased(h, j, s.slots.copies(h)) {
 		s.countJobEvent(j, EventFailed)
-		s.expiredLeases.Add(&j.id, j.flags>>seqShift)
-		if c != nil {
-			c.flags &^= flagLeaseIntact
-		}
+		s.noteLapse(h)
 		if planted.Is(planted.NoRequeue) {
 			s.reschedule(h, func() { j.qtime = j.etime })
 			return

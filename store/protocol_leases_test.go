@@ -403,3 +403,27 @@ func TestLateBackOffLeavesTheNextLease(t *testing.T) {
 	m.pass(9700)
 	require.Equal(t, "active", m.states(id)[0])
 }
+
+// The owner is silent, so another holder runs a NACK. If the command reaches the owner after all, it must not end the next lease.
+func TestLateCommandAfterItHasRunElsewhere(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []int64{0, 1} {
+		m := newMesh(t, 2)
+		owner, other := m.nodes[0], m.nodes[1]
+		id, _ := owner.add(m.spec("q", "x", 2, 1, 300))
+		require.Len(t, owner.fetch("q", 1), 1)
+		first := wire.Target{ID: id, Seq: owner.get(id).DeliverySeq, HasSeq: true}
+		nack := func(n *meshNode, target wire.Target) (r wire.Receipt) {
+			order := &wire.Order{Command: wire.Command{Op: wire.OpNack, Delay: delay}, TakeOver: n == other}
+			n.apply(func(s *Shard) { r, _, _ = s.Run(m.now, order, &target, nil, &n.fx) })
+			return r
+		}
+		m.pass(200)
+		require.EqualValues(t, 1, nack(other, wire.Target{ID: id}).Value)
+		m.pass(1500)
+		require.Empty(t, owner.fetch("q", 1))
+		m.pass(10)
+		require.Len(t, owner.fetch("q", 1), 1)
+		require.Zero(t, nack(owner, first).Value, "DELAY %d", delay)
+	}
+}

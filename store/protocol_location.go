@@ -164,11 +164,14 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	case a.firstHand() && followsClient(a.Number, c.number) && !s.countsForLimits(j):
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
-	wasHere := s.slots.copies(h).node == nodeset.Self
+	wasHere, hadLease := s.slots.copies(h).node == nodeset.Self, s.leased(h, j, s.slots.copies(h))
 	if a.kind == locationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
+	}
+	if takenBack := a.kind == locationQueued || a.backingOff; takenBack && hadLease && !s.leased(h, j, s.slots.copies(h)) {
+		s.noteLapse(h)
 	}
 	if s.slots.copies(h).node != nodeset.Self && j.state == Active {
 		if wasHere {

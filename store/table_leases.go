@@ -27,6 +27,16 @@ func (s *jobTable) forgetLease(h uint32, j *slot) {
 	}
 }
 
+// noteLapse notes that the lease of the latest delivery by this node has ended without a command here: it has run out, or another holder
+// has taken the job back. A command of its consumer may still come, and must not end the next lease.
+func (s *jobTable) noteLapse(h uint32) {
+	j := s.slots.get(h)
+	s.expiredLeases.Add(&j.id, j.flags>>seqShift)
+	if c := s.slots.copies(h); c != nil {
+		c.flags &^= flagLeaseIntact
+	}
+}
+
 // stall is a time in which the process stood still, in milliseconds.
 type stall struct{ from, to int64 }
 
