@@ -142,7 +142,7 @@ func (c *clients) checkDelivery(w *consumer, got receivedJob) *delivery {
 		j.holder(d.by).last = *d
 	}
 	j.ackSent = j.ackSent || d.popped
-	j.rename(d.id, d.queue)
+	j.noteReceived(d)
 	if j.delivered++; j.delivered > 1 {
 		s.result.Duplicates++
 	}

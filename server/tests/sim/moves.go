@@ -82,6 +82,13 @@ func (j *job) rename(id jobid.ID, queue string) {
 	j.id, j.queue = id, queue
 }
 
+// noteReceived is called when a client has got a job. The job may have been moved while the reply was on its way.
+func (j *job) noteReceived(d *delivery) {
+	if d.sentAt > j.movedAt {
+		j.rename(d.id, d.queue)
+	}
+}
+
 // checkMoved checks that no job is in two queues.
 func (c *clients) checkMoved() {
 	s := c.s
