@@ -166,8 +166,8 @@ func (q *limitedQueue) end(c *caller, j *limitedJob, command string, next func()
 			j.changedAt = max(j.changedAt, q.s.now+newsTime)
 		}
 		if yields && reply == "1" {
-			if j.yieldedAt, j.yieldedBy = sentAt, before; q.s.leaderOf(c.p).tenure() != before {
-				j.yieldedBy = tenure{}
+			if j.yieldedAt, j.yieldedBy = sentAt, before; q.s.leaderOf(c.p).tenure() != before || j.yieldRanAt != before.p {
+				j.yieldedBy = tenure{p: j.yieldRanAt}
 			}
 		}
 		j.changedAt = max(j.changedAt, q.s.now)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // This file checks the limits of a queue: RATE, ACTIVE, those of its groups, and ORDERED. limit_clients.go has its clients.
@@ -27,9 +28,10 @@ type limitedQueue struct {
 	name    string
 	options *rules.Options
 	jobs    []*limitedJob
-	log     []*limitedDelivery      // in their order
-	fresh   map[*proc][]*limitedJob // delivered, but not in the log yet
-	ledAt   map[*proc]int64         // when a process was last seen as the leader
+	byID    map[jobid.ID]*limitedJob // those that were delivered
+	log     []*limitedDelivery       // in their order
+	fresh   map[*proc][]*limitedJob  // delivered, but not in the log yet
+	ledAt   map[*proc]int64          // when a process was last seen as the leader
 
 	// A probe kills the leader at this time. Then only the deliveries of its last moments are excused. 0: there was none.
 	crashAt      int64
@@ -46,7 +48,8 @@ type limitedJob struct {
 	ended       bool   // a worker has sent ACKJOB or BURY
 	yields      bool   // a worker has sent NACK YIELD, so later jobs may overtake it
 	yieldedAt   int64  // when the latest one that has changed it was sent
-	yieldedBy   tenure // like addedBy
+	yieldedBy   tenure // only the process, if the leader has changed meanwhile or another holder has run it
+	yieldRanAt  *proc  // the node that has last run one
 	commands    int    // of workers, that are not answered yet
 	changedAt   int64  // until then, such a command may have ended its lease
 }
@@ -69,7 +72,9 @@ type limitedDelivery struct {
 
 func (s *sim) newLimitedQueue(name, settings string) *limitedQueue {
 	options, _ := rules.Parse(strings.Fields(settings)) // they are valid
-	return &limitedQueue{s: s, name: name, options: options, fresh: map[*proc][]*limitedJob{}, ledAt: map[*proc]int64{}}
+	return &limitedQueue{
+		s: s, name: name, options: options, byID: map[jobid.ID]*limitedJob{}, fresh: map[*proc][]*limitedJob{}, ledAt: map[*proc]int64{},
+	}
 }
 
 // watchLimits draws the settings of a queue, and checks its deliveries until it is finished.

@@ -29,7 +29,8 @@ func (o observer) Delivers(v *store.Job, how store.Taking) {
 	s, p, j := o.s, o.p, o.find(v.ID)
 	p.checkMayWork("delivers")
 	if q := o.limited; q != nil && v.Queue == q.name {
-		q.fresh[p] = append(q.fresh[p], q.jobOf(string(v.Body)))
+		q.byID[v.ID] = q.jobOf(string(v.Body))
+		q.fresh[p] = append(q.fresh[p], q.byID[v.ID])
 	}
 	if j == nil {
 		return // it is the job of a probe, or checkDelivery fails
@@ -106,6 +107,9 @@ func (o observer) Kicks(id jobid.ID) {
 
 // Runs implements store.Observer.
 func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(value uint32)) {
+	if q := o.limited; q != nil && c.Yield && q.byID[t.ID] != nil {
+		q.byID[t.ID].yieldRanAt = o.p
+	}
 	j := o.find(t.ID)
 	if j == nil || c.Op == wire.OpLook {
 		return func(uint32) {}
