@@ -66,3 +66,16 @@ func TestNackBodyOverHTTP(t *testing.T) {
 		require.Regexp(t, test.shown, c.Do("SHOW", id))
 	}
 }
+
+// max-job-size limits a new body, but no reason.
+func TestReasonIsNoJob(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--max-job-size", "1kb").Dial(t)
+	id, long := c.Job("q", "first", "KEEP", "60"), strings.Repeat("x", 100<<10)
+	require.Contains(t, c.Do("GETJOB", "FROM", "q"), id)
+	require.Contains(t, c.Do("NACK", id, "BODY", long), "exceeds max-job-size")
+	for _, command := range [][]string{{"nack", id, "REASON"}, {"BURY", id, "REASON"}, {"ACKJOB", id, "FAILED"}} {
+		require.Equal(t, ":1\r\n", c.Do(append(command, command[0]+long)...))
+		require.Contains(t, c.Do("SHOW", id, "FULL"), "$8192\r\n"+command[0])
+	}
+}

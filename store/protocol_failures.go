@@ -91,8 +91,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 // failDelivery is called when a consumer reports a failure, for the statistics and the breaker.
 func (s *protocol) failDelivery(now int64, h uint32, j *slot) {
 	if j.state == Active && !s.slots.attributes(h).backingOff() {
-		s.endRun(now, h, j)
-		s.countJobEvent(j, EventFailed)
+		s.endRun(now, h, j, EventFailed)
 	}
 	s.noteOutcome(now, h, false)
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"unsafe"
 )
 
@@ -37,20 +38,20 @@ const timesCost = int64(unsafe.Sizeof(Times{}))
 func (h *Histogram) add(began, now int64) {
 	ms := uint64(max(0, now-began))
 	i := min(bits.Len64(max(ms, 1)-1), Buckets-1)
-	if h.Counts[i] == math.MaxUint32 {
-		h.Counts, h.Sum = [Buckets]uint32{}, 0
-	}
 	h.Counts[i]++
 	h.Recent[i]++
 	h.Sum += ms
 	h.recent++
-	if due := h.recent >= recentLeast && now-h.halvedAt >= halveEvery; due || h.recent == math.MaxUint16 {
+	if due := now-h.halvedAt >= halveEvery && h.recent >= recentLeast; due || h.recent == math.MaxUint16 {
 		h.halve(now)
 	}
 }
 
 func (h *Histogram) halve(now int64) {
 	h.recent, h.halvedAt = 0, now
+	if slices.Max(h.Counts[:]) > math.MaxUint32-math.MaxUint16 { // it might overflow before the next call
+		h.Counts, h.Sum = [Buckets]uint32{}, 0
+	}
 	for i := range h.Recent {
 		h.Recent[i] /= 2
 		h.recent += h.Recent[i]
@@ -75,21 +76,24 @@ func (s *queueTable) endWaiting(now int64, q *queue, h uint32, j *slot) {
 		s.account(&s.usage.Queues, timesCost)
 	}
 	s.forgetRun(h)
-	queuedAt := j.qtime - int64(j.retry)*1000
-	wasDelivered := j.flags&flagDelivered != 0 || j.nacks|j.redeliveries != 0 || s.generation(h) != 0
-	if !wasDelivered || j.retry == 0 { // it may have waited at other nodes too
-		queuedAt = s.fromClusterTime(j.added() / 1e6)
-		if j.flags&flagDelay != 0 {
-			queuedAt += int64(s.jobView(h).Delay) * 1000
-		}
+	queuedAt := s.fromClusterTime(j.added() / 1e6) // it may have waited at other nodes too
+	switch wasDelivered := j.flags&flagDelivered != 0 || j.nacks|j.redeliveries != 0 || s.generation(h) != 0; {
+	case wasDelivered && j.retry > 0:
+		queuedAt = j.qtime - int64(j.retry)*1000
+	case j.flags&flagDelay != 0:
+		queuedAt += int64(s.jobView(h).Delay) * 1000
 	}
 	q.times.Waiting.add(queuedAt, now)
 }
 
-// endRun is called just before a consumer finishes a job or gives it back. A job without a lease does not say when it was delivered.
-func (s *queueTable) endRun(now int64, h uint32, j *slot) {
-	if t := s.queues[j.queue].times; t != nil && s.leased(h, j, s.slots.copies(h)) {
-		t.Running.add(s.deliveredAt(h, j), now)
+// endRun is called just before a consumer ends a delivery with EventDone or EventFailed. It has no running time if the job has no lease,
+// which says when it began, or is an element of a list, which a pop ends at once.
+func (s *queueTable) endRun(now int64, h uint32, j *slot, outcome Event) {
+	q := s.queues[j.queue]
+	s.countEvent(q, outcome)
+	isElement := q.list.elements > 0 && j.isElement()
+	if q.times != nil && !isElement && s.leased(h, j, s.slots.copies(h)) {
+		q.times.Running.add(s.deliveredAt(h, j), now)
 	}
 }
 

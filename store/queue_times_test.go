@@ -49,10 +49,11 @@ func TestHistogramForgetsAndNeverOverflows(t *testing.T) {
 	require.EqualValues(t, 600, h.Counts[Buckets-1])
 	require.Less(t, int(h.Recent[Buckets-1]), int(h.Recent[0])/100)
 
-	h.Counts[0] = math.MaxUint32
+	h.Counts[0] = math.MaxUint32 - math.MaxUint16
 	for range 3 * math.MaxUint16 {
 		h.add(t0, t0)
 	}
-	require.Equal(t, [Buckets]uint32{3 * math.MaxUint16}, h.Counts)
+	require.Zero(t, h.Counts[Buckets-1], "all counts have begun again")
+	require.Greater(t, int(h.Counts[0]), math.MaxUint16)
 	require.Greater(t, int(h.Recent[0]), math.MaxUint16/3)
 }

@@ -21,17 +21,24 @@ func NewShard(now int64, limits Limits) *Shard {
 
 // SetView says what is known of the other nodes from now on.
 func (s *Shard) SetView(v *View) {
-	keepsJoining := v.Role == Joining && s.view.Role == Joining && v.Leader == s.view.Leader
-	s.passesOn = v.Role == Follower || keepsJoining && s.passesOn
-	if s.view.Minority && !v.Minority {
-		s.resumeDeliveries()
+	if v != s.view {
+		s.changeView(v)
 	}
-	if s.view = v; s.expiries.held != nil && !v.Gathering {
+	if s.expiries.held != nil && !v.Gathering {
 		s.expiries.resumeAll()
 	}
 	if s.expired.jobs != nil && !v.Role.decides() {
 		s.forgetAllExpired()
 	}
+}
+
+func (s *Shard) changeView(v *View) {
+	keepsJoining := v.Role == Joining && s.view.Role == Joining && v.Leader == s.view.Leader
+	s.passesOn = v.Role == Follower || keepsJoining && s.passesOn
+	if s.view.Minority && !v.Minority {
+		s.resumeDeliveries()
+	}
+	s.view = v
 }
 
 // Jobs returns the number of jobs that the shard knows, in whatever state, with acknowledgements of unknown jobs.

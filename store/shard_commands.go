@@ -158,9 +158,8 @@ func (s *Shard) AckDelivery(now int64, id *jobid.ID, token int64, fx *Effects) (
 	if s.bringsFailure(id) {
 		outcome = EventFailed
 	}
-	s.endRun(now, h, j)
+	s.endRun(now, h, j, outcome)
 	s.countJobEvent(j, EventAcked)
-	s.countJobEvent(j, outcome)
 	s.acknowledge(now, h, j, fx)
 	return true, nil
 }
@@ -203,9 +202,8 @@ func (s *Shard) FastAck(now int64, id *jobid.ID, fx *Effects) bool {
 		s.sendAfterAOF(s.view.Known, &wire.DelJob{ID: *id}, fx)
 		return false
 	}
-	if j := s.slots.get(h); live {
-		s.endRun(now, h, j)
-		s.countJobEvent(j, EventDone)
+	if live {
+		s.endRun(now, h, s.slots.get(h), EventDone)
 	}
 	s.noteOutcome(now, h, true)
 	s.finishAs(now, h, wire.Acknowledged, fx)

@@ -32,6 +32,9 @@ type Limits struct {
 	MessageCommand string
 	MaxMessage     int64
 
+	// ReasonCommands are the names of the commands that report a failure. A reason is no job either, so only MaxCommand limits them.
+	ReasonCommands []string
+
 	// Unauthenticated is true if a password is required and the client has not sent it yet. Then the next two limits
 	// apply, so that unknown clients cannot use much memory.
 	Unauthenticated bool

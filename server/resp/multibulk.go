@@ -1,6 +1,9 @@
 package resp
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // scanState remembers how much of an incomplete command was parsed, so that no byte is parsed twice. The zero value
 // means that nothing was parsed. Offsets are relative to Decoder.r, because the buffer can move. Example:
@@ -119,8 +122,12 @@ func (d *Decoder) scanBulk(lim *Limits) (bool, error) {
 	s.bulkSize, s.inBulk = int(n), true
 	if s.tooLarge == nil {
 		total := int64(s.pos) + n + 2
-		if s.tooLarge = lim.checkSize(n, total); s.tooLarge != nil && d.hasMessage(lim) {
+		switch s.tooLarge = lim.checkSize(n, total); {
+		case s.tooLarge == nil:
+		case d.hasMessage(lim):
 			s.tooLarge = lim.checkMessage(n, total)
+		case slices.ContainsFunc(lim.ReasonCommands, d.isCommand):
+			s.tooLarge = lim.checkSize(0, total)
 		}
 		if s.tooLarge != nil {
 			d.noteRefused()
@@ -147,12 +154,15 @@ func (d *Decoder) noteRefused() {
 
 // hasMessage reports whether the argument that begins now is the message of Limits.MessageCommand: the last of three.
 func (d *Decoder) hasMessage(lim *Limits) bool {
-	if s := &d.state; s.argCount != 3 || s.argsLeft != 1 || lim.MessageCommand == "" {
-		return false
-	}
+	return d.state.argCount == 3 && d.state.argsLeft == 1 && d.isCommand(lim.MessageCommand)
+}
+
+// isCommand reports whether the command whose argument begins now has a name, which may be empty.
+func (d *Decoder) isCommand(name string) bool {
 	b := d.buf[d.r : d.r+d.state.pos]
-	n, at := shortHeader(b, len("*3\r\n"), '$')
-	return n == len(lim.MessageCommand) && bytes.EqualFold(b[at:at+n], []byte(lim.MessageCommand))
+	_, at := shortHeader(b, 0, '*')
+	n, at := shortHeader(b, at, '$')
+	return name != "" && n == len(name) && at+n <= len(b) && bytes.EqualFold(b[at:at+n], []byte(name))
 }
 
 // scanPayload skips the bytes of the argument and checks the CRLF after them.

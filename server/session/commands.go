@@ -114,7 +114,8 @@ type Commands struct {
 	public   []string            // names that errors may suggest; names from rename-command may be secret
 	hidden   []string            // see Hidden
 
-	publishName string // what clients call PUBLISH; "" if it is disabled
+	publishName string   // what clients call PUBLISH; "" if it is disabled
+	reasonNames []string // and the commands that take a reason
 }
 
 // longestName is the maximum length of a command name, in bytes.
@@ -164,8 +165,11 @@ func NewCommands(run map[string]*Command, renames []config.Rename) (*Commands, e
 	}
 	slices.Sort(c.public)
 	for name, cmd := range c.byName {
-		if cmd.Name == "publish" {
+		switch cmd.Name {
+		case "publish":
 			c.publishName = name
+		case "nack", "bury", "ackjob":
+			c.reasonNames = append(c.reasonNames, name)
 		}
 	}
 	return c, nil

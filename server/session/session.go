@@ -269,7 +269,7 @@ func (s *Session) Limits() *resp.Limits {
 		s.limits = resp.Limits{
 			MaxArgs: cfg.MaxArguments, MaxBulk: cfg.MaxJobSize, MaxInline: int(cfg.MaxInlineSize),
 			MaxCommand:     cfg.MaxJobSize + commandExtra + int64(cfg.MaxArguments)*idArgument,
-			MessageCommand: s.Commands.publishName, MaxMessage: publish.MessageMax,
+			MessageCommand: s.Commands.publishName, MaxMessage: publish.MessageMax, ReasonCommands: s.Commands.reasonNames,
 			UnauthArgs: cfg.UnauthMaxArguments, UnauthBulk: cfg.UnauthMaxBulk,
 		}
 	}

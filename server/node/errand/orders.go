@@ -131,7 +131,11 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 				note(r, hint)
 			}
 		}
-		err := es.shards.Apply(sh, spaceFor(&o.Command, k), logged, run)
+		need := shards.ForJobs(k)
+		if o.Text != nil || o.Body != nil || o.Crashed {
+			need = spaceForTexts(&o.Command, k)
+		}
+		err := es.shards.Apply(sh, need, logged, run)
 		if err != nil && o.Trace() != nil { // a full disk costs only the trace
 			o.Text = wire.CutText(o.Text, wire.MaxReason)
 			continue
@@ -147,19 +151,19 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 	return kept
 }
 
-// spaceFor returns what a command for some jobs may write to the AOF. A trace cannot use the space that is kept for acknowledgements.
-func spaceFor(c *wire.Command, jobs int) shards.Reservation {
+// spaceForTexts returns what a command with a body, a result or a failure may write to the AOF. A trace cannot use the space that is kept
+// for acknowledgements.
+func spaceForTexts(c *wire.Command, jobs int) shards.Reservation {
 	need := shards.ForJobs(jobs)
 	if c.Body != nil {
 		need = shards.ForBody(len(c.Body))
 	}
-	if len(c.Text) == 0 && !c.Crashed {
-		return need
-	}
 	if c.Trace() != nil {
 		need.Class = aof.Ordinary
 	}
-	need.Bytes += jobs * (min(len(c.Text), wire.MaxReason) + shards.ForFailure(&wire.Failure{Worker: c.Worker, Trace: c.Text}).Bytes)
+	if need.Bytes += jobs * len(c.Text); c.Worker != "" { // a trace is recorded beside its beginning
+		need.Bytes += jobs * (min(len(c.Trace()), wire.MaxReason) + shards.ForFailure(&wire.Failure{Worker: c.Worker}).Bytes)
+	}
 	return need
 }
 
