@@ -18,7 +18,7 @@ const (
 	httpReadTime    = 30 * time.Second
 	httpWriteTime   = 60 * time.Second
 	httpIdleTime    = 2 * time.Minute
-	httpHeaderBytes = 16 << 10
+	httpHeaderBytes = 32 << 10    // holds a reason of 8 KiB in a query, even if each byte is escaped
 	httpStopTime    = time.Second // for requests in progress when the server stops
 )
 

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"fmt"
-	"math"
 	"net/http"
 	"sync"
 	"time"
@@ -17,10 +16,14 @@ import (
 const (
 	tickInterval    = time.Second
 	ticksPerSample  = 5
+	sampleSeconds   = 5   // ticksPerSample times tickInterval
 	samplesMax      = 180 // 15 minutes
 	subscribersMax  = 100
 	subscriberQueue = 8 // events that a slow subscriber may be behind
 )
+
+// settleTime is how long the totals of the cluster may jump after a node has come or gone.
+const settleTime = 15 * time.Second
 
 // broadcaster reads the state of the broker, keeps a history of samples, and sends events with the changes to its
 // subscribers.
@@ -35,11 +38,15 @@ type broadcaster struct {
 	ticks       uint64
 	refreshes   uint64
 	refreshedAt time.Time // the last refresh; zero: there was none
+	listedAll   bool      // it had all queues of the cluster
+	nodes       int       // that the totals included then
+	nodesSince  time.Time // when that number last changed
 	node        nodeFrame
 	total       tracker // of all queues together
 	queues      map[string]*tracker
-	expiries    *expiries // of all queues; the parts share it
-	cachedState []byte    // the "state" event for the last refresh; nil: not encoded yet
+	expiries    *expiries   // of all queues; the parts share it
+	day         *dayHistory // nil in the parts
+	cachedState []byte      // the "state" event for the last refresh; nil: not encoded yet
 }
 
 // subscriber receives events: first a "state", then "change" events.
@@ -49,26 +56,9 @@ type subscriber struct {
 	behind bool // missed a change, so the next event must be a "state"
 }
 
-// tracker has what is known about a queue, or about all queues together.
-type tracker struct {
-	created         int64  // when the queue was created, Unix milliseconds
-	in, out         uint64 // jobs that came and left since then, at the last refresh
-	baseIn, baseOut uint64 // the same at the last sample
-	cluster         clusterFlow
-	lastRefresh     uint64 // number of the last refresh that saw the queue
-	history         series
-	frame           queueFrame // as in the last event
-}
-
-// clusterFlow has the jobs that came and left in the whole cluster, at the last sample.
-type clusterFlow struct {
-	known   bool
-	in, out int64
-}
-
 func newBroadcaster(b Broker) *broadcaster {
 	return &broadcaster{broker: b, quit: make(chan struct{}), subscribers: map[*subscriber]struct{}{}, queues: map[string]*tracker{},
-		parts: map[string]*broadcaster{}, expiries: &expiries{}}
+		parts: map[string]*broadcaster{}, expiries: &expiries{}, day: &dayHistory{}}
 }
 
 func (b *broadcaster) run() {
@@ -164,7 +154,7 @@ func (b *broadcaster) stateEvent() []byte {
 		return b.cachedState
 	}
 	f := &frame{
-		At: b.refreshedAt.UnixMilli(), Node: &b.node, Queues: make([]queueFrame, 0, len(b.queues)), Step: int(ticksPerSample * tickInterval / time.Second),
+		At: b.refreshedAt.UnixMilli(), Node: &b.node, Queues: make([]queueFrame, 0, len(b.queues)), Step: sampleSeconds,
 		Samples: samplesMax, History: map[string]series{"": b.total.history},
 	}
 	for _, t := range b.queues {
@@ -189,6 +179,9 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 	if sampled {
 		out.Sample = map[string]sample{}
 	}
+	if b.nodes != all.Nodes {
+		b.nodes, b.nodesSince = all.Nodes, now
+	}
 	b.node = newNodeFrame(&f)
 	b.node.Dashboard = b.broker.Dashboard()
 	if err := b.broker.Ready(); err != nil {
@@ -206,100 +199,80 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		b.node.Cluster = newClusterFrame(sum)
 		b.node.Cluster.Nodes, b.node.Cluster.Queues, b.node.Cluster.Incomplete = all.Nodes, all.Queues, all.Incomplete
 	}
-	if b.refreshQueues(out, queues, all.Totals, since); b.scope.limited() {
+	samples := b.refreshQueues(out, queues, all.Totals, since, f.Now)
+	b.node.Retrying = retryingOf(queues, all)
+	if b.scope.limited() {
 		b.sumFlows(out)
-		return out
+	} else {
+		b.total.updateRates(&f.Jobs, 1, since, now)
+		if b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out; sampled {
+			total := b.total.nextSample(f.Jobs.Jobs[store.ClassQueued], b.node.Retrying, sum, b.isSettled())
+			b.total.record(out, total)
+			b.day.add(f.Now, total, samples, b.broker.Totals, b.isSettled())
+		}
 	}
-	b.total.updateRates(&f.Jobs, 1, since, now)
-	if b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out; sampled {
-		b.total.addSample(out, "", f.Jobs.Jobs[store.ClassQueued], sum)
-	}
+	b.node.Done, b.node.Failed = b.total.frame.Done, b.total.frame.Failed
 	return out
 }
 
-// refreshQueues adds the queues that have changed since a time to out. The caller holds b.mu.
-func (b *broadcaster) refreshQueues(out *frame, queues []store.QueueStat, cluster map[string]stats.Queue, since time.Time) {
+// isSettled reports whether the totals of the last refresh include the same nodes as those before. The caller holds b.mu.
+func (b *broadcaster) isSettled() bool { return b.refreshedAt.Sub(b.nodesSince) >= settleTime }
+
+// retryingOf returns how many jobs of the cluster wait for a retry. The sum of an overview can be a second older than the other numbers of
+// a single node, which would show these jobs as scheduled for that time.
+func retryingOf(listed []store.QueueStat, all *stats.Overview) (jobs int) {
+	if all.Totals != nil || len(listed) == QueuesMax {
+		return int(all.Sum.Retrying)
+	}
+	for i := range listed {
+		jobs += listed[i].Retrying
+	}
+	return jobs
+}
+
+// refreshQueues adds the queues that have changed since a time to out. If out has samples, it returns them in the order of the queues. The
+// caller holds b.mu.
+func (b *broadcaster) refreshQueues(out *frame, queues []store.QueueStat, cluster map[string]stats.Queue, since time.Time, clusterNow int64) (samples []queueSample) {
 	for i := range queues {
 		q := &queues[i]
 		t, known := b.queues[q.Name]
 		if !known {
 			shown, _ := displayQueue([]byte(q.Name))
 			t = &tracker{frame: queueFrame{Key: escapeQueue(q.Name), Name: shown}}
+			t.cluster.known = b.listedAll // then the queue is new, and has counted from 0
 			b.queues[q.Name] = t
 		}
 		was := t.frame
 		t.lastRefresh = b.refreshes
 		t.updateRates(&q.Counts, q.Created, since, b.refreshedAt)
 		t.frame.set(q)
+		totals, ok := cluster[q.Name]
+		mayFail := q.Counts.Events[store.EventFailed] > 0
+		if !ok && (cluster != nil || mayFail) {
+			totals = b.broker.Totals(q.Name)
+		}
 		var total *stats.Queue
-		if cluster != nil {
-			in, ok := cluster[q.Name]
-			if !ok {
-				in = b.broker.Totals(q.Name)
-			}
-			total, t.frame.Cluster = &in, newClusterFrame(&in)
-		} else {
-			t.frame.Cluster = clusterFrame{}
+		if t.frame.Cluster, t.frame.FailingSince = (clusterFrame{}), totals.FailingSince(clusterNow); cluster != nil {
+			total, t.frame.Cluster = &totals, newClusterFrame(&totals)
 		}
 		t.frame.setWaitsFor(q, total)
 		if out.Sampled {
-			t.addSample(out, t.frame.Key, t.frame.Queued, total)
+			v := t.nextSample(t.frame.Queued, q.Retrying, total, b.isSettled())
+			t.record(out, v)
+			samples = append(samples, queueSample{q.Name, v})
 		}
 		if t.frame != was || !known {
 			out.Queues = append(out.Queues, t.frame)
 		}
 	}
+	b.listedAll = len(queues) < QueuesMax && !b.scope.limited()
 	for name, t := range b.queues {
 		if t.lastRefresh != b.refreshes {
 			out.Gone = append(out.Gone, t.frame.Key)
 			delete(b.queues, name)
 		}
 	}
-}
-
-// updateRates updates the numbers of jobs that came and left, and the rates. If the queue is new to the tracker, but
-// was created before the last refresh, its old jobs do not count for the rate.
-func (t *tracker) updateRates(c *store.Counts, created int64, since, now time.Time) {
-	in, out := c.Events[store.EventQueued], c.Events[store.EventLeft]
-	if t.created != created {
-		t.created, t.in, t.out = created, 0, 0
-		if created < since.UnixMilli() || since.IsZero() {
-			t.in, t.out = in, out
-		}
-		t.baseIn, t.baseOut = t.in, t.out
-	}
-	seconds := now.Sub(since).Seconds()
-	t.frame.In, t.frame.Out = rate(in-t.in, seconds), rate(out-t.out, seconds)
-	t.in, t.out = in, out
-}
-
-// rate returns n per second, rounded to one decimal.
-func rate(n uint64, seconds float64) float64 {
-	if seconds <= 0 {
-		return 0
-	}
-	return math.Round(float64(n)/seconds*10) / 10
-}
-
-// addSample adds a sample to the history. It adds it to f too, unless all its numbers are 0. total has the totals of
-// the cluster, or is nil if there is no other node.
-func (t *tracker) addSample(f *frame, key string, queued int, total *stats.Queue) {
-	v := sample{uint32(t.in - t.baseIn), uint32(t.out - t.baseOut), uint32(queued)}
-	t.baseIn, t.baseOut = t.in, t.out
-	if total == nil {
-		copy(v[3:], v[:3])
-		t.cluster = clusterFlow{}
-	} else {
-		if t.cluster.known { // the sums fall if a node is lost
-			v[3], v[4] = uint32(max(0, total.In-t.cluster.in)), uint32(max(0, total.Out-t.cluster.out))
-		}
-		v[5] = uint32(total.Queued)
-		t.cluster = clusterFlow{true, total.In, total.Out}
-	}
-	t.history.push(v)
-	if v != (sample{}) {
-		f.Sample[key] = v
-	}
+	return samples
 }
 
 // events handles GET /v1/events.
@@ -318,6 +291,7 @@ func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
 	h := rw.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Buffering", "no") // or nginx holds the events back
 	extendDeadlines(rw, 0)
 	control := http.NewResponseController(rw)
 	text := []byte("retry: 2000\n\n")

@@ -30,6 +30,7 @@ type brokerState struct {
 	Stats
 	Queues  []store.QueueStat
 	cluster map[string]stats.Queue
+	absent  int // nodes that the totals lack
 }
 
 func (s *fakeBroker) Ready() error                  { return NotReady("it is a test") }
@@ -37,10 +38,13 @@ func (s *fakeBroker) Full() string                  { return "" }
 func (s *fakeBroker) Admits(string) bool            { return true }
 func (s *fakeBroker) Open() bool                    { return true }
 func (s *fakeBroker) MaySeeStats(Login, bool) error { return nil }
-func (s *fakeBroker) Stats() Stats                  { return s.update(func(*brokerState) {}).Stats }
-func (s *fakeBroker) Queues() []store.QueueStat     { return s.update(func(*brokerState) {}).Queues }
+func (s *fakeBroker) Stats() Stats {
+	return s.update(func(f *brokerState) { f.Now = time.Now().UnixMilli() }).Stats
+}
+func (s *fakeBroker) Queues() []store.QueueStat { return s.update(func(*brokerState) {}).Queues }
 func (s *fakeBroker) Overview(scope Scope) *stats.Overview {
-	o := &stats.Overview{Totals: maps.Clone(s.update(func(*brokerState) {}).cluster), Expired: map[string]int64{}, Nodes: 2}
+	f := s.update(func(*brokerState) {})
+	o := &stats.Overview{Totals: maps.Clone(f.cluster), Expired: map[string]int64{}, Nodes: 2 - f.absent}
 	maps.DeleteFunc(o.Totals, func(name string, _ stats.Queue) bool { return scope.limited() && !scope.Has(name) })
 	for name, q := range o.Totals {
 		o.Sum.Add(q)
@@ -187,12 +191,15 @@ func TestClusterInEvents(t *testing.T) {
 		for range ticksPerSample {
 			_, f = nextFrame(t, sub)
 		}
-		require.Equal(t, map[string]sample{"a%20b": {5: 7}, "": {5: 7}}, f.Sample, "earlier jobs do not count")
-		set(115)
+		require.Equal(t, map[string]sample{"a%20b": {3: 15, 5: 7}, "": {3: 15, 5: 7}}, f.Sample, "earlier jobs do not count, but the rate does")
+		for range settleTime / tickInterval {
+			_, _ = nextFrame(t, sub)
+		}
+		set(117)
 		for range ticksPerSample {
 			_, f = nextFrame(t, sub)
 		}
-		require.Equal(t, map[string]sample{"a%20b": {3: 15, 5: 7}, "": {3: 15, 5: 7}}, f.Sample)
+		require.Equal(t, map[string]sample{"a%20b": {3: 17, 5: 7}, "": {3: 17, 5: 7}}, f.Sample)
 		b.update(func(f *brokerState) { f.cluster = nil })
 		_, f = nextFrame(t, sub)
 		require.Equal(t, []string{"far"}, f.Gone)

@@ -1,12 +1,16 @@
 package httpapi
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"errors"
 	"io/fs"
 	"net/http"
+	"regexp"
+	"strings"
+	"time"
 )
 
 //go:embed dashboard
@@ -24,7 +28,7 @@ func servePages(b Broker, mux *http.ServeMux) {
 		panic(err) // a bug: the files are embedded in the program
 	}
 	tag := etag(pages)
-	serve := func(name func(r *http.Request) string) http.Handler {
+	serve := func(file http.HandlerFunc) http.Handler {
 		return authenticate(b, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if b.Dashboard() == "no" {
 				writeText(w, http.StatusNotFound, "there is no dashboard: it is off by configuration")
@@ -35,11 +39,35 @@ func servePages(b Broker, mux *http.ServeMux) {
 			h.Set("Referrer-Policy", "no-referrer")
 			h.Set("Cache-Control", "no-cache") // the browser must ask whether the file has changed
 			h.Set("ETag", tag)
-			http.ServeFileFS(w, r, pages, name(r))
+			file(w, r)
 		}))
 	}
-	mux.Handle("GET /{$}", serve(func(*http.Request) string { return "page.html" }))
-	mux.Handle("GET /dashboard/{file}", serve(func(r *http.Request) string { return r.PathValue("file") }))
+	mux.Handle("GET /{$}", serve(servePage))
+	mux.Handle("GET /dashboard/{file}", serve(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, pages, r.PathValue("file")) }))
+}
+
+//go:embed dashboard/page.html
+var pageHTML []byte
+
+// servePage serves the only HTML file. Its links are relative, and the scripts find the API from their own URL. That works under any path
+// that ends with a slash. If a proxy names its path, the links begin with that, so the slash may be missing.
+func servePage(w http.ResponseWriter, r *http.Request) {
+	html := pageHTML
+	if prefix := forwardedPrefix(r); prefix != "" {
+		html = bytes.ReplaceAll(pageHTML, []byte(`="dashboard/`), []byte(`="`+prefix+"/dashboard/"))
+	}
+	w.Header().Add("Vary", prefixHeader)
+	http.ServeContent(w, r, "page.html", time.Time{}, bytes.NewReader(html))
+}
+
+const prefixHeader = "X-Forwarded-Prefix"
+
+// plainPath matches a path that names no other host, and needs no escapes in HTML.
+var plainPath = regexp.MustCompile(`^(/[\w.~%:@+=-]+)+$`)
+
+// forwardedPrefix returns the path under which a proxy serves this node, without a slash at its end, or "".
+func forwardedPrefix(r *http.Request) string {
+	return plainPath.FindString(strings.TrimSuffix(r.Header.Get(prefixHeader), "/"))
 }
 
 // etag returns a value that changes when any of the pages changes.

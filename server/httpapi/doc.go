@@ -16,6 +16,7 @@
 //	cluster.go      cluster=true, and nodes that do not answer
 //	metrics.go      the metrics for Prometheus
 //	broadcaster.go  events for the dashboard; event_frames.go has their JSON, scope.go limits them to a user's queues
+//	tracker.go      the rates and samples in these events; history.go keeps them for a day
 //	expiries.go     remembers for these events in which queues jobs have expired
 //	restmq.go       the protocol of RestMQ; restmq_commands.go has its JSON, restmq_readers.go its streams and WebSockets
 //

@@ -23,9 +23,26 @@ type frame struct {
 	History map[string]series `json:"history,omitempty"` // by key of the queue; "" is the node
 }
 
-// sample has three numbers of this node: jobs that came to a queue since the last sample, jobs that left it, and jobs
-// that are queued. Then it has the same for the whole cluster.
-type sample [6]uint32
+// sample has the numbers that the constants below name. Those of jobs that came, left, were done or failed count since the last sample.
+type sample [9]uint32
+
+// The parts of a sample: first those of this node, then those of the whole cluster. Clients know them by position.
+const (
+	ownIn = iota
+	ownOut
+	ownQueued
+	allIn
+	allOut
+	allQueued
+	allDone
+	allFailed
+	allRetrying
+)
+
+// clusterSample returns a sample without the parts of this node.
+func clusterSample(f flow, queued, retrying int64) sample {
+	return sample{allIn: uint32(f.in), allOut: uint32(f.out), allQueued: uint32(queued), allDone: uint32(f.done), allFailed: uint32(f.failed), allRetrying: uint32(retrying)}
+}
 
 // series is a list of samples, the newest last.
 type series []sample
@@ -63,6 +80,11 @@ type nodeFrame struct {
 	CopiedAgain  uint64         `json:"jobsCopiedAgain"`      // since the node started
 	Expired      []expiryFrame  `json:"expired,omitempty"`    // the latest first
 	Cluster      clusterFrame   `json:"cluster,omitzero"`     // all queues together
+
+	Retrying   int     `json:"retrying"` // in the cluster: the delayed jobs that have failed before
+	Done       float64 `json:"done"`     // in the cluster: deliveries per second, see rateSamples
+	Failed     float64 `json:"failed"`
+	HasOldPeer bool    `json:"hasOldPeer,omitempty"` // a node of version 0.3 is linked, so some searches are refused
 }
 
 // clusterFrame has the totals of a queue, or of all. It is missing if there is no other node.
@@ -70,6 +92,7 @@ type clusterFrame struct {
 	Queued    int64 `json:"queued"`
 	Active    int64 `json:"active"` // jobs that consumers have
 	Delayed   int64 `json:"delayed"`
+	Retrying  int64 `json:"retrying"` // those of the delayed jobs that have failed before
 	Dead      int64 `json:"dead"`
 	Oldest    int64 `json:"oldest"`
 	Consumers int64 `json:"consumers"`
@@ -83,7 +106,8 @@ type clusterFrame struct {
 
 func newClusterFrame(q *stats.Queue) clusterFrame {
 	return clusterFrame{
-		Queued: q.Queued, Active: q.Active, Delayed: q.Delayed, Dead: q.Dead, Oldest: q.Oldest, Consumers: q.Consumers, In: q.InRate, Out: q.OutRate,
+		Queued: q.Queued, Active: q.Active, Delayed: q.Delayed, Retrying: q.Retrying, Dead: q.Dead,
+		Oldest: q.Oldest, Consumers: q.Consumers, In: q.InRate, Out: q.OutRate,
 	}
 }
 
@@ -107,6 +131,7 @@ type queueFrame struct {
 	Queued    int          `json:"queued"`
 	Active    int          `json:"active"`
 	Delayed   int          `json:"delayed"`
+	Retrying  int          `json:"retrying"` // those of the delayed jobs that have failed before
 	Dead      int          `json:"dead"`
 	Oldest    int64        `json:"oldest"`    // creation of the oldest queued job, Unix milliseconds; 0: there is none
 	Consumers int          `json:"consumers"` // consumers that wait for jobs
@@ -115,13 +140,17 @@ type queueFrame struct {
 	Out       float64      `json:"out"`
 	WaitsFor  string       `json:"waitsFor,omitempty"` // in the cluster; missing if nothing holds the queued jobs back
 	Cluster   clusterFrame `json:"cluster,omitzero"`
+
+	Done         float64 `json:"done"` // in the cluster: deliveries per second, see rateSamples
+	Failed       float64 `json:"failed"`
+	FailingSince int64   `json:"failingSince,omitempty"` // since when most of them fail, Unix milliseconds
 }
 
 func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
 		ID: f.ID, Address: f.Address, Zone: f.Zone, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),
-		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader,
+		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader, HasOldPeer: f.HasOldPeer,
 	}
 	for k, state := range states {
 		n.Jobs[state] = f.Jobs.Jobs[k]
@@ -156,11 +185,11 @@ func (p *Peer) state() string {
 	return "up"
 }
 
-// set copies all fields except the rates and WaitsFor from q.
+// set copies the numbers of this node from q, except the rates.
 func (f *queueFrame) set(q *store.QueueStat) {
 	jobs := &q.Counts.Jobs
 	f.Live, f.Queued, f.Active, f.Delayed, f.Dead = q.Live, jobs[store.ClassQueued], jobs[store.ClassActive], jobs[store.ClassDelayed], jobs[store.ClassDead]
-	f.Oldest, f.Consumers, f.Pause = q.Oldest/int64(time.Millisecond), q.Blocked, q.Pause.String()
+	f.Oldest, f.Consumers, f.Pause, f.Retrying = q.Oldest/int64(time.Millisecond), q.Blocked, q.Pause.String(), q.Retrying
 }
 
 // setWaitsFor notes why the jobs of a queue wait. total has its totals, or is nil if there is no other node.

@@ -256,3 +256,17 @@ func TestPages(t *testing.T) {
 		}
 	}
 }
+
+// The links of the page begin with the path that a proxy names, unless that could lead elsewhere.
+func TestPageUnderAPath(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for prefix, want := range map[string]string{
+		"": "", "/": "", "/disqo": "/disqo/", "/ops/disqo/": "/ops/disqo/", "//example.com": "", `/\example.com`: "", "http://example.com": "", `/a"><b`: "",
+	} {
+		_, body := s.get("/", "X-Forwarded-Prefix", prefix)
+		require.Contains(t, body, `src="`+want+`dashboard/main.js"`, prefix)
+	}
+	_, body := s.get("/v1/openapi.json", "X-Forwarded-Prefix", "/disqo")
+	require.Contains(t, body, `"servers":[{"url":"/disqo"}]`)
+}

@@ -123,17 +123,23 @@ func jobObject(reply any) (job map[string]any, body, result []byte) {
 		delete(job, "workerAddr")
 		delete(job, "deliveredAt")
 	}
+	if crashed, failed := job["crashed"]; failed {
+		job["crashed"] = crashed == int64(1)
+	}
 	result, _ = valueOf(reply, "result").([]byte)
 	return job, body, result
 }
 
-// listedJob is jobObject for lists, which have only the start of each body and result.
+// listedJob is jobObject for lists, which have only the start of each body, result and reason.
 func listedJob(reply any) map[string]any {
 	job, body, result := jobObject(reply)
 	putBodyStart(job, body)
 	start := startOf(result)
 	if putResult(job, start); len(start) < len(result) {
 		job["resultTruncated"] = true
+	}
+	if reason, _ := valueOf(reply, "reason").([]byte); len(reason) > bodyStartMax {
+		job["reason"], job["reasonTruncated"] = jsonValue(startOf(reason)), true
 	}
 	return job
 }

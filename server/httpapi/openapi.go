@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -9,7 +10,7 @@ import (
 )
 
 // serveOpenAPI handles GET /v1/openapi.json. It describes all routes.
-func serveOpenAPI(w http.ResponseWriter, _ *http.Request) {
+func serveOpenAPI(w http.ResponseWriter, request *http.Request) {
 	paths := map[string]map[string]any{}
 	for _, r := range routes {
 		path := strings.ReplaceAll(r.path, "...}", "}")
@@ -29,9 +30,11 @@ func serveOpenAPI(w http.ResponseWriter, _ *http.Request) {
 		}
 	}
 	w.Header().Set("Content-Type", jsonType)
+	w.Header().Add("Vary", prefixHeader)
 	_ = json.NewEncoder(w).Encode(map[string]any{
 		"openapi": "3.1.0",
 		"info":    map[string]any{"title": "Disqo", "version": "1", "description": "Each request is a command of the RESP port; docs/commands.md says what they do."},
+		"servers": []any{map[string]any{"url": cmp.Or(forwardedPrefix(request), "/")}},
 		"paths":   paths,
 		"components": map[string]any{"schemas": map[string]any{"error": map[string]any{
 			"type": "object",

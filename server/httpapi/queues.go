@@ -40,7 +40,9 @@ func (g gateway) describeQueues(r *http.Request, names []any, elsewhere bool) ([
 		}
 		if cluster == nil {
 			cluster = emptyQueue()
-			cluster["inRate"], cluster["outRate"], cluster["nodes"] = 0, 0, 0
+			for _, name := range [...]string{"inRate", "outRate", "doneRate", "failedRate", "failingSince", "nodes"} {
+				cluster[name] = 0
+			}
 		}
 		if queue == nil {
 			queue = emptyQueue()
@@ -67,7 +69,20 @@ func (g gateway) addTotals(queue, cluster map[string]any, name string) {
 
 // emptyQueue returns the numbers that a queue has both at a node and in the cluster, all 0.
 func emptyQueue() map[string]any {
-	return map[string]any{"len": 0, "blocked": 0, "jobsIn": 0, "jobsOut": 0, "active": 0, "delayed": 0, "dead": 0, "oldestAge": 0, "expired": 0}
+	return map[string]any{"len": 0, "blocked": 0, "jobsIn": 0, "jobsOut": 0, "active": 0, "delayed": 0, "dead": 0, "oldestAge": 0, "expired": 0,
+		"retrying": 0, "done": 0, "failed": 0}
+}
+
+// times handles GET /v1/queues/{q}/times.
+func (g gateway) times(w http.ResponseWriter, r *http.Request) {
+	v, err := g.callInScope(r, newCommand("QTIMES", r.PathValue("queue")))
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	var silent silentNodes
+	times, _ := pairsToObject(silent.cut(v))
+	writeJSON(w, http.StatusOK, silent.mark(times))
 }
 
 func (g gateway) queueVerb(w http.ResponseWriter, r *http.Request) {

@@ -37,18 +37,25 @@ func (p *param) belongsTo(verb string) bool {
 
 // searchParams select a page of jobs.
 var searchParams = []param{
-	{"state", "string", "queued, active, delayed, dead, finished, acked or wait-repl; several with commas", nil},
+	{"state", "string", "queued, active, delayed, retrying or scheduled (the delayed jobs that have or have not failed), dead, finished, acked or wait-repl; several with commas", nil},
+	{"search", "string", "the decoded body, the reason, worker, group or result contains this text, in any case", nil},
+	{"latest", "boolean", "first the jobs that last ended, died, failed or were added; not with search, text or match", nil},
 	{"text", "string", "the body contains this text, in this case", nil}, {"match", "string", "the whole body matches this glob pattern", nil},
-	{"unique", "string", "the job has this key", nil}, {"reason", "string", "the job has this reason; empty: it has none", nil},
+	{"unique", "string", "the job has this key", nil}, {"reason", "string", "the job has this reason, or its reason has this first line; empty: it has none", nil},
 	cursorParam, countParam, clusterParam,
 }
 
 // jobFields describes the jobs in lists.
-const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first 4096 bytes of body and result. A page may be empty before the cursor is 0."
+const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first 4096 bytes of body, result and reason. A page may be empty before the cursor is 0."
 
 // queueFields describes queues.
-const queueFields = " The field cluster has the totals of all nodes. With settings, there are also settings (their pattern), groups, waitsFor " +
+const queueFields = " The field cluster has the totals of all nodes. retrying is the part of delayed that has failed before; done and failed count deliveries." +
+	" cluster also has doneRate, failedRate, and failingSince: 0, or since when most deliveries fail, in Unix milliseconds. With settings, there are also settings (their pattern), groups, waitsFor " +
 	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)."
+
+// historyFields describes the history of a day.
+const historyFields = " in the cluster over 24 hours, as far as this node has seen it. The steps begin at from (Unix milliseconds) and last stepSeconds." +
+	" For each, the lists in, out, done and failed have the mean per second, and queued and retrying the most jobs."
 
 // settingFields describes the settings of a pattern.
 const settingFields = " The field options is what PUT takes. configuredAt is the id of a node, if they come from its configuration." +
@@ -85,8 +92,9 @@ var routes = []route{
 	{http.MethodPost, "/v1/jobs:run", "Queue delayed jobs now" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.runJobs},
 	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.deleteJobs},
 	{http.MethodGet, "/v1/jobs", "Search the jobs of all queues." + jobFields, append([]param{{"queue", "string", "only those of this queue", nil}}, searchParams...),
-		nil, "", []int{200, 400}, gateway.jobs},
-	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding.",
+		nil, "", []int{200, 400, 409}, gateway.jobs},
+	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding." +
+		" The last failure with a reason, or crash, has failedAt, failedBy, crashed and crashes. The first line of reason is the error, and the rest its trace.",
 		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
 	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.",
 		[]param{{"failed", "string", "it has failed for good, for this reason", nil}}, nil, "", []int{204, 400, 404, 503}, gateway.remove},
@@ -94,19 +102,23 @@ var routes = []route{
 		[]param{{"delay", "integer", "seconds until it is queued", []string{"nack"}}, {"free", "boolean", "this is no failure", []string{"nack"}}, {"group", "boolean", "its whole group rests for the time of delay", []string{"nack"}},
 			{"ttl", "integer", "it lives at least so many seconds from now", []string{"nack"}}, {"newbody", "boolean", "the body of the request replaces that of the job", []string{"nack"}},
 			{"yield", "boolean", "it goes behind the jobs that wait, and blocks no ordered group", []string{"nack"}},
-			{"reason", "string", "why", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
+			{"reason", "string", "why: the error, then the lines of its trace; cut after 8 KiB", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
 			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}, {"cluster", "boolean", clusterParam.description, []string{"bury", "kick", "promote"}}},
 		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 413, 503}, gateway.jobVerb},
 	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster." + queueFields, []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
 	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node." + queueFields, nil, nil, "", []int{200, 404}, gateway.queue},
 	{http.MethodPost, "/v1/queues/{queue}", "pause, resume, purge, or kick its dead jobs.",
 		[]param{{"direction", "string", "in, out or all, the default", []string{"pause"}}, {"state", "string", "queued, active, delayed, wait-repl or dead", []string{"purge"}}, {"count", "integer", "how many", []string{"kick"}},
-			{"reason", "string", "only the jobs with this reason; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam},
+			{"reason", "string", "only the jobs with this reason, or this first line of it; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam},
 		[]string{"pause", "resume", "purge", "kick"}, "", []int{200, 400, 503}, gateway.queueVerb},
 	{http.MethodGet, "/v1/queues/{queue}/jobs:peek", "The next jobs of a queue, which stay there: the first 4096 bytes of their bodies.",
 		[]param{{"count", "integer", "how many, up to 1000; below 0: from the end", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.peek},
-	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400}, gateway.jobs},
-	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by reason. Add up the counts of all pages.",
+	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400, 409}, gateway.jobs},
+	{http.MethodGet, "/v1/queues/{queue}/times", "How long recent jobs have waited and run, in milliseconds: waitingSamples, waitingP50, waitingP90, waitingP99, and the same for running.",
+		[]param{clusterParam}, nil, "", []int{200, 400}, gateway.times},
+	{http.MethodGet, "/v1/queues/{queue}/history", "A queue" + historyFields + " They are empty unless it is among the 500 queues that need attention most.", nil, nil, "", []int{200}, gateway.history},
+	{http.MethodGet, "/v1/history", "All permitted queues together" + historyFields, nil, nil, "", []int{200}, gateway.history},
+	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by the first line of their reason. Add up the counts of all pages.",
 		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.reasons},
 	{http.MethodGet, "/v1/queues/{queue}/groups", "The groups of a queue that have jobs, by key: group, len, active, jobs and waitsFor, which can also be rest or order. The field more says whether a page follows.",
 		[]param{{"after", "string", "the last group of the page before", nil}, countParam}, nil, "", []int{200, 400}, gateway.groups},

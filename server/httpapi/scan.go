@@ -140,8 +140,19 @@ func jobFilters(r *http.Request) (options [][]byte, err error) {
 		}
 		pattern = "*" + globEscaper.Replace(text) + "*"
 	}
+	latest, err := boolParameter(trimmed(exact), "latest", false)
+	switch {
+	case err != nil:
+		return nil, err
+	case pattern != "" && exact["search"] != "":
+		return nil, badRequest("give only one of search, text and match")
+	case latest && pattern+exact["search"] != "":
+		return nil, badRequest("latest does not go with search, text or match")
+	case latest:
+		options = newCommand("LATEST")
+	}
 	for _, o := range [...]struct{ name, value string }{
-		{"QUEUE", cmp.Or(r.PathValue("queue"), exact["queue"])}, {"MATCH", pattern}, {"UNIQUE", exact["unique"]},
+		{"QUEUE", cmp.Or(r.PathValue("queue"), exact["queue"])}, {"MATCH", pattern}, {"SEARCH", exact["search"]}, {"UNIQUE", exact["unique"]},
 	} {
 		if o.value != "" {
 			options = append(options, newCommand(o.name, o.value)...)

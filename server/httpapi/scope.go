@@ -27,7 +27,8 @@ func (s Scope) same(other Scope) bool {
 // narrowed returns a broadcaster for a part of the queues of b, with their history. The caller holds b.mu.
 func (b *broadcaster) narrowed(scope Scope) *broadcaster {
 	part := newBroadcaster(b.broker)
-	part.scope, part.refreshedAt, part.refreshes, part.expiries = scope, b.refreshedAt, b.refreshes, b.expiries
+	part.scope, part.refreshedAt, part.refreshes, part.expiries, part.day = scope, b.refreshedAt, b.refreshes, b.expiries, nil
+	part.nodes, part.nodesSince = b.nodes, b.nodesSince
 	for name, t := range b.queues {
 		if scope.Has(name) {
 			own := *t
@@ -114,7 +115,5 @@ func (b *broadcaster) sumFlows(out *frame) {
 	for _, v := range out.Sample {
 		sum.add(v)
 	}
-	if b.total.history.push(sum); sum != (sample{}) {
-		out.Sample[""] = sum
-	}
+	b.total.record(out, sum)
 }

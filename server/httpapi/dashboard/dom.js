@@ -103,12 +103,12 @@ export function keyed(parent, items, key, make, update) {
   if (focused && focused !== document.activeElement && parent.contains(focused)) focused.focus({ preventScroll: true })
 }
 
-// table returns a table and its body. A column is {name, label, num, sort}. onSort is called with the name of a column
+// table returns a table and its body. A column is {name, label, title, num, sort}. onSort is called with the name of a column
 // when its header is clicked.
 export function table(caption, columns, onSort) {
   const heads = columns.map((c) => {
     const inner = c.sort ? h('button', { type: 'button', class: 'sort', on: { click: () => onSort(c.name) } }, c.label) : c.label
-    return h('th', { scope: 'col', class: c.num && 'num' }, inner)
+    return h('th', { scope: 'col', class: c.num && 'num', title: c.title }, inner)
   })
   const body = h('tbody')
   const el = h('table', null, h('caption', { class: 'hidden' }, caption), h('thead', null, h('tr', null, heads)), body)

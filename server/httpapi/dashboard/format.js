@@ -13,10 +13,10 @@ export function short(n) {
   }
 }
 
-export const rate = (n) => (n >= 100 ? count(Math.round(n)) : n.toFixed(n === 0 ? 0 : 1))
+export const rate = (n) => (n >= 100 ? count(Math.round(n)) : n.toFixed(n === 0 ? 0 : n < 0.095 ? 3 : 1))
 
 // tick formats a number beside an axis.
-export const tick = (n) => count(Number(n.toFixed(1)))
+export const tick = (n) => count(Number(n.toFixed(3)))
 
 export function bytes(n) {
   for (const [size, unit] of [[2 ** 40, 'TiB'], [2 ** 30, 'GiB'], [2 ** 20, 'MiB'], [2 ** 10, 'KiB']]) {

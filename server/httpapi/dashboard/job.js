@@ -1,6 +1,7 @@
 import { act, ask, changedMessage, get, idsBody, incomplete, jobPath, mayAct, poll } from './api.js'
 import { confirmDelete } from './bulk.js'
 import { badge, button, fill, h, keyed, refill, say, text } from './dom.js'
+import { crashBadge, lastFailure, stateOf } from './failure.js'
 import { count, queueKey, shortNode, span, time } from './format.js'
 import { stateBadge, workerName } from './jobrow.js'
 import { live, nodeName, now } from './live.js'
@@ -13,7 +14,7 @@ const seconds = (v) => `${count(v)} s`
 
 // The fields of SHOW, in the order in which they are shown: [label, format].
 const fields = {
-  queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], reason: ['Reason'], unique: ['Key'], group: ['Group'],
+  queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], unique: ['Key'], group: ['Group'],
   ctime: ['Added', (v) => time(v / 1e6)], diedAt: ['Died', time], endedAt: ['Ended', time], priority: ['Priority'], tries: ['Failed tries'],
   maxTries: ['Tries allowed', (v) => (v === 0 ? 'no limit' : count(v))], nacks: ['Nacks'], additionalDeliveries: ['Redeliveries'],
   retry: ['Retry', (v) => (v === 0 ? '0 s: at most once' : seconds(v))], ttl: ['TTL left', seconds], delay: ['Delay', seconds], keep: ['Keep', seconds],
@@ -66,7 +67,7 @@ function buttonsOf(job, reload) {
       if (answer) change(`${path}:promote?cluster=true&priority=${encodeURIComponent(answer.priority)}`, 'Promoted.')
     }),
     (waits || job.state === 'active') && button('Bury…', async () => {
-      const answer = await ask('Bury the job?', 'It is dead until somebody retries it.', 'Bury', { fields: [{ name: 'reason', label: 'Reason' }] })
+      const answer = await ask('Bury the job?', 'It is dead until somebody retries it.', 'Bury', { fields: [{ name: 'reason', label: job.reason ? 'Reason, if it shall replace the last one' : 'Reason', value: job.crashed ? 'kills its workers' : '' }] })
       if (answer) change(`${path}:bury?cluster=true${answer.reason && `&reason=${encodeURIComponent(answer.reason)}`}`, 'Buried.')
     }),
     button('Delete…', async () => {
@@ -85,10 +86,11 @@ export function job([id], leaving) {
   const line = h('ol', { class: 'timeline' })
   const copies = h('ul', { class: 'copies' })
   const task = h('section', { id: 'task' })
+  const failure = lastFailure()
   const [body, result] = [viewer('Body'), viewer('Result')]
   const problem = h('p', { class: 'empty', role: 'status' }, 'Loading…')
   const all = h('div', { class: 'columns', hidden: true },
-    h('div', null, task, result.el, body.el),
+    h('div', null, failure.el, task, result.el, body.el),
     h('div', null, h('section', null, h('h2', null, 'Timeline'), line), h('section', null, h('h2', null, 'Fields'), facts), h('section', null, h('h2', null, 'Copies'), copies)))
   let gone = false // no node knows the job
   let known = null // the last answer
@@ -124,11 +126,12 @@ export function job([id], leaving) {
   function show(j) {
     all.hidden = false
     actions.hidden = !mayAct()
-    refill(state, j.state, () => stateBadge(j))
-    refill(actions, `${j.state} ${j.priority}`, () => buttonsOf(j, () => load(true)))
+    refill(state, `${stateOf(j)} ${j.crashes}`, () => [stateBadge(j), crashBadge(j)])
+    failure.update(j)
+    refill(actions, `${j.state} ${j.priority} ${j.crashed} ${Boolean(j.reason)}`, () => buttonsOf(j, () => load(true)))
     result.update(j.result, j.resultEncoding)
     drawTimeline(line, j)
-    drawFacts(facts, j)
+    drawFacts(facts, { ...j, state: stateOf(j) })
     const holders = (j.nodesDelivered ?? []).map((n) => copyOf(j, n))
     refill(copies, holders.map((li) => li.textContent).join(), () => holders)
   }

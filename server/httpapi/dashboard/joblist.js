@@ -2,8 +2,9 @@ import { incomplete, mayAct, notice } from './api.js'
 import { apply, confirmDelete, remove } from './bulk.js'
 import { button, h, keyed, say, table, text } from './dom.js'
 import { count, plural } from './format.js'
+import { jobQuery } from './jobquery.js'
 import { columnsFor, dueAt, jobRow, updateJobRow } from './jobrow.js'
-import { now } from './live.js'
+import { live, now } from './live.js'
 import { progress } from './progress.js'
 import { Page, Scan, restAfter } from './scan.js'
 import { selection } from './selection.js'
@@ -13,24 +14,25 @@ const sortedMax = 150 // a list is read this far at first, so that a short one i
 const selectedMax = 1_000_000 // IDs in the memory of the browser
 
 // The order of a complete list, by the state of its jobs.
-const newestFirst = { words: 'newest first', rank: (j) => -(j.endedAt || j.diedAt || j.ctime / 1e6) }
+const newestFirst = { words: 'latest first', rank: (j) => -(j.endedAt || j.diedAt || j.failedAt || j.ctime / 1e6) }
 const orders = {
   queued: { words: 'oldest first', rank: (j) => j.ctime },
   active: { words: 'longest running first', rank: (j) => j.worker?.since ?? j.ctime / 1e6 },
+  scheduled: { words: 'soonest first', rank: dueAt },
   delayed: { words: 'soonest first', rank: dueAt },
 }
 
 // jobList returns a table of jobs, which the user can select and change. Its options are:
 //
-//   paths     the scans whose jobs it lists, each job once
-//   peek      if set, the path of the only page that it shows; paths are still what "all matches" means
+//   query     which jobs it lists; see jobQuery
+//   peek      if set, the path of the only page that it shows; query is still what "all matches" means
 //   state     of its jobs, which decides the columns and the order: a state, "next" or "any"
 //   none      the text for an empty list
-//   wanted    a text to mark in bodies
+//   wanted    a text to mark
 //   repeats   whether it reads the jobs again from time to time
 //   onChange  is called after the user has changed jobs
 //   leaving   a signal that ends its work
-export function jobList({ paths, peek, state, none, wanted, repeats, onChange, leaving }) {
+export function jobList({ query, peek, state, none, wanted, repeats, onChange, leaving }) {
   const columns = columnsFor(state)
   const order = orders[state] ?? newestFirst
   const jobs = table('Jobs', columns)
@@ -40,17 +42,23 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
   const warning = h('p', { class: 'problem warn', role: 'status', hidden: true })
   const empty = h('p', { class: 'empty' })
   const more = button('Show more', showMore, 'browse')
-  const newPass = () => ({ scan: peek ? new Page(peek, 'jobs') : new Scan(paths, 'jobs'), found: new Map(), sorted: false })
-  let pass = newPass() // the one in the table
+  const lacks = h('p', { class: 'muted', hidden: true })
+  let pass = null // the one in the table; null until the first event
+  let hadOldPeer = false // when the list was last read from its start
   let limit = pageSize // of the rows
   let outcome = null // of the last reading that the user started; null while it runs
   let changing = false // an action or "Select all matches" is running
   let repeatAt = 0
 
+  function newPass() {
+    const scans = jobQuery(query)
+    return { ...scans, scan: peek ? new Page(peek, 'jobs') : new Scan(scans.latest ?? scans.paths, 'jobs'), found: new Map(), sorted: false }
+  }
+
   // read continues a pass until it has enough jobs, or all.
   async function read(p, enough, signal, afterStep) {
     while (!p.scan.done && p.found.size <= enough) {
-      for (const job of await p.scan.next(signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
+      for (const job of (await p.scan.next(signal)).filter(p.keeps)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
       afterStep?.()
     }
     if (!p.scan.done || peek || limit > pageSize) return // rows must not move after "Show more"
@@ -92,6 +100,7 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
   }
 
   function reload() {
+    hadOldPeer = live.node.hasOldPeer
     pass = newPass()
     limit = pageSize
     chosen.replace(new Map())
@@ -114,11 +123,11 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
   // selectAll finds all matches first. So the user sees their number before anything happens, and later jobs are spared.
   async function selectAll() {
     await change(async (signal, show) => {
-      const scan = new Scan(paths, 'jobs')
+      const scan = new Scan(pass.paths, 'jobs')
       const states = new Map()
       while (!scan.done && states.size < selectedMax) {
         show(`Selecting: ${count(states.size)} found`)
-        for (const job of await scan.next(signal)) states.set(job.id, job.state)
+        for (const job of (await scan.next(signal)).filter(pass.keeps)) states.set(job.id, job.state)
       }
       if (!scan.done) notice(`Only the first ${count(states.size)} matches are selected.`, 'bad')
       if (scan.silentNodes.size > 0) notice(`The selection may lack jobs. ${incomplete(scan.silentNodes)}`, 'bad')
@@ -146,13 +155,14 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
     r.job = job
     r.box.checked = chosen.has(job.id)
     r.box.hidden = !mayAct()
-    updateJobRow(r, job)
+    updateJobRow(r, job, wanted)
   }
 
   function describe(shown) {
-    const { scan, found, sorted } = pass
+    const { scan, found, sorted, latest } = pass
     if (shown === 0 || outcome === null) return ''
     if (peek) return `The next ${plural(shown, 'job')}`
+    if (!scan.done && latest) return `The latest ${count(shown)}`
     if (!scan.done) return outcome === 'done' ? `The first ${count(shown)} found` : `Stopped with ${count(found.size)} found`
     return `${shown < found.size ? `${count(shown)} of ` : ''}${plural(found.size, 'job')}${sorted && shown > 1 ? `, ${order.words}` : ''}`
   }
@@ -170,6 +180,7 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
     say(empty, rows.length === 0 ? emptyText() : '')
     card.hidden = jobs.el.hidden && empty.hidden
     say(warning, incomplete(pass.scan.silentNodes))
+    say(lacks, pass.lacks)
     text(status, describe(rows.length))
     chosen.update(rows, complete && !(peek && rows.length === pageSize), changing)
     const hasHiddenRows = pass.found.size > limit
@@ -178,16 +189,14 @@ export function jobList({ paths, peek, state, none, wanted, repeats, onChange, l
   }
 
   const card = h('div', { class: 'card' }, jobs.el, empty)
-  const el = h('div', { id: 'jobs', tabindex: -1 }, h('div', { class: 'toolbar' }, chosen.el, work.el, status), work.problem, warning, card, more)
-  let started = false
+  const el = h('div', { id: 'jobs', tabindex: -1 }, h('div', { class: 'toolbar' }, chosen.el, work.el, status), work.problem, warning, lacks, card, more)
   return {
     el,
     reload,
     update() {
       const untouched = chosen.isEmpty() && limit === pageSize && outcome !== 'stopped'
-      if (!started) load()
+      if (!pass || (hadOldPeer !== live.node.hasOldPeer && !changing)) reload()
       else if (repeats && untouched && !work.busy() && performance.now() >= repeatAt) repeat()
-      started = true
       draw()
     },
   }

@@ -1,14 +1,15 @@
 // This file shows a job as a row of a table.
 
-import { badge, cut, h, refill, row, text } from './dom.js'
+import { attr, badge, h, refill, row, text, visible } from './dom.js'
+import { crashBadge, lastError, stateOf } from './failure.js'
 import { jobLink, queueKey, shortJob, span } from './format.js'
 import { now } from './live.js'
-import { showSummary } from './summary.js'
+import { excerpt, indexOfText, showSummary } from './summary.js'
 
 // stateBadge returns the badge with the state of a job. That of a finished job is its outcome.
 export function stateBadge(job) {
-  const word = job.state === 'finished' ? job.outcome : job.state
-  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', active: 'busy', delayed: 'warn', expired: 'warn' }[word])
+  const word = job.state === 'finished' ? job.outcome : stateOf(job)
+  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', active: 'busy', retrying: 'warn', expired: 'warn' }[word])
 }
 
 // workerName returns who has a job.
@@ -23,12 +24,25 @@ const resultMax = 200 // characters of a result in a row
 
 const resultText = (j) => j.result && `${j.resultEncoding === 'base64' ? 'base64 ' : ''}${j.result.slice(0, resultMax)}`
 
-// details says, by state, what a user wants to know about a job.
+const failedOn = (j) => j.failedBy && `on ${j.failedBy}`
+const failure = (j) => [lastError(j), failedOn(j)]
+
+// details says, by state, what a user wants to know about a job: [a text, a remark].
 const details = {
-  dead: (j) => j.reason || '–',
-  delayed: (j) => `queued in ${span(dueAt(j) - now())}${j.reason ? `, after: ${j.reason}` : ''}`,
-  active: (j) => (j.worker ? `${workerName(j.worker)} for ${span(now() - j.worker.since)}` : '–'),
-  finished: (j) => (j.outcome === 'failed' ? j.reason : resultText(j)) || '–',
+  queued: failure,
+  retrying: failure,
+  dead: failure,
+  scheduled: (j) => [`queued in ${span(dueAt(j) - now())}`, lastError(j) && `after: ${lastError(j)}`],
+  active: (j) => [j.worker && `${workerName(j.worker)} for ${span(now() - j.worker.since)}`, lastError(j) && `after: ${lastError(j)}`],
+  finished: (j) => (j.outcome === 'failed' ? failure(j) : [resultText(j)]),
+}
+
+// detailsOf returns the details of a job. If a wanted text is elsewhere, such as in the trace, its line becomes the remark.
+function detailsOf(job, wanted) {
+  const shown = details[stateOf(job)]?.(job) ?? []
+  const has = (s) => Boolean(s) && indexOfText(s, wanted) >= 0
+  const found = !shown.some(has) && [...job.reason?.split('\n') ?? [], job.failedBy, job.group && `group ${job.group}`, job.result].find(has)
+  return [shown[0] || '–', found ? found.trim() : shown[1] || '']
 }
 
 const column = (name, label, more) => ({ name, label, ...more })
@@ -43,7 +57,10 @@ const detail = (label) => column('detail', label, { class: 'wide' })
 const columnsByState = {
   next: [id, body],
   active: [id, body, tries, age, detail('Worker')],
-  delayed: [id, body, tries, age, detail('Due')],
+  queued: [id, body, priority, tries, age, detail('Last error')],
+  retrying: [id, body, tries, column('failed', 'Failed', { num: true }), column('due', 'Next try', { num: true }), detail('Error')],
+  scheduled: [id, body, age, detail('Due')],
+  delayed: [id, body, tries, age, column('due', 'Due', { num: true }), detail('Details')],
   dead: [id, body, tries, column('died', 'Died', { num: true }), detail('Reason')],
   finished: [id, body, column('state', 'Outcome'), column('ended', 'Ended', { num: true }), detail('Result or reason')],
   any: [id, body, column('queue', 'Queue', { class: 'name' }), column('state', 'State'), age, detail('Details')],
@@ -58,6 +75,8 @@ export function jobRow(columns, job, wanted) {
   r.cells.id.append(r.box, h('a', { href: jobLink(job.id), title: job.id, class: 'mono' }, shortJob(job.id)))
   r.cells.queue?.append(h('a', { href: `#/queue/${queueKey(job)}`, class: 'clip' }, job.queue))
   r.detail = r.cells.detail?.appendChild(h('span', { class: 'clip' }))
+  r.remark = r.cells.detail?.appendChild(h('small', { class: 'clip' }))
+  r.crashes = r.cells.detail?.appendChild(h('span', { class: 'badges' }))
   showSummary(r.cells.body, job, wanted)
   return r
 }
@@ -66,14 +85,21 @@ const cellTexts = {
   priority: (j) => j.priority,
   tries: (j) => `${j.tries}${j.maxTries > 0 ? ` of ${j.maxTries}` : ''}`,
   age: (j) => span(now() - j.ctime / 1e6),
+  failed: (j) => ago(j.failedAt),
+  due: (j) => `in ${span(dueAt(j) - now())}`,
   died: (j) => ago(j.diedAt),
   ended: (j) => ago(j.endedAt),
 }
 
-export function updateJobRow(r, job) {
+export function updateJobRow(r, job, wanted) {
   for (const [name, format] of Object.entries(cellTexts)) {
     if (r.cells[name]) text(r.cells[name], format(job))
   }
-  if (r.cells.state) refill(r.cells.state, job.state, () => stateBadge(job))
-  if (r.detail) cut(r.detail, details[job.state]?.(job) ?? '–')
+  if (r.cells.state) refill(r.cells.state, stateOf(job), () => stateBadge(job))
+  if (!r.detail) return
+  const [detail, remark] = detailsOf(job, wanted)
+  refill(r.detail, detail, () => excerpt(detail, wanted))
+  attr(r.detail, 'title', visible(detail))
+  refill(r.remark, remark, () => excerpt(remark, wanted))
+  refill(r.crashes, job.crashes, () => crashBadge(job))
 }

@@ -1,7 +1,7 @@
 import { get, poll } from './api.js'
 import { h, keyed, row, say, table, text } from './dom.js'
 import { bytes, count, latency, span, time } from './format.js'
-import { tiles } from './chart.js'
+import { tiles } from './tiles.js'
 
 // listing returns a view with a title and a hint. It requests the path every so many milliseconds and passes the answer
 // to draw. The path can be a function that returns it. controls are shown beside the title.

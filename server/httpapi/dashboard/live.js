@@ -9,9 +9,12 @@ let timer = 0 // of the next attempt to connect
 const silenceMax = 10000 // milliseconds without an event after which the connection counts as lost
 const retryAfter = 3000
 
+// root is the path under which a proxy serves the node, or ''.
+const root = new URL('..', import.meta.url).pathname.slice(0, -1)
+
 // nodeURL returns an absolute URL on the node. A relative URL would inherit a password from the URL of the page, and
 // browsers refuse such requests.
-export const nodeURL = (path) => `${location.origin}${path}`
+export const nodeURL = (path) => `${location.origin}${root}${path}`
 
 // live is the state of the node:
 //
@@ -20,20 +23,25 @@ export const nodeURL = (path) => `${location.origin}${path}`
 //   problem why there are no events, or ''
 export const live = { connected: false, problem: '', since: 0, node: null, queues: new Map(), history: new Map(), step: 5, samples: 180, clock: 0 }
 
-// The parts of a sample: jobs that came, jobs that left, and jobs that were queued, in the whole cluster. The first three
-// parts are those of this node.
-export const IN = 3
-export const OUT = 4
-export const QUEUED = 5
+// Where a sample has the numbers of the whole cluster. Its first three are those of this node.
+const parts = { in: 3, out: 4, queued: 5, done: 6, failed: 7, retrying: 8 }
+const emptySample = Array(9).fill(0)
 
-// totals returns the numbers of a queue, or of all queues together, in the whole cluster. here has those of this node.
-export const totals = (here) => (live.node.cluster ? { ...noJobs, ...here.cluster } : here)
+// isRate reports whether a part counts jobs per second.
+export const isRate = (part) => part !== 'queued' && part !== 'retrying'
 
-const noJobs = { queued: 0, active: 0, delayed: 0, dead: 0, oldest: 0, consumers: 0, in: 0, out: 0 }
+// totals returns the numbers of a queue, or of all queues together, in the whole cluster. here has those of this node, and the rates of
+// outcomes.
+export function totals(here) {
+  const all = live.node.cluster ? { ...noJobs, ...here.cluster, done: here.done, failed: here.failed } : here
+  return { ...all, scheduled: Math.max(0, all.delayed - all.retrying) }
+}
+
+export const noJobs = { queued: 0, active: 0, delayed: 0, retrying: 0, dead: 0, oldest: 0, consumers: 0, in: 0, out: 0, done: 0, failed: 0 }
 
 // series returns the history of one part, for a queue or, with '', for all. The newest value is last. There may be fewer
 // values than live.samples.
-export const series = (key, part) => (live.history.get(key) ?? []).map((s) => (part === QUEUED ? s[part] : s[part] / live.step))
+export const series = (key, part) => (live.history.get(key) ?? []).map((s) => s[parts[part]] / (isRate(part) ? live.step : 1))
 
 // now returns the time of the node in Unix milliseconds.
 export const now = () => Date.now() + live.clock
@@ -73,7 +81,7 @@ function sample(data) {
   }
   for (const [key, samples] of live.history) {
     if (samples.length === 0 && !data[key]) continue
-    samples.push(data[key] ?? [0, 0, 0, 0, 0, 0])
+    samples.push(data[key] ?? emptySample)
     if (samples.length > live.samples) samples.shift()
   }
 }

@@ -34,7 +34,8 @@ export const sections = {
     keep: { field: ['Keep, s', 'not kept'], say: (v) => `keep ${seconds(v)}` },
     backoff: { parts: { base: ['Back-off from, s', 'none'], max: ['Back-off to, s', 'such as 3600'] }, say: (v) => `back-off ${count(v.base)} to ${seconds(v.max)}` },
   },
-  Expiry: {
+  'Dead jobs': {
+    maxCrashes: { field: ['Dead after crashes', 'never'], say: (v) => (v === 0 ? 'any number of crashes' : `dead after ${count(v)} ${v === 1 ? 'crash' : 'crashes'}`) },
     onExpire: { flag: 'Keep jobs that expire unfinished as dead jobs, for seven days', on: 'dead', say: (v) => (v === 'dead' ? 'expired jobs become dead' : 'expired jobs are dropped') },
   },
 }

@@ -1,15 +1,17 @@
 import { attr, badge, button, fill, h, keyed, row, say, table, text } from './dom.js'
-import { bytes, client, count, latency, rate, short, shortNode, span } from './format.js'
-import { backlog, flow, meter, queueTiles, spark, stateTiles, tiles } from './chart.js'
+import { bytes, client, count, latency, rate, shortNode, span, time } from './format.js'
+import { charts, meter, spark } from './chart.js'
 import { expiryWarning } from './expired.js'
-import { OUT, live, now, series, totals } from './live.js'
+import { failingQueues } from './failing.js'
+import { live, now, series, totals } from './live.js'
 import { obstacleName } from './options.js'
 import { searchLink } from './search.js'
+import { colourOf, figureText, figures, queueTiles } from './tiles.js'
 
 const page = 100 // how many rows "Show more" adds
 
 // idle reports whether no job left the queue in the last three samples.
-const idle = (key) => series(key, OUT).slice(-3).every((n) => n === 0)
+const idle = (key) => series(key, 'out').slice(-3).every((n) => n === 0)
 
 // pauses returns what a pause does: refuse new jobs, or hold queued jobs back.
 export const pauses = (pause) => ({ refuses: pause === 'in' || pause === 'all', holds: pause === 'out' || pause === 'all' })
@@ -22,12 +24,21 @@ function hasNoConsumers(q) {
   return q.listed !== false && !bindings && all.queued > 0 && all.consumers === 0 && all.out === 0 && all.active === 0 && idle(q.key)
 }
 
-// badgesOf returns the badges of a queue.
+// failingBadge says since when most deliveries of a queue fail.
+function failingBadge(since) {
+  const el = badge(`failing for ${span(Math.max(1000, now() - since), 1)}`, 'bad')
+  attr(el, 'title', `Most deliveries fail, since ${time(since)}`)
+  return el
+}
+
+// badgesOf returns the badges of a queue. Why it waits comes from the totals, so it is the same at every node. A pause of this node is
+// named even if it holds no job back.
 function badgesOf(q) {
   const { refuses, holds } = pauses(q.pause)
-  const limited = !holds && q.waitsFor && badge(obstacleName(q.waitsFor), q.waitsFor === 'breaker' ? 'bad' : 'busy')
-  const unserved = !holds && !limited && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')
-  return [holds && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
+  const paused = holds || q.waitsFor === 'pause'
+  const limited = q.waitsFor && q.waitsFor !== 'pause' && badge(obstacleName(q.waitsFor), q.waitsFor === 'breaker' ? 'bad' : 'busy')
+  const unserved = !paused && !limited && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')
+  return [q.failingSince && failingBadge(q.failingSince), paused && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
 }
 
 // updateBadges replaces the badges of a queue if they have changed.
@@ -39,8 +50,9 @@ export function updateBadges(el, q) {
 // age returns how old the oldest queued job is, in milliseconds.
 const age = ({ oldest }) => (oldest === 0 ? 0 : Math.max(0, now() - oldest))
 
-// jobsHere says how many jobs this node has, of a queue or in all. It is for clusters.
-export const jobsHere = (jobs) => `At this node, with copies for others: ${['queued', 'active', 'delayed', 'dead'].map((n) => `${count(jobs[n])} ${n}`).join(', ')}`
+// jobsHere says how many jobs this node has, of a queue or in all. It is for clusters, where a node counts the copies that it keeps for
+// others as active.
+export const jobsHere = (jobs) => `This node stores ${count(jobs.queued)} queued, ${count(jobs.delayed)} delayed and ${count(jobs.dead)} dead jobs, and ${count(jobs.active)} that are running or are spare copies.`
 
 // partialTotals returns a warning if the totals lack some nodes or queues, and otherwise ''.
 export function partialTotals() {
@@ -49,17 +61,9 @@ export function partialTotals() {
   return counted < known ? `Incomplete: the totals are those of ${count(counted)} of ${count(known)} nodes.` : ''
 }
 
+const figureColumn = (name) => ({ name, label: figures[name][0], title: figures[name][1], num: true, sort: true })
 const queueColumns = [
-  { name: 'name', label: 'Queue', sort: true, class: 'first' },
-  { name: 'queued', label: 'Queued', num: true, sort: true },
-  { name: 'active', label: 'Active', num: true, sort: true },
-  { name: 'delayed', label: 'Delayed', num: true, sort: true },
-  { name: 'dead', label: 'Dead', num: true, sort: true },
-  { name: 'oldest', label: 'Oldest', num: true, sort: true },
-  { name: 'in', label: 'In /s', num: true, sort: true },
-  { name: 'out', label: 'Out /s', num: true, sort: true },
-  { name: 'spark', label: '15 min', class: 'spark' },
-  { name: 'consumers', label: 'Waiting', num: true, sort: true },
+  { name: 'name', label: 'Queue', sort: true, class: 'first' }, ...Object.keys(figures).map(figureColumn), { name: 'spark', label: '15 min', class: 'spark' },
 ]
 
 const nodeColumns = [
@@ -86,11 +90,10 @@ function queueRow(q) {
 function updateQueue(r, q) {
   updateBadges(r.badges, q)
   const all = totals(q)
-  for (const name of ['queued', 'active', 'delayed', 'dead', 'consumers']) text(r.cells[name], short(all[name]))
-  attr(r.cells.dead, 'class', all.dead > 0 ? 'num red' : 'num')
-  text(r.cells.oldest, all.oldest === 0 ? '–' : span(now() - all.oldest))
-  text(r.cells.in, rate(all.in))
-  text(r.cells.out, rate(all.out))
+  for (const name of Object.keys(figures)) {
+    text(r.cells[name], figureText(name, all, 1))
+    attr(r.cells[name], 'class', `num ${colourOf(name, all[name]) || ''}`)
+  }
   r.line.update(q.key)
 }
 
@@ -129,23 +132,22 @@ function nodes() {
   }
 }
 
-// linkedStates returns tiles whose labels lead to the jobs in their states.
-const linkedStates = () => stateTiles.map(([state, label]) => [state, h('a', { href: searchLink({ state }) }, label)])
+const stateLink = (state) => searchLink({ state })
 
-const kept = { sort: 'queued', down: true, filter: '' } // kept while the user visits other pages
+// kept stays while the user visits other pages. Until the user sorts, failing queues come first.
+const kept = { sort: 'queued', down: true, failingFirst: true, filter: '' }
 
-export function overview() {
+export function overview(_, leaving) {
   const clusterTitle = h('h2')
-  const clusterFigures = queueTiles(linkedStates())
-  const figures = tiles([...linkedStates(), ['in', 'In /s'], ['out', 'Out /s'],
-    ['clients', 'Clients'], ['memory', 'Memory']])
+  const clusterFigures = queueTiles(stateLink)
+  const ownFigures = queueTiles(stateLink, [['clients', 'Clients'], ['memory', 'Memory']])
+  const failing = failingQueues()
   const partial = h('p', { class: 'problem warn', hidden: true })
   const expired = expiryWarning()
   const clusterSection = h('section', { class: 'top-most' }, clusterTitle, clusterFigures.el)
   const here = h('p', { class: 'muted' })
   const memory = meter('memory used')
-  const waiting = h('small')
-  const charts = [flow(''), backlog('')]
+  const graphs = charts('', leaving)
   const identity = h('p', { class: 'muted' })
   const cluster = nodes()
   const copied = h('span')
@@ -158,6 +160,7 @@ export function overview() {
   const queues = table('Queues', queueColumns, (name) => {
     kept.down = kept.sort === name ? !kept.down : name !== 'name'
     kept.sort = name
+    kept.failingFirst = false
     update()
   })
   const total = h('span', { class: 'muted' })
@@ -172,10 +175,11 @@ export function overview() {
     const wanted = kept.filter.toLowerCase()
     const found = [...live.queues.values()].filter((q) => q.name.toLowerCase().includes(wanted))
     const value = { name: (q) => q.name, oldest: (q) => age(totals(q)) }[kept.sort] ?? ((q) => totals(q)[kept.sort])
+    const fails = (q) => Number(kept.failingFirst && q.failingSince > 0)
     found.sort((a, b) => {
       const [x, y] = [value(a), value(b)]
       const order = x < y ? -1 : x > y ? 1 : 0
-      return (kept.down ? -order : order) || (a.name < b.name ? -1 : 1)
+      return fails(b) - fails(a) || (kept.down ? -order : order) || (a.name < b.name ? -1 : 1)
     })
     return found
   }
@@ -183,25 +187,22 @@ export function overview() {
   function update() {
     const node = live.node
     const { jobs } = node
-    for (const name of ['queued', 'active', 'delayed', 'dead']) figures.set(name, short(jobs[name]))
-    figures.set('in', rate(node.in))
-    figures.set('out', rate(node.out))
-    figures.set('clients', `${count(node.clients)} `, waiting)
-    text(waiting, `${count(node.blocked)} waiting`)
-    figures.set('memory', bytes(node.memoryUsedBytes), memory.el)
+    const all = totals({ ...node, ...jobs, oldest: 0, consumers: node.blocked })
+    ownFigures.update(all)
+    ownFigures.set('clients', count(node.clients))
+    ownFigures.set('memory', bytes(node.memoryUsedBytes), memory.el)
     memory.el.hidden = node.memoryMaxBytes === 0
     memory.update(node.memoryMaxBytes > 0 ? node.memoryUsedBytes / node.memoryMaxBytes : 0)
-    const all = totals({ ...jobs, oldest: 0, consumers: node.blocked, in: node.in, out: node.out, cluster: node.cluster })
     clusterSection.hidden = here.hidden = !node.cluster
-    figures.el.hidden = !clusterSection.hidden
-    text(here, `${jobsHere(jobs)}; ${rate(node.in)} in /s, ${rate(node.out)} out /s; ${count(node.clients)} clients, ${count(node.blocked)} waiting.`)
+    ownFigures.el.hidden = !clusterSection.hidden
+    text(here, `${jobsHere(jobs)} It has ${rate(node.in)} in /s and ${rate(node.out)} out /s. Of its ${count(node.clients)} clients, ${count(node.blocked)} wait for a job.`)
     clusterFigures.update(all)
     say(partial, partialTotals())
     expired.update()
+    failing.update()
     const [taking, known] = [node.cluster?.nodes ?? 1, node.peers.length + 1]
     text(clusterTitle, taking === known ? `All ${count(known)} nodes` : `${count(taking)} of ${count(known)} nodes`)
-    charts[0].update(all.in, all.out)
-    charts[1].update(all.queued)
+    graphs.update(all)
     text(identity, `This node: ${shortNode(node.id)} · ${location.host} · version ${node.version} · up ${span(node.uptimeSeconds * 1000)}`)
     cluster.update()
     lostCopies.hidden = node.jobsWithTooFewCopies === 0
@@ -219,12 +220,12 @@ export function overview() {
     text(empty, live.queues.size > 0 ? 'No queue is called so.' : 'There is no queue. The first job, or the first consumer that waits, makes one.')
   }
 
-  const el = h('div', null,
+  const el = h('div', { class: 'overview' },
     h('h1', { class: 'hidden' }, 'Overview'),
-    partial, expired.el, clusterSection, figures.el, h('div', { class: 'charts' }, charts.map((c) => c.el)),
-    h('section', null,
+    partial, failing.el, expired.el, clusterSection, ownFigures.el, graphs.el,
+    h('section', { id: 'queue-list' },
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
       rest, h('div', { class: 'card' }, queues.el, empty), more),
-    h('section', null, h('h2', null, 'Nodes'), lostCopies, h('div', { class: 'card' }, cluster.el), here, identity))
+    h('section', { id: 'nodes' }, h('h2', null, 'Nodes'), lostCopies, h('div', { class: 'card' }, cluster.el), here, identity))
   return { el, title: 'Overview', update }
 }

@@ -1,41 +1,48 @@
 import { addForm } from './addjob.js'
 import { get, mayAct, poll } from './api.js'
-import { backlog, flow, queueTiles } from './chart.js'
+import { charts } from './chart.js'
 import { h, say, text } from './dom.js'
 import { expiryWarning } from './expired.js'
+import { failingQueue } from './failing.js'
 import { count, decoded, sameKey, short } from './format.js'
 import { groupList } from './groups.js'
 import { jobList } from './joblist.js'
-import { live, now, totals } from './live.js'
+import { live, noJobs, now, totals } from './live.js'
 import { hasGroups } from './options.js'
 import { jobsHere, partialTotals, updateBadges } from './overview.js'
 import { queueActions } from './queueactions.js'
 import { queueSettings } from './queuesettings.js'
 import { reasons } from './reasons.js'
+import { jobStates, queueTiles } from './tiles.js'
+import { queueTimes } from './times.js'
 
-// Each tab lists the jobs in the state of its name. "next" has the queued jobs that are delivered first. "groups" lists no jobs,
-// and is there only if the queue tells its groups apart.
+// Each tab lists the jobs in the state of its name. "next" has the queued jobs that are delivered first, and leads to "queued", which has
+// them all. "groups" lists no jobs, and is there only if the queue tells its groups apart. "delayed" is for links from elsewhere.
 const tabs = [
-  { name: 'next', label: 'Next', none: 'No job is queued.' },
-  { name: 'groups', label: 'Groups' },
-  { name: 'queued', label: 'Queued', none: 'No job is queued.' },
+  { name: 'next', label: 'Queued', none: 'No job is queued.', hint: 'In the order of delivery.', other: ['/queued', 'List all, with their tries and errors'] },
+  { name: 'queued', within: 'next', none: 'No job is queued.', hint: 'All queued jobs.', other: ['', 'List the next ones in the order of delivery'] },
+  { name: 'groups', label: 'Groups', optional: true },
   { name: 'active', label: 'Active', none: 'No job is active.' },
-  { name: 'delayed', label: 'Delayed', none: 'No job is delayed.' },
+  { name: 'retrying', label: 'Retrying', none: 'No job waits for a retry.' },
+  { name: 'scheduled', label: 'Scheduled', none: 'No job is scheduled.' },
+  { name: 'delayed', label: 'Retrying or scheduled', optional: true, none: 'No job is delayed.' },
   { name: 'dead', label: 'Dead', none: 'No job is dead.' },
   { name: 'finished', label: 'Finished', none: 'No finished job is kept. Add jobs with KEEP to see their outcomes and results here.' },
-  { name: 'wait-repl', label: 'Waiting for copies', none: 'No job is waiting for copies.' },
-  { name: 'acked', label: 'Acknowledged', none: 'No acknowledgement is on its way to other nodes.' },
+  { name: 'wait-repl', label: 'Being copied', none: 'No job is waiting for copies.', hint: 'New jobs that wait until other nodes have their copies.' },
+  { name: 'acked', label: 'Being removed', none: 'No acknowledgement is on its way to other nodes.', hint: 'Jobs that have ended, until all nodes have dropped their copies.' },
 ]
 
 let tabChosenByKey = false // the last tab was chosen with an arrow key, so the next one must get the focus
 
 // tabList returns the tabs of the queue with the key k.
 function tabList(k, current) {
+  const isOffered = (t, grouped) => !t.optional || t === current || (t.name === 'groups' && grouped)
+  const labelled = tabs.filter((t) => t.label)
   const counts = {}
-  const el = h('div', { role: 'tablist', 'aria-label': 'States', class: 'tabs' }, tabs.map((t) => {
+  const el = h('div', { role: 'tablist', 'aria-label': 'States', class: 'tabs' }, labelled.map((t) => {
     counts[t.name] = h('span', { class: 'count' })
     return h('a', {
-      role: 'tab', href: `#/queue/${k}${t === tabs[0] ? '' : `/${t.name}`}`, 'aria-selected': String(t === current), tabindex: t === current ? 0 : -1, id: `tab-${t.name}`, 'aria-controls': 'panel',
+      hidden: !isOffered(t), role: 'tab', href: `#/queue/${k}${t === tabs[0] ? '' : `/${t.name}`}`, 'aria-selected': String(t === current), tabindex: t === current ? 0 : -1, id: `tab-${t.name}`, 'aria-controls': 'panel',
     }, t.label, counts[t.name])
   }))
   el.addEventListener('keydown', (e) => {
@@ -46,21 +53,31 @@ function tabList(k, current) {
     location.hash = shown[(shown.indexOf(tabOf(current.name)) + by + shown.length) % shown.length].getAttribute('href')
   })
   const tabOf = (name) => counts[name].parentNode
-  tabOf('groups').hidden = current.name !== 'groups'
   return {
     el,
     update(all, grouped) {
-      tabOf('groups').hidden = !grouped && current.name !== 'groups'
-      for (const n of ['groups', 'queued', 'active', 'delayed', 'dead']) text(counts[n], all[n] > 0 ? ` ${short(all[n])}` : '')
+      for (const t of labelled) {
+        const n = all[t.name === 'next' ? 'queued' : t.name]
+        tabOf(t.name).hidden = !isOffered(t, grouped)
+        text(counts[t.name], n > 0 ? ` ${short(n)}` : '')
+      }
     },
   }
 }
 
 // The numbers of a queue that is not in the events.
-const emptyQueue = { listed: false, live: false, queued: 0, active: 0, delayed: 0, dead: 0, oldest: 0, consumers: 0, pause: 'none', in: 0, out: 0 }
+const emptyQueue = { ...noJobs, listed: false, live: false, pause: 'none' }
 
 // numbersOf converts statistics of /v1/queues to those of the events.
-const numbersOf = (q) => ({ queued: q.len, active: q.active, delayed: q.delayed, dead: q.dead, consumers: q.blocked, oldest: q.oldestAge > 0 ? now() - q.oldestAge * 1000 : 0 })
+const numbersOf = (q) => ({
+  queued: q.len, active: q.active, delayed: q.delayed, retrying: q.retrying, dead: q.dead, consumers: q.blocked, oldest: q.oldestAge > 0 ? now() - q.oldestAge * 1000 : 0,
+})
+
+// eventOf converts an answer of /v1/queues to a queue of the events.
+function eventOf({ cluster: all, ...here }) {
+  const rates = { in: all.inRate, out: all.outRate, done: all.doneRate, failed: all.failedRate }
+  return { ...numbersOf(here), ...rates, pause: here.pause, waitsFor: all.waitsFor !== 'none' && all.waitsFor, failingSince: all.failingSince, cluster: { ...numbersOf(all), ...rates } }
+}
 
 const counters = [['jobsIn', 'in'], ['jobsOut', 'out'], ['delivered', 'delivered'], ['acked', 'acknowledged'], ['nacked', 'given back'], ['retries', 'retried'], ['died', 'died'],
   ['kicked', 'kicked'], ['purged', 'purged'], ['expired', 'expired'], ['returned', 'returned unread']]
@@ -72,10 +89,11 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const title = decoded(k)
   const current = tabs.find((t) => t.name === wanted) ?? tabs[0]
   const reason = current.name === 'dead' && typedReason !== undefined ? sameKey(typedReason) : undefined
+  const selected = tabs.find((t) => t.name === current.within) ?? current
   const isNext = current.name === 'next'
   const byReason = current.name === 'dead' ? reasons(k, reason, reload, leaving) : null
   const list = current.name === 'groups' ? groupList(k, leaving) : jobList({
-    paths: [`${path}/jobs?cluster=true&state=${isNext ? 'queued' : current.name}${reason === undefined ? '' : `&reason=${reason}`}`],
+    query: { queue: k, state: isNext ? 'queued' : current.name, reason },
     peek: isNext && `${path}/jobs:peek?cluster=true&count=50`,
     state: current.name, none: reason === undefined ? current.none : 'No job is dead for this reason.', repeats: true, onChange: () => byReason?.reload(), leaving,
   })
@@ -85,9 +103,11 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const partial = h('p', { class: 'problem warn', hidden: true })
   const here = h('p', { class: 'muted' }) // numbers of this node, if there are others
   const events = h('p', { class: 'muted' })
-  const charts = [backlog(k), flow(k)]
-  const graphs = h('div', { class: 'charts' }, charts.map((c) => c.el))
-  const states = tabList(k, current)
+  const times = queueTimes(k, leaving)
+  const graphs = charts(k, leaving, times.el)
+  const failing = failingQueue(k, leaving)
+  const states = tabList(k, selected)
+  const hint = current.hint && h('p', { class: 'muted hint' }, current.hint, ' ', current.other && h('a', { href: `#/queue/${k}${current.other[0]}` }, current.other[1]))
   const form = addForm(k, reload)
   const expired = expiryWarning(k)
   const settings = queueSettings(k, title, render, leaving)
@@ -98,7 +118,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const isKnown = () => live.queues.get(k)?.live ?? (live.node.cluster?.queues ?? live.node.queueCount) > live.queues.size
 
   // hasTotals reports whether some node has jobs of the queue. They count for its quota, even if none is queued here.
-  const hasTotals = () => ['queued', 'active', 'delayed', 'dead'].some((state) => totals(live.queues.get(k) ?? emptyQueue)[state] > 0)
+  const hasTotals = () => jobStates.some((state) => totals(live.queues.get(k) ?? emptyQueue)[state] > 0)
 
   // details reads the counters, which are not in the events. If the queue is not in them, it reads the other numbers too.
   // The list of jobs shows the errors that both get.
@@ -107,7 +127,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
     described = q
     const counted = counters.filter(([n]) => q?.[n] > 0).map(([n, label]) => `${count(q[n])} ${label}`).join(' · ')
     say(events, counted && `Counted by this node: ${counted}`)
-    unlisted = { key: k, ...emptyQueue, ...(q && { ...numbersOf(q), pause: q.pause, waitsFor: q.cluster.waitsFor !== 'none' && q.cluster.waitsFor, cluster: numbersOf(q.cluster) }) }
+    unlisted = { key: k, ...emptyQueue, ...(q && eventOf(q)) }
     render()
   })
 
@@ -120,13 +140,12 @@ export function queue([typed, wanted, , typedReason], leaving) {
   function render() {
     const q = live.queues.get(k) ?? unlisted
     const all = totals(q)
-    figures.update({ ...all, listed: q.listed })
+    figures.update(all)
+    failing.update(q.failingSince)
     states.update({ ...all, groups: described?.cluster.groups }, hasGroups(settings.options()))
-    graphs.hidden = q.listed === false
-    charts[0].update(all.queued)
-    charts[1].update(all.in, all.out)
+    graphs.update(all)
     say(partial, partialTotals())
-    say(here, live.node.cluster ? `${jobsHere(q)}.` : '')
+    say(here, live.node.cluster ? jobsHere(q) : '')
     updateBadges(badges, q)
     actions.update(q.pause, all.dead)
     form.el.hidden = !mayAct()
@@ -135,12 +154,12 @@ export function queue([typed, wanted, , typedReason], leaving) {
     settings.update(q.waitsFor, described?.quota)
   }
 
-  const focus = tabChosenByKey && `tab-${current.name}`
+  const focus = tabChosenByKey && `tab-${selected.name}`
   tabChosenByKey = false
   return {
     el: h('div', { class: 'queue' },
-      h('div', { class: 'head' }, h('h1', null, title, ' ', badges), actions.el), partial, expired.el, figures.el, settings.el, graphs,
-      h('section', { class: 'close' }, states.el, h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${current.name}` }, byReason?.el, list.el)),
+      h('div', { class: 'head' }, h('h1', null, title, ' ', badges), actions.el), partial, failing.el, expired.el, figures.el, settings.el, graphs.el,
+      h('section', { class: 'close' }, states.el, h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${selected.name}` }, hint, byReason?.el, list.el)),
       form.el, here, events),
     title,
     focus,
@@ -149,6 +168,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
       list.update()
       byReason?.update()
       settings.load()
+      times.update()
       details()
     },
   }

@@ -4,27 +4,11 @@ import { count, decoded, key, sameKey, short } from './format.js'
 import { jobList } from './joblist.js'
 import { live, totals } from './live.js'
 
-const states = ['queued', 'active', 'delayed', 'dead', 'finished']
+const states = ['queued', 'active', 'retrying', 'scheduled', 'delayed', 'dead', 'finished']
 const queuesShown = 12
-const uniqueKeyMax = 512 // bytes
 
 // searchLink returns the URL of a search. queue is the key of a queue. Empty parts mean all.
 export const searchLink = ({ text = '', state = '', queue = '' }) => `#/search/${key(text)}/${state}/${queue}`.replace(/\/+$/, '')
-
-// spellings returns a text as it is, and as it appears in JSON strings: Python escapes what is not ASCII, and PHP slashes.
-function spellings(wanted) {
-  const ascii = wanted.replace(/[^\0-\x7f]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`)
-  const quoted = /["{}]/.test(wanted) ? wanted : wanted.replace(/[\\/]/g, '\\$&') // a piece of JSON is meant literally
-  return [...new Set([wanted, ascii, quoted])]
-}
-
-// pathsOf returns the scans that find a text as a unique key or in a body.
-function pathsOf({ text: wanted, state, queue }) {
-  const base = `/v1/jobs?cluster=true&state=${state || states.join(',')}${queue && `&queue=${queue}`}`
-  if (wanted === '') return [base]
-  const mayBeKey = new TextEncoder().encode(wanted).length <= uniqueKeyMax
-  return [...(mayBeKey ? [`${base}&unique=${key(wanted)}`] : []), ...spellings(wanted).map((s) => `${base}&text=${key(s)}`)]
-}
 
 // matchingQueues returns a section with the queues whose names contain a text.
 function matchingQueues(wanted, leaving) {
@@ -76,8 +60,8 @@ function filter(query, name, label) {
 export function search([typed = '', state = '', queue = ''], leaving) {
   const query = { text: decoded(typed), state: states.includes(state) ? state : '', queue: sameKey(queue) }
   const none = query.text === '' ? 'There is no such job.'
-    : 'No job has this unique key, or this text in its body. The search is case-sensitive. A job that has finished is found only if it was added with KEEP.'
-  const jobs = jobList({ paths: pathsOf(query), state: 'any', none, wanted: query.text, repeats: query.text === '', leaving })
+    : 'No job has this unique key, or this text in its body, error, worker, group or result. A job that has finished is found only if it was added with KEEP.'
+  const jobs = jobList({ query, state: 'any', none, wanted: query.text, repeats: query.text === '', leaving })
   const queues = matchingQueues(query.text, leaving)
   const byState = filter(query, 'state', 'State')
   const byQueue = filter(query, 'queue', 'Queue')

@@ -5,21 +5,24 @@ import { fill, h } from './dom.js'
 import { mayBeTask, taskOf } from './task.js'
 
 const lineMax = 300 // characters; no screen shows more
-const lead = 24 // characters before a match that is far from the start
+const lead = 12 // characters before a match that is far from the start
 const wholeBytesMax = 256 * 1024 // of a body that is loaded only to name its task
 
+// indexOfText returns where a line has a wanted text, in any case, or -1.
+export const indexOfText = (line, wanted) => (wanted ? line.search(new RegExp(wanted.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'iu')) : -1)
+
 // excerpt returns the start of a line, or the part around the first match, which is marked.
-function excerpt(line, wanted) {
-  const at = wanted ? line.indexOf(wanted) : -1
+export function excerpt(line, wanted) {
+  const at = indexOfText(line, wanted)
   if (at < 0) return line.slice(0, lineMax)
   const before = at > 2 * lead ? `…${line.slice(at - lead, at)}` : line.slice(0, at)
-  return [before, h('mark', null, wanted), line.slice(at + wanted.length, at + lineMax)]
+  return [before, h('mark', null, line.slice(at, at + wanted.length)), line.slice(at + wanted.length, at + lineMax)]
 }
 
 function draw(el, job, wanted) {
   const task = taskOf(job)
   const line = task ? task.args.map(([name, value]) => (name ? `${name}: ${value}` : value)).join(', ') : job.encoding === 'base64' ? `base64 ${job.body}` : job.body
-  fill(el, task && h('b', { class: 'task' }, task.name.slice(0, lineMax)), h('code', null, excerpt(line, wanted)))
+  fill(el, task && h('b', { class: 'task' }, excerpt(task.name, wanted)), h('code', null, excerpt(line, wanted)))
 }
 
 let loading = Promise.resolve() // one body at a time, so that the requests of the page itself do not wait

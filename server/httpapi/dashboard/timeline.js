@@ -1,4 +1,5 @@
 import { attr, h, keyed, text } from './dom.js'
+import { errorOf } from './failure.js'
 import { count, span, time } from './format.js'
 import { dueAt, workerName } from './jobrow.js'
 import { now } from './live.js'
@@ -10,8 +11,8 @@ function failures(job) {
   return [
     job.nacks > 0 && `given back ${count(job.nacks)} ×`,
     job.additionalDeliveries > 0 && `delivered again ${count(job.additionalDeliveries)} ×`,
-    job.tries > 0 && `${count(job.tries)}${job.maxTries > 0 ? ` of ${count(job.maxTries)}` : ''} tries used`,
-    job.reason && job.state !== 'dead' && job.outcome !== 'failed' && `last failure: ${job.reason}`,
+    job.tries > 0 && `${count(job.tries)}${job.maxTries > 0 ? ` of ${count(job.maxTries)}` : ''} ${(job.maxTries || job.tries) === 1 ? 'try' : 'tries'} used`,
+    job.crashes > 0 && `lost its worker ${count(job.crashes)} ×`,
   ].filter(Boolean).join(', ')
 }
 
@@ -23,8 +24,8 @@ const present = {
     job.worker ? [job.worker.since, `delivered to ${workerName(job.worker)}`] : [null, 'delivered'],
     job.nextRequeueWithin > 0 && [dueAt(job), 'queued again, unless acknowledged'],
   ],
-  dead: (job) => [[job.diedAt || null, job.reason ? `dead: ${job.reason}` : 'dead']],
-  finished: (job) => [[job.endedAt, job.outcome === 'failed' && job.reason ? `failed: ${job.reason}` : outcomes[job.outcome] ?? job.outcome]],
+  dead: (job) => [[job.diedAt || null, job.reason ? `dead: ${errorOf(job.reason)}` : 'dead']],
+  finished: (job) => [[job.endedAt, job.outcome === 'failed' && job.reason ? `failed: ${errorOf(job.reason)}` : outcomes[job.outcome] ?? job.outcome]],
   acked: () => [[null, 'acknowledged']],
 }
 
@@ -36,7 +37,7 @@ function eventsOf(job) {
   return [
     [made, 'added'],
     waited && [due, 'delay ended'],
-    failures(job) && [null, failures(job)],
+    failures(job) && [job.failedAt || null, failures(job)],
     ...present[job.state]?.(job) ?? [],
     job.state === 'finished' ? [job.endedAt + job.keep * 1000, 'forgotten, as its KEEP ends'] : [job.readAt + job.ttl * 1000, 'deleted, as its TTL ends'],
   ].filter(Boolean)

@@ -34,7 +34,7 @@ func TestUse(t *testing.T) {
 	b.do(chromedp.SendKeys("#add-body", "a draft"))
 	b.click("Dead")
 	b.until("location.hash === '#/queue/mail/dead' && document.getElementById('add-body').value === 'a draft'")
-	b.click("Next")
+	b.click("Queued 1")
 	b.until("location.hash === '#/queue/mail'")
 	b.eval("document.getElementById('add-body').value = ''")
 	b.do(chromedp.SendKeys("#add-body", `{"to":"<b>you</b>"}`), chromedp.SendKeys("#add-priority", "7"), chromedp.SendKeys("#add-maxtries", "3"))
@@ -74,6 +74,7 @@ func TestUse(t *testing.T) {
 	require.NotEqual(t, "$-1\r\n", c.Do("SHOW", id), "Cancel deletes nothing")
 	b.click("Delete…")
 	b.click("Delete")
+	b.allow("404") // the page may read the job once more before it leaves
 	b.see("Deleted.")
 	b.see("from redis-cli")
 	require.NotContains(t, c.Do("JSCAN", "QUEUE", "mail", "STATE", "dead"), id)
@@ -207,7 +208,7 @@ func TestQuietQueues(t *testing.T) {
 	c.Job("night", "later", "REPLICATE", "1", "DELAY", "3600")
 	b := open(t, c, "", false)
 	b.click("night")
-	b.tile("delayed", "1")
+	b.tile("scheduled", "1")
 	b.see("No job is queued.")
 	for _, tab := range []string{"#/queue/still", "#/queue/still/queued"} {
 		b.visit(tab)
@@ -366,7 +367,7 @@ func TestClusterTotals(t *testing.T) {
 	b.until("[...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes('no consumer')).map((e) => e.querySelector('a').textContent).join() === 'left'")
 	b.click("far")
 	b.tile("active", "1")
-	b.see("At this node, with copies for others: 0 queued, 0 active")
+	b.see("This node stores 0 queued, 0 delayed and 0 dead jobs, and 0 that are running or are spare copies.")
 }
 
 // If a node is lost, the page shows how many jobs have too few copies, until another node has copies of them.

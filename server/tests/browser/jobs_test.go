@@ -119,7 +119,7 @@ func TestSearch(t *testing.T) {
 	b.eval("document.body.dispatchEvent(new KeyboardEvent('keydown', { key: '/', bubbles: true }))")
 	b.do(chromedp.KeyEvent("mail" + kb.Enter))
 	b.seeIn("#queues", "mail-eu")
-	b.see("No job has this unique key, or this text in its body.")
+	b.see("No job has this unique key, or this text in its body,")
 	b.search("Zoë")
 	b.seeIn("#jobs tr", "mail-eu")
 	b.search("%*[off]?")
@@ -235,6 +235,9 @@ func TestFrameworks(t *testing.T) {
 		b.visit(jobView(id))
 		b.seeIn("#task", test.name)
 	}
+	b.search("ZOË@")
+	b.seeIn("#jobs", "3 jobs")
+	b.seeIn("#jobs mark", "zoë@")
 
 	laravel := func(command string) string {
 		return fmt.Sprintf(`{"displayName":"Odd","job":"x","data":{"command":%q}}`, command)

@@ -34,25 +34,35 @@ type queueLoad struct {
 	body    string
 	rate    func(at float64) float64 // jobs per second, by the time in seconds
 	options []any
-	consume bool
+	worker  string  // the name of its process; "": there is none
 	fails   float64 // share of the deliveries that end with a NACK
 }
 
 func steady(rate float64) func(float64) float64 { return func(float64) float64 { return rate } }
 
 var shop = []queueLoad{
-	{"mail", `{"to":"ada@example.com","template":"welcome"}`, func(at float64) float64 { return 30 + 18*math.Sin(at/25) }, []any{"PRIORITY", 100}, true, 0},
-	{"thumbnails", `{"image":"s3://photos/4711.jpg","sizes":[64,256,1024]}`, func(at float64) float64 { return 12 + 30*max(0, math.Sin(at/11)) }, nil, true, 0},
-	{"webhooks", `{"url":"https://example.com/hook","event":"order.paid"}`, steady(9), []any{"MAXTRIES", 2, "BACKOFF", 1, 20}, true, 0.15},
-	{"reports", `{"report":"monthly","customer":42}`, steady(0.6), []any{"DELAY", 90}, true, 0},
-	{"imports", `{"file":"catalogue.csv"}`, steady(1.5), nil, false, 0},
-	{"billing", `{"invoice":"2026-1129"}`, steady(0.8), []any{"RETRY", 600}, true, 0},
+	{"mail", `{"to":"ada@example.com","template":"welcome"}`, func(at float64) float64 { return 30 + 18*math.Sin(at/25) }, []any{"PRIORITY", 100}, "app-1:4711:worker", 0},
+	{"thumbnails", `{"image":"s3://photos/4711.jpg","sizes":[64,256,1024]}`, func(at float64) float64 { return 12 + 30*max(0, math.Sin(at/11)) }, nil, "media-1:902:resize", 0},
+	{"webhooks", `{"url":"https://example.com/hook","event":"order.paid"}`, steady(9), []any{"MAXTRIES", 2, "BACKOFF", 1, 20}, "app-1:4711:worker", 0.15},
+	{"reports", `{"report":"monthly","customer":42}`, steady(0.6), []any{"DELAY", 90}, "app-1:4711:worker", 0},
+	{"imports", `{"file":"catalogue.csv"}`, steady(1.5), nil, "", 0},
+	{"payments", `{"charge":"ch_3Nf8","amount":4200,"currency":"eur"}`, steady(0.5), []any{"BACKOFF", 20, 600}, "app-2:3318:billing", 0},
+	{"billing", `{"invoice":"2026-1129"}`, steady(0.8), []any{"RETRY", 600}, "app-2:3318:billing", 0},
 }
+
+// outage is the reason with which all payments fail in the second half of the load.
+const outage = `KeyError: 'customer_id'
+Traceback (most recent call last):
+  File "/app/shop/tasks.py", line 88, in charge
+    customer = gateway.customer(payment)
+  File "/app/shop/gateway.py", line 31, in customer
+    return self.customers[payment["customer_id"]]
+KeyError: 'customer_id'`
 
 // run adds and consumes jobs until ctx ends. It sends errors to failed.
 func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- error, addr string) {
 	client := func() *redis.Client {
-		return redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ClientName: q.name + "-1", ReadTimeout: time.Minute})
+		return redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ClientName: q.worker, ReadTimeout: time.Minute})
 	}
 	begun := time.Now()
 	wg.Go(func() {
@@ -75,7 +85,7 @@ func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- e
 			}
 		}
 	})
-	if !q.consume {
+	if q.worker == "" {
 		return
 	}
 	wg.Go(func() {
@@ -92,9 +102,12 @@ func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- e
 			}
 			for _, j := range jobs {
 				id := j.([]any)[1]
-				if rand.Float64() < q.fails {
+				switch {
+				case q.name == "payments" && time.Since(begun) >= *lead/2:
+					c.Do(ctx, "NACK", id, "REASON", outage)
+				case rand.Float64() < q.fails:
 					c.Do(ctx, "NACK", id, "REASON", "503 Service Unavailable")
-				} else {
+				default:
 					c.Do(ctx, "ACKJOB", id)
 				}
 			}
@@ -107,7 +120,7 @@ func addCustomer(t *testing.T, c, worker *servertest.Client) string {
 	t.Helper()
 	const job = `{"job_class":"%s","job_id":"5a75e572-8895-4bea-8bcf-a927de67a1f9","queue_name":"exports","arguments":[{"_aj_globalid":"gid://shop/User/42"},{"to":"zoe@example.com","format":"pdf"}],"executions":0}`
 	done := worker.Job("exports", fmt.Sprintf(job, "StatementJob"), "KEEP", "86400", "UNIQUE", "statement-42")
-	require.Equal(t, "+OK\r\n", worker.Do("CLIENT", "SETNAME", "exports-1"))
+	require.Equal(t, "+OK\r\n", worker.Do("CLIENT", "SETNAME", "app-2:3340:exports"))
 	require.Contains(t, worker.Do("GETJOB", "FROM", "exports"), done)
 	require.Equal(t, ":1\r\n", worker.Do("ACKJOB", done, "RESULT", `{"file":"s3://statements/42.pdf","pages":12}`))
 	worker.Job("exports", fmt.Sprintf(job, "ArchiveJob"), "RETRY", "3600")
@@ -155,10 +168,17 @@ func TestLooks(t *testing.T) {
 	}
 	require.Contains(t, c.Do("GETJOB", "FROM", "tenants:sync"), "contacts")
 	c.Job("reminders", "x", "TTL", "1")
-	const shown = "overview-desktop overview-phone search-desktop queue-dark job-desktop workers-dark" // the screenshots for the docs
+	var payments []string
+	servertest.Until(t, "a payment has failed", waitTimeout, func() bool {
+		payments = jobsIn(t, c, "payments", "retrying")
+		return len(payments) > 0
+	})
+	const shown = "overview-desktop overview-phone search-desktop queue-dark job-desktop workers-dark retrying-desktop failure-desktop" // the screenshots for the docs
 	views := []struct{ name, hash, sees string }{
 		{"expired", "#/", "Jobs have expired"},
-		{"overview", "#/", "paused"},
+		{"overview", "#/", "failing for"},
+		{"retrying", "#/queue/payments/retrying", "Latest error"},
+		{"failure", jobView(payments[0]), "Traceback"},
 		{"groups", "#/queue/tenants%3Async/groups", "customer-3"},
 		{"settings", "#/settings", "tenants:*"},
 		{"form", "#/settings", "Limits of each group"},
@@ -191,6 +211,7 @@ func TestLooks(t *testing.T) {
 				b.clickInRow("tenants:*", "button")
 			}
 			b.see(v.sees)
+			b.until("!document.body.innerText.includes('Loading')")
 			require.LessOrEqual(t, b.eval("document.documentElement.scrollWidth"), float64(look.width), "%s is wider than the %s", v.name, look.name)
 			if name := v.name + "-" + look.name; *screenshots != "" && (*everyView || slices.Contains(strings.Fields(shown), name)) {
 				b.screenshot(filepath.Join(*screenshots, name+".png"))

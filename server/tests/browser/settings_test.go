@@ -148,7 +148,7 @@ func TestQueueWithSettings(t *testing.T) {
 	b.click("Save")
 	b.seeIn("#settings", "Settings: at most 1 active per group · quota 26 jobs")
 	b.shows("#settings .waits", 0)
-	b.click("Next")
+	b.visit("#/queue/mail")
 	b.clickInRow("the last one", "td.first a")
 	b.seeIn(".facts", group)
 	b.hasNoMarkup()

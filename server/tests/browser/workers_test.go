@@ -24,12 +24,16 @@ func TestWorkers(t *testing.T) {
 	id := busy.Job("mail", "to ada")
 	require.Contains(t, busy.Do("GETJOB", "FROM", "mail"), id)
 	waiting.Send(string(servertest.Command("GETJOB", "FROM", "sms", "push")))
-	b.see("2 connections, working on 1 job.")
+	second := nodes[0].Dial(t) // of the same process
+	require.Equal(t, "+OK\r\n", second.Do("CLIENT", "SETNAME", name))
+	second.Do("GETJOB", "NOHANG", "FROM", "post")
+	b.see("2 workers with 3 connections, working on 1 job.")
 	b.seeIn("tr", "sms")
-	b.seeIn(".badge", "waiting")
+	b.seeIn(".badge", "waits for a job")
 	b.set("#filter", "MAIL")
-	b.see("1 connection, working on 1 job.")
-	for _, text := range []string{name, busy.Conn.LocalAddr().String(), nodes[1].Addr, "working", "to ada"} {
+	b.see("1 worker with 2 connections, working on 1 job.")
+	b.click("2 connections")
+	for _, text := range []string{name, busy.Conn.LocalAddr().String(), nodes[1].Addr, "working", "to ada", "mail, post"} {
 		b.seeIn("tbody tr", text)
 	}
 	b.hasNoMarkup()

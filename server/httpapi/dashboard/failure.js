@@ -1,0 +1,59 @@
+// This file shows why jobs fail. The first line of a reason is the error, and the other lines are its trace.
+
+import { badge, h, refill, text } from './dom.js'
+import { count, span, time } from './format.js'
+import { now } from './live.js'
+
+export const errorOf = (reason) => (reason ?? '').split(/\r?\n/, 1)[0]
+
+const traceOf = (reason) => /\n([^]*)/.exec(reason ?? '')?.[1] ?? ''
+
+// hasFailed tells a delayed job that waits for a retry from a scheduled one, as the broker does.
+export const hasFailed = (job) => job.nacks > 0 || job.tries > 0 || job.crashes > 0
+
+// stateOf returns the state of a job as the pages name it.
+export const stateOf = (job) => (job.state !== 'delayed' ? job.state : hasFailed(job) ? 'retrying' : 'scheduled')
+
+// lastError says in one line why a job has last failed, or returns ''. After a crash, the reason is that of an earlier failure.
+export const lastError = (job) => (job.crashed && job.state !== 'dead' ? 'Its worker was lost' : errorOf(job.reason))
+
+export const crashBadge = (job) => job.crashes > 0 && badge(job.crashes === 1 ? '1 crash' : `${count(job.crashes)} crashes`, 'bad')
+
+// sinceText returns a time and how long ago it was.
+export const sinceText = (at) => `${time(at)} (${now() - at < 1000 ? 'now' : `${span(now() - at)} ago`})`
+
+// crashAdvice says what crashes mean for a job that is still delivered.
+const crashAdvice = 'A crash uses up no try, so this job may kill one worker after another. Bury it, or set “Dead after crashes” in the settings of its queue.'
+
+// lastFailure returns the section of a job's page with its last failure.
+export function lastFailure() {
+  const when = h('dd')
+  const card = h('div', { class: 'card failure' })
+  const el = h('section', { id: 'failure' }, h('h2', null, 'Last failure'), card)
+
+  function draw(job) {
+    const fact = (label, value) => value && [h('dt', null, label), h('dd', null, value)]
+    const earlier = job.crashed && job.state !== 'dead' && errorOf(job.reason)
+    const trace = traceOf(job.reason)
+    return [
+      h('b', { class: 'error' }, lastError(job) || 'No reason was given'),
+      h('dl', null,
+        job.failedAt > 0 && [h('dt', null, 'When'), when],
+        fact('Worker', job.failedBy),
+        fact('Crashes', job.crashes > 0 && `${count(job.crashes)}: the connection of a worker ended while it held the job`),
+        fact('Earlier error', earlier)),
+      job.crashes > 1 && !['dead', 'finished'].includes(job.state) && h('p', { class: 'problem warn' }, crashAdvice),
+      trace.trim() !== '' && h('pre', { id: 'trace', tabindex: 0, 'aria-label': 'Trace' }, trace),
+    ]
+  }
+
+  return {
+    el,
+    update(job) {
+      el.hidden = !job.reason && !job.failedAt
+      if (el.hidden) return
+      refill(card, JSON.stringify([job.failedAt, job.reason, job.crashes, job.state === 'dead', job.state === 'finished']), () => draw(job))
+      if (job.failedAt > 0) text(when, sinceText(job.failedAt))
+    },
+  }
+}

@@ -1,0 +1,167 @@
+//go:build integration
+
+package browser
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// fail adds a job, and lets a worker give it back with some options of NACK.
+func fail(t *testing.T, worker *servertest.Client, queue, body string, options ...string) (id string) {
+	t.Helper()
+	id = worker.Job(queue, body)
+	require.Contains(t, worker.Do("GETJOB", "FROM", queue), id)
+	require.Equal(t, ":1\r\n", worker.Do(append([]string{"NACK", id}, options...)...))
+	return id
+}
+
+// Whoever is on call starts at the overview of a node that holds none of the jobs, finds the failing queue, its reason, its worker and its
+// trace, and retries its jobs.
+func TestOnCall(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	other, worker := nodes[0].Dial(t), nodes[1].Dial(t)
+	require.Equal(t, "+OK\r\n", worker.Do("CLIENT", "SETNAME", "web-3:4711:mailer"))
+	var failed []string
+	for i := range 60 {
+		other.Job("backlog", "x")
+		other.Job("reminders", "x", "DELAY", "3600")
+		failed = append(failed, fail(t, worker, "webhooks", fmt.Sprint("hook ", i), "DELAY", "3600", "REASON", "KeyError: 'to'\n  File \"mail.py\", line 7\n"+hostile))
+	}
+	scheduled := other.Job("webhooks", "tomorrow", "DELAY", "3600")
+	c := servertest.Start(t, "--http-port", "0").Dial(t) // joins after the jobs were copied
+	c.Meet(other)
+	servertest.Whole(t, other, worker, c)
+
+	b := open(t, c, "", false)
+	b.see("All 3 nodes")
+	b.tile("retrying", "60")
+	b.tile("scheduled", "61")
+	b.seeIn("#queue-list tbody tr:first-child", "failing for")
+	b.seeIn("#queue-list tbody tr:first-child [data-label=Retrying]", "60")
+	b.cell("reminders", "Retrying", "0")
+	b.seeIn("#failing", "Most deliveries fail in 1 queue")
+	b.click("webhooks")
+	b.seeIn("#failing", "Latest error: KeyError: 'to' on web-3:4711:mailer")
+	b.seeIn("#running-time", "of 60 recent jobs")
+	b.click("KeyError: 'to'")
+	b.seeIn("#failure", "web-3:4711:mailer")
+	b.seeIn("#trace", "File \"mail.py\", line 7\n"+hostileShown)
+	b.seeIn("h1 .badge", "retrying")
+	b.hasNoMarkup()
+
+	b.search("MAIL.PY")
+	b.seeIn("#jobs", "50 of 60 jobs")
+	b.seeIn("#jobs mark", "mail.py")
+	b.visit("#/queue/webhooks/scheduled")
+	b.seeIn("#jobs", "tomorrow")
+	b.rows(1)
+	b.click("Retrying 60")
+	b.seeIn("#jobs tr", "KeyError: 'to'\non web-3:4711:mailer")
+	require.Empty(t, b.unnamed())
+	b.click("Select all matches")
+	b.see("60 selected")
+	b.click("Run now")
+	b.see("60 jobs queued.")
+	b.see("No job waits for a retry.")
+	require.ElementsMatch(t, failed, jobsIn(t, c, "webhooks", "queued"))
+	require.Equal(t, []string{scheduled}, jobsIn(t, c, "webhooks", "delayed"))
+
+	b.click("24 h")
+	b.seeIn(".axis.x", "24 h ago")
+	b.until("document.querySelector('.chart .line.queued').getAttribute('d') !== ''")
+}
+
+// A job without a back-off never waits for a retry. The page of its queue names its error all the same.
+func TestFailingWithoutBackoff(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	id := c.Job("mail", "x")
+	b := open(t, c, "", false)
+	b.click("mail")
+	const failedRate = "document.querySelector('.tile.failed dd')?.innerText"
+	servertest.Until(t, "the page shows failures", waitTimeout, func() bool {
+		require.Contains(t, c.Do("GETJOB", "FROM", "mail"), id)
+		require.Equal(t, ":1\r\n", c.Do("NACK", id, "REASON", "Timeout\ntrace"))
+		return b.eval("parseFloat("+failedRate+") > 0 && document.body.innerText.includes('Latest error: Timeout on')") == true
+	})
+	b.click("List all, with their tries and errors")
+	b.seeIn("#jobs tr", "Timeout")
+}
+
+// The page of a job that kills its workers says so. The user buries it, and makes others of its kind die by themselves.
+func TestCrashes(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t, "--http-port", "0")
+	c := s.Dial(t)
+	id := c.Job("video", "huge")
+	b := open(t, c, "", false)
+	b.visit(jobView(id))
+	for _, seen := range []string{"1 crash", "2 crashes"} {
+		worker := s.Dial(t)
+		require.Contains(t, worker.Do("GETJOB", "HELD", "FROM", "video"), id)
+		require.NoError(t, worker.Conn.Close())
+		b.seeIn("h1", seen)
+	}
+	b.seeIn("#failure", "Its worker was lost")
+	b.click("Bury…")
+	b.click("Bury")
+	b.see("dead: kills its workers")
+	b.click("video")
+	b.click("Add settings…")
+	b.set("#settings-maxCrashes", "3")
+	b.allow("404")
+	b.click("Save")
+	b.seeIn("#settings", "dead after 3 crashes")
+}
+
+// The latest dead jobs come first, also among thousands.
+func TestLatestDeadFirst(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	fresh := c.Job("hooks", "fresh")
+	ids := servertest.Each(c, make([]int, 3000), func(int) []string { return []string{"ADDJOB", "hooks", "old", "0"} })
+	servertest.Each(c, ids, func(reply string) []string {
+		return []string{"BURY", servertest.Decode(t, reply).(string), "REASON", "503\n" + reply}
+	})
+	b := open(t, c, "", false)
+	b.visit("#/queue/hooks/dead")
+	b.seeIn("#reasons", "3,000")
+	bury(t, c, fresh, "REASON", "410")
+	b.seeIn("#jobs tbody tr:first-child", "fresh")
+	b.see("The latest 50")
+	b.click("Show more")
+	b.rows(100)
+}
+
+// While a node of version 0.3 is linked, the lists do without what it does not know.
+func TestListsBesideAnOldNode(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c.Job("mail", `{"name":"Zo\u00eb"}`, "DELAY", "3600")
+	fail(t, c, "mail", "bounced", "DELAY", "3600", "REASON", "552")
+	b := open(t, c, "", false)
+	b.eval(`import('./dashboard/live.js').then(({ live }) => {
+			let node
+			const first = live.node
+			Object.defineProperty(live, 'node', { get: () => node, set: (n) => { node = { ...n, hasOldPeer: true } } })
+			live.node = first
+			const realFetch = fetch
+			window.fetch = (url, options) => (/latest=|search=|retrying|scheduled/.test(url) && console.error(url), realFetch(url, options))
+			window.isOld = true
+		}); null`)
+	b.until("window.isOld === true")
+	for view, body := range map[string]string{"retrying": "bounced", "scheduled": "name"} {
+		b.visit("#/queue/mail/" + view)
+		b.seeIn("#jobs tr", body)
+		b.rows(1)
+	}
+	b.search("Zoë")
+	b.see("only bodies and keys are searched")
+	b.rows(1)
+}
