@@ -11,7 +11,7 @@ import (
 // which one. It is open only at the leader, or at a node that serves its own lists. The leader holds a copy of each job of
 // such a queue (protocol_gather.go), so it also sees the leases of earlier leaders.
 //
-// This file has the limits of the whole queue, and queue_breaker.go has BREAKER.
+// This file has the limits of the whole queue, and queue_breaker.go has BREAKER. queue_obstacle.go says why jobs wait.
 // queue_groups.go derives from the jobs what the limiter must know about them.
 
 // limiter is the state of a queue's limits.
@@ -26,9 +26,7 @@ type limiter struct {
 	resumed     int64 // the View.TookOverAt whose predecessor next accounts for
 	active      int   // jobs with a slot
 	breaker     breaker
-
-	refusedBy Obstacle // what has last kept a job from a consumer,
-	refusedAt int64    // and when
+	recent      recentObstacle // for the statistics
 
 	groups   btree.Map[string, *group]
 	order    func(a, b uint32) bool // of the jobs in a group
@@ -136,7 +134,7 @@ func (g *limiter) adopt(now int64, old *limiter, r *Rules) {
 		b = old.breaker
 	}
 	g.rules, g.next, g.breaker = r, next, b
-	g.recorded, g.resumed = 0, old.resumed
+	g.recorded, g.resumed, g.recent = 0, old.resumed, recentObstacle{}
 }
 
 // retireLimiter takes a limiter away from its queue. Its groups go with their last jobs.
@@ -215,15 +213,9 @@ func (s *queueTable) isOpen(now int64, g *limiter) bool {
 		s.wakeGroups(now, g, 1)
 	}
 	why, _ := s.obstacle(now, g)
-	if why != NoObstacle {
-		g.refusedBy, g.refusedAt = why, now
-	}
+	g.recent.observe(now, why)
 	return why == NoObstacle
 }
-
-// refusalLasts is for how many milliseconds the statistics name the obstacle that a consumer has met. A limiter opens
-// and closes all the time, and the statistics are read each second.
-const refusalLasts = 2000
 
 // armLimiter sets the alarm of a limiter after its waiting consumers have got what they can.
 func (s *queueTable) armLimiter(now int64, g *limiter) {
@@ -281,6 +273,7 @@ func (s *queueTable) passLimiter(now int64, g *limiter, h uint32) {
 	if g.breaker.wary {
 		s.passBreaker(&g.breaker, h)
 	}
+	g.observeDelivery(now, grp)
 }
 
 // remembers reports whether a limiter knows something that must outlast its queue's jobs. g may be nil.
@@ -291,22 +284,4 @@ func (g *limiter) remembers(now int64) bool {
 	r := g.rules.Rate
 	refilling := r.Count > 0 && r.after(now, 0, g.rules.Burst) < g.next+r.interval()
 	return refilling || now < g.breaker.until || len(g.sleeping) > 0
-}
-
-// obstacleOf returns why the queued jobs of a queue are not delivered now.
-func (s *queueTable) obstacleOf(now int64, q *queue) (why Obstacle) {
-	switch {
-	case !q.live || q.jobs.Len() == 0:
-		if q.limiter != nil && q.limiter.breaker.until > now { // the failed jobs may all be backing off
-			return ByBreaker
-		}
-	case q.pause&PauseOut != 0:
-		return ByPause
-	case q.limiter != nil:
-		why, _ = s.obstacle(now, q.limiter)
-		if why == NoObstacle && now < q.limiter.refusedAt+refusalLasts {
-			why = q.limiter.refusedBy
-		}
-	}
-	return why
 }

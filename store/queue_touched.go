@@ -90,14 +90,3 @@ func (s *queueTable) ReadStats(now int64, list []QueueStat, limit int) []QueueSt
 	}
 	return list
 }
-
-// watchObstacle makes sure that a queue is touched when time ends its obstacle.
-func (s *queueTable) watchObstacle(now int64, q *queue) {
-	if why := s.obstacleOf(now, q); why != NoObstacle && why != ByPause {
-		why, until := s.obstacle(now, q.limiter)
-		if lapses := q.limiter.refusedAt + refusalLasts; why == NoObstacle || until < lapses {
-			until = lapses
-		}
-		s.alertLimiter(q.limiter, until)
-	}
-}

@@ -29,6 +29,8 @@ func TestStatsAreReadOnlyAfterChanges(t *testing.T) {
 	r.s.Ack(r.now, &id, &r.fx)
 	require.Equal(t, ByRate, changed().Obstacle)
 	r.pass(3601)
+	require.Equal(t, ByRate, changed().Obstacle, "it stays for a moment")
+	r.pass(obstacleLasts / 1000)
 	require.Equal(t, NoObstacle, changed().Obstacle)
 	r.s.Flush(r.now, 0, 0xffff, &r.fx)
 	require.Equal(t, []QueueStat{{Name: "q"}}, round())
