@@ -1,7 +1,6 @@
 package top
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -49,7 +48,7 @@ func (s *sample) statCluster(ctx context.Context, c *client.Conn, names []string
 		totals, _ := replies[i].([]any)
 		here, _ := own[i].([]any)
 		q := parseQueue(name, totals)
-		q.pause = cmp.Or(parseQueue(name, here).pause, "none")
+		q.setPause(parseQueue(name, here).pause)
 		s.queues = append(s.queues, q)
 	}
 	return nil

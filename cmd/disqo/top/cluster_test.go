@@ -15,9 +15,14 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// shown returns what top prints for a sample, with single spaces.
-func shown(s *sample) string {
-	p := display{options: &options{}, by: byName}
+// shown returns what top prints to a pipe for a sample, with single spaces.
+func shown(s *sample) string { return drawn(display{by: byName, forScript: true}, s) }
+
+// shownOnTerminal is shown for a wide terminal.
+func shownOnTerminal(s *sample) string { return drawn(display{by: byFailing}, s) }
+
+func drawn(p display, s *sample) string {
+	p.options = &options{}
 	p.setSample(s)
 	var text strings.Builder
 	for _, l := range p.lines(plainWidth, 0) {
@@ -38,7 +43,7 @@ func TestQueuesOfTheCluster(t *testing.T) {
 		return strings.Contains(shown(sampleOf(t, nodes[0].Addr)), "cluster 2 queued, 0 active, 0 delayed, 1 dead\n")
 	})
 	text := shown(sampleOf(t, nodes[0].Addr))
-	require.Regexp(t, `\nfar 1 \S+ \S+ 0 0 1 \S+ out\nown 1 `, text)
+	require.Regexp(t, `\nfar 1 \S+ \S+ 0 0 1 \S+ out pause .*\nown 1 `, text)
 	require.NotContains(t, text, "incomplete")
 
 	b := &broker{options: &options{Options: client.Options{Addr: nodes[0].Addr}, nodeOnly: true}}
@@ -57,24 +62,19 @@ func TestWhyAQueueWaits(t *testing.T) {
 	nodes := servertest.Cluster(t, 2)
 	c := nodes[0].Dial(t)
 	c.Job("plain", "x")
-	require.NotContains(t, shown(sampleOf(t, nodes[0].Addr)), "WAITS")
+	require.NotContains(t, shownOnTerminal(sampleOf(t, nodes[0].Addr)), "WAITS")
 	require.Equal(t, "+OK\r\n", c.Do("QSET", "limited", "ACTIVE", "1"))
 	c.Job("limited", "x")
 	c.Job("limited", "x")
 	c.Do("GETJOB", "FROM", "limited")
 	for _, n := range nodes {
-		servertest.Until(t, "the reason is shown", 30*time.Second, func() bool { return strings.Contains(shown(sampleOf(t, n.Addr)), " - active\nplain ") })
+		servertest.Until(t, "the reason is shown", 30*time.Second, func() bool { return strings.Contains(shownOnTerminal(sampleOf(t, n.Addr)), " active\nplain ") })
 	}
-	var p display
-	p.setSample(sampleOf(t, nodes[0].Addr))
-	require.Len(t, p.columnsFor(80), len(columns)+1)
-	require.Len(t, p.columnsFor(70), len(columns))
 }
 
 // A broker of version 0.2 refuses QSCAN ... CLUSTER.
 func TestClusterOfAnOlderVersion(t *testing.T) {
 	t.Parallel()
-	bulk := func(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 	replies := map[string]string{
 		"[INFO]":                       bulk("disqo_version:0.2.0\r\n"),
 		"[CLUSTER NODES]":              bulk(idA + " :1 myself 0 0 connected\n" + idB + " :2 noflags 0 1 connected\n"),
@@ -82,6 +82,17 @@ func TestClusterOfAnOlderVersion(t *testing.T) {
 		"[QSCAN 0 COUNT 1000]":         "*2\r\n" + bulk("0") + "*1\r\n" + bulk("mail"),
 		"[QSTAT mail FULL]":            "*2\r\n" + bulk("len") + ":7\r\n",
 	}
+	s := sampleOfReplies(t, replies)
+	require.Contains(t, shown(s), "\nmail 7 - - 0 0 0 0s - - - - - - -\n")
+	require.Contains(t, shownOnTerminal(s), "QUEUE QUEUED ACTIVE DELAYED DEAD IN/S OUT/S OLDEST\nmail 7 ")
+	require.Contains(t, shown(s), "incomplete: this version of the broker lists only its own queues")
+}
+
+func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
+
+// sampleOfReplies takes a sample of a server that has these replies to commands.
+func sampleOfReplies(t *testing.T, replies map[string]string) *sample {
+	t.Helper()
 	l, b := silentServer(t)
 	defer b.drop()
 	go func() {
@@ -95,6 +106,5 @@ func TestClusterOfAnOlderVersion(t *testing.T) {
 	}()
 	s, err := b.sample(t.Context())
 	require.NoError(t, err)
-	require.Contains(t, shown(s), "\nmail 7 ")
-	require.Contains(t, shown(s), "incomplete: this version of the broker lists only its own queues")
+	return s
 }

@@ -15,6 +15,8 @@ type display struct {
 	away   string  // why the latest attempt failed; "" if it succeeded
 	by     order
 	paused bool
+
+	forScript bool // the output goes to a file or a pipe, and keeps the words and columns of earlier versions
 }
 
 // setSample shows a new sample.
@@ -74,21 +76,33 @@ func (p *display) head(width int) []line {
 	return []line{
 		first,
 		p.memory(width),
-		{{plain, s.jobs()}},
+		{{plain, p.jobs()}},
 		append(line{{plain, fmt.Sprintf("clients %s, %s blocked   ops/s %s   aof ", formatCount(s.number("connected_clients")),
 			formatCount(s.number("blocked_clients")), formatCount(s.number("instantaneous_ops_per_sec")))}}, p.log()...),
 	}
 }
 
 // jobs returns the numbers of jobs by state.
-func (s *sample) jobs() string {
-	if !s.cluster {
+func (p *display) jobs() string {
+	s := p.now
+	hasTotals := s.cluster || s.seesAllJobs() && !s.more
+	detailed := hasTotals && s.countsFailures() && !p.forScript
+	if !s.cluster && !detailed {
 		return fmt.Sprintf("jobs    %s queued, %s active, %s delayed, %s dead, %s wait-repl", formatCount(s.number("jobs_queued")),
 			formatCount(s.number("jobs_active")), formatCount(s.number("jobs_delayed")), formatCount(s.number("jobs_dead")), formatCount(s.number("jobs_wait_repl")))
 	}
 	var sum queue
 	for _, q := range s.queues {
 		sum.length, sum.active, sum.delayed, sum.dead = sum.length+q.length, sum.active+q.active, sum.delayed+q.delayed, sum.dead+q.dead
+		sum.retrying += q.retrying
+	}
+	if detailed {
+		scope := "jobs   "
+		if s.cluster {
+			scope = "cluster"
+		}
+		return fmt.Sprintf("%s %s queued, %s running, %s retrying, %s scheduled, %s dead", scope, formatCount(sum.length),
+			formatCount(sum.active), formatCount(sum.retrying), formatCount(sum.delayed-sum.retrying), formatCount(sum.dead))
 	}
 	return fmt.Sprintf("cluster %s queued, %s active, %s delayed, %s dead", formatCount(sum.length), formatCount(sum.active),
 		formatCount(sum.delayed), formatCount(sum.dead))

@@ -32,14 +32,19 @@ func fullDisplay() *display {
 		idC + " 2001:db8::3:7711@27711 fail?,leaving 1 1 disconnected\n"
 	then := time.Now()
 	s := func(at time.Time, in, out int64) *sample {
-		return &sample{at: at, info: info, nodes: parseNodes(nodes, info), more: true, queues: []queue{
-			{name: "mail", length: 1234567, in: 100 + in, out: 100 + out, active: 12, delayed: 3, dead: 4, age: 86399, pause: "none"},
+		queues := []queue{
+			{name: "mail", length: 1234567, in: 100 + in, out: 100 + out, active: 12, delayed: 3, dead: 4, age: 86399, pause: "none", done: out},
+			{name: "hooks", delayed: 30, retrying: 28, failed: out, failingSince: then.UnixMilli() - 200_000, pause: "none"},
 			{name: "evil\x1b[2J\r\n", length: 2, in: 7, out: 7, age: 1, pause: "all"},
 			{name: "a queue with a very long name that does not fit", length: 10, pause: "none"},
 			{name: "日本語のとても長いキューの名前です", pause: "in"},
-		}}
+		}
+		for i := range queues {
+			queues[i].countsFailures = true
+		}
+		return &sample{at: at, info: info, nodes: parseNodes(nodes, info), more: true, queues: queues}
 	}
-	p := &display{options: &options{Options: client.Options{Addr: client.DefaultAddr}, interval: time.Second}, by: byLength}
+	p := &display{options: &options{Options: client.Options{Addr: client.DefaultAddr}, interval: time.Second}, by: byFailing}
 	p.setSample(s(then, 0, 0))
 	p.setSample(s(then.Add(time.Second), 34567, 5))
 	return p
@@ -60,6 +65,8 @@ func TestDisplay(t *testing.T) {
 	away.setError(errors.New("127.0.0.1:7711: connect: connection refused"), time.Second)
 	paused := fullDisplay()
 	paused.paused, paused.by, paused.options.rows = true, byName, 2
+	script := fullDisplay()
+	script.by, script.forScript = byLength, true
 	loading := &display{options: &options{Options: client.Options{Addr: client.DefaultAddr}, interval: 2 * time.Second}, by: byIn}
 	loading.setSample(&sample{info: map[string]string{"disqo_version": "0.1.0", "loading": "1", "loading_loaded_perc": "43", "aof_state": "loading"}})
 	for name, test := range map[string]struct {
@@ -70,6 +77,7 @@ func TestDisplay(t *testing.T) {
 		"large":   {fullDisplay(), 110, 18},
 		"small":   {fullDisplay(), 50, 12},
 		"once":    {fullDisplay(), 100, 0},
+		"script":  {script, plainWidth, 0},
 		"away":    {away, 80, 16},
 		"paused":  {paused, 80, 16},
 		"loading": {loading, 80, 12},
@@ -128,10 +136,21 @@ func TestColors(t *testing.T) {
 	require.Contains(t, colored(), "\x1b[33m"+strings.Repeat("|", 24)+"\x1b[0m", "memory at level 1")
 	require.Contains(t, colored(), "\x1b[31mcccccccc", "a node that is suspected")
 	require.Contains(t, colored(), "\x1b[31m      4\x1b[0m", "dead jobs")
+	require.Contains(t, colored(), "\x1b[31mhooks ", "a queue that fails")
 	p.now.info["memory_level"] = "2"
 	require.Contains(t, colored(), "\x1b[31m||||")
 	p.now.info["memory_level"] = "0"
 	require.Contains(t, colored(), "\x1b[32m||||")
 	p.now.info["maxmemory"] = "0"
 	require.Contains(t, colored(), "memory  819.2M, no limit\n")
+}
+
+// A narrow terminal loses whole columns, but not the mark of a failing queue, nor the column that is sorted.
+func TestNarrowTerminal(t *testing.T) {
+	t.Parallel()
+	p := fullDisplay()
+	p.by = byOut
+	for width := 36; width < 140; width++ {
+		require.Regexp(t, `\nQUEUE +QUEUED .* OUT/S .*FAILING\n`, text(p, width, 24), "%d columns", width)
+	}
 }

@@ -2,9 +2,9 @@
 // once as plain text.
 //
 // It gets everything with INFO, CLUSTER NODES, QSCAN and QSTAT, like any other client. sample.go asks the broker,
-// cluster.go has what differs for the whole cluster,
-// rows.go computes rates, display.go and tables.go draw lines, screen.go writes them to the terminal. Start with
-// watch.go.
+// cluster.go has what differs for the whole cluster, failures.go finds the queues that fail,
+// rows.go computes rates, columns.go chooses what fits, display.go and tables.go draw lines, screen.go writes them to
+// the terminal. Start with watch.go.
 //
 // Text from a broker can contain control characters. Only line.render writes text to a terminal, and it escapes them.
 package top

@@ -92,14 +92,14 @@ func usage(w io.Writer) {
 	client.Describe(w, Flags())
 }
 
-// plainWidth is the width of the output in characters if it goes to a file or a pipe.
-const plainWidth = 120
+// plainWidth is the width of the output in characters if it goes to a file or a pipe. It leaves 62 for the name of a queue.
+var plainWidth = 62 + widthOf(scriptColumns)
 
 // once prints the display once. It takes two samples, because rates are computed from two.
 func once(ctx context.Context, o *options, stdout io.Writer) error {
 	b := broker{options: o}
 	defer b.drop()
-	p := display{options: o, by: byLength}
+	p := display{options: o, by: byLength, forScript: true}
 	for range 2 {
 		if p.now != nil {
 			pause(ctx, o.interval)
@@ -113,6 +113,7 @@ func once(ctx context.Context, o *options, stdout io.Writer) error {
 	width := plainWidth
 	if f, ok := stdout.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		width, _ = size(f)
+		p.by, p.forScript = byFailing, false
 	}
 	for _, l := range p.lines(width, 0) {
 		if _, err := fmt.Fprintln(stdout, l.render(width, false)); err != nil {

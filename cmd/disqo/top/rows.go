@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
-// row is a queue with its rates: the jobs that entered and left it per second since the previous sample. A negative
-// rate is unknown.
+// row is a queue with its rates: the jobs that entered and left it, and the deliveries that were done and failed, per
+// second since the previous sample. A negative rate is unknown.
 type row struct {
 	queue
-	inRate, outRate float64
+	inRate, outRate      float64
+	doneRate, failedRate float64
+	failingFor           int64 // seconds since failingSince
 }
 
 // rows returns the queues of a sample with their rates. before is the previous sample, or nil.
@@ -27,11 +29,14 @@ func rows(before, now *sample) []row {
 	}
 	list := make([]row, len(now.queues))
 	for i, q := range now.queues {
-		list[i] = row{q, -1, -1}
+		r := &list[i]
+		*r = row{q, -1, -1, -1, -1, max(0, now.at.UnixMilli()-q.failingSince) / 1000}
 		if now.cluster { // its counters change in steps, so their differences would jump
-			list[i].inRate, list[i].outRate = float64(q.inPerSec), float64(q.outPerSec)
+			r.inRate, r.outRate = float64(q.inPerSec), float64(q.outPerSec)
+			r.doneRate, r.failedRate = float64(q.donePerSec), float64(q.failedPerSec)
 		} else if old, ok := was[q.name]; ok {
-			list[i].inRate, list[i].outRate = rate(old.in, q.in, took), rate(old.out, q.out, took)
+			r.inRate, r.outRate = rate(old.in, q.in, took), rate(old.out, q.out, took)
+			r.doneRate, r.failedRate = rate(old.done, q.done, took), rate(old.failed, q.failed, took)
 		}
 	}
 	return list
@@ -50,18 +55,19 @@ func rate(before, now int64, took time.Duration) float64 {
 type order byte
 
 const (
-	byLength order = 'l'
-	byIn     order = 'i'
-	byOut    order = 'o'
-	byDead   order = 'd'
-	byName   order = 'n'
+	byFailing order = 'f' // first the queues that mostly fail, the latest on top; then the others by length
+	byLength  order = 'l'
+	byIn      order = 'i'
+	byOut     order = 'o'
+	byDead    order = 'd'
+	byName    order = 'n'
 )
 
 // orders has the names of the orders for the last line.
 var orders = []struct {
 	by   order
 	name string
-}{{byLength, "length"}, {byIn, "in"}, {byOut, "out"}, {byDead, "dead"}, {byName, "name"}}
+}{{byFailing, "failing"}, {byLength, "length"}, {byIn, "in"}, {byOut, "out"}, {byDead, "dead"}, {byName, "name"}}
 
 // sort sorts rows with the largest value first. Rows with equal values are sorted by name.
 func (by order) sort(list []row) {
@@ -72,6 +78,8 @@ func (by order) sort(list []row) {
 
 func (by order) compare(a, b *row) int {
 	switch by {
+	case byFailing:
+		return cmp.Or(cmp.Compare(b.failingSince, a.failingSince), byLength.compare(a, b))
 	case byLength:
 		return cmp.Compare(b.length, a.length)
 	case byIn:

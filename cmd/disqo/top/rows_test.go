@@ -30,12 +30,12 @@ func TestOrders(t *testing.T) {
 	t.Parallel()
 	list := func() []row {
 		return []row{
-			{queue{name: "c", length: 1, dead: 3}, -1, 5},
-			{queue{name: "a", length: 2, dead: 3}, 0, 6},
-			{queue{name: "b", length: 2}, 7, -1},
+			{queue: queue{name: "c", length: 1, dead: 3, failingSince: 9}, inRate: -1, outRate: 5},
+			{queue: queue{name: "a", length: 2, dead: 3}, outRate: 6},
+			{queue: queue{name: "b", length: 2}, inRate: 7, outRate: -1},
 		}
 	}
-	for by, want := range map[order]string{byLength: "abc", byIn: "bac", byOut: "acb", byDead: "acb", byName: "abc"} {
+	for by, want := range map[order]string{byFailing: "cab", byLength: "abc", byIn: "bac", byOut: "acb", byDead: "acb", byName: "abc"} {
 		got, sorted := "", list()
 		by.sort(sorted)
 		for _, r := range sorted {

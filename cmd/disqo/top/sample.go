@@ -1,6 +1,7 @@
 package top
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -40,8 +41,14 @@ type queue struct {
 	active, delayed, dead, age int64 // age is that of the oldest queued job, in seconds
 	pause                      string
 	hasSettings                bool
-	waitsFor                   string // the limit that holds the queued jobs back; "": none
+	waitsFor                   string // what holds the queued jobs back; "": none
 	inPerSec, outPerSec        int64  // only of QSTAT CLUSTER
+
+	countsFailures           bool  // the broker has the fields below
+	retrying                 int64 // those of the delayed jobs that have failed before
+	done, failed             int64 // deliveries since the queue was created
+	donePerSec, failedPerSec int64 // only of QSTAT CLUSTER
+	failingSince             int64 // since when most deliveries fail, in Unix milliseconds; 0: they do not
 }
 
 var errShape = errors.New("a reply has not the form that was expected: is it a disqo?")
@@ -72,7 +79,7 @@ func takeSample(ctx context.Context, c *client.Conn, nodeOnly bool) (*sample, er
 	if err != nil {
 		return nil, err
 	}
-	if s.more {
+	if s.more || s.seesAllJobs() {
 		if names, err = s.preferUrgent(ctx, c, names); err != nil {
 			return nil, err
 		}
@@ -115,10 +122,11 @@ func (s *sample) scan(ctx context.Context, c *client.Conn) (names []string, err 
 	return names, nil
 }
 
-// preferUrgent returns up to queuesMax names: those of the queues that need attention, and then the scanned ones.
+// preferUrgent returns up to queuesMax names: those of the queues that need attention, and then the scanned ones. A scan
+// also misses a queue whose jobs have all been backing off for some minutes.
 func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []string) (names []string, err error) {
 	qscan := []string{"QSCAN", "URGENT"}
-	if s.cluster {
+	if s.seesAllJobs() {
 		qscan = append(qscan, "CLUSTER")
 	}
 	replies, err := c.Ask(ctx, qscan)
@@ -140,6 +148,7 @@ func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []str
 		}
 	}
 	names = append(names, slices.DeleteFunc(scanned, func(name string) bool { return urgent[name] })...)
+	s.more = s.more || len(names) > queuesMax
 	return names[:min(len(names), queuesMax)], nil
 }
 
@@ -171,12 +180,7 @@ func (s *sample) stat(ctx context.Context, c *client.Conn, names []string) error
 	if s.cluster {
 		return s.statCluster(ctx, c, names, replies)
 	}
-	for i, r := range replies {
-		if list, ok := r.([]any); ok {
-			s.queues = append(s.queues, parseQueue(names[i], list))
-		}
-	}
-	return nil
+	return s.statNode(ctx, c, names, replies)
 }
 
 // parseQueue reads a reply of QSTAT. Missing fields are 0.
@@ -190,13 +194,26 @@ func parseQueue(name string, list []any) queue {
 	number := func(key string) int64 { n, _ := m[key].(int64); return n }
 	pause, _ := m["pause"].(string)
 	waitsFor, hasSettings := m["waits-for"].(string)
-	if waitsFor == "none" || waitsFor == "pause" { // a pause has its own column
+	if waitsFor == "none" {
 		waitsFor = ""
 	}
-	return queue{
-		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), pause: pause, hasSettings: hasSettings, waitsFor: waitsFor,
+	_, countsFailures := m["retrying"]
+	q := queue{
+		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), hasSettings: hasSettings, waitsFor: waitsFor,
 		active: number("active"), delayed: number("delayed"), dead: number("dead"), age: number("oldest-age"),
 		inPerSec: number("in-rate"), outPerSec: number("out-rate"),
+		countsFailures: countsFailures, retrying: number("retrying"), done: number("done"), failed: number("failed"),
+		donePerSec: number("done-rate"), failedPerSec: number("failed-rate"), failingSince: number("failing-since"),
+	}
+	q.setPause(cmp.Or(pause, "none"))
+	return q
+}
+
+// setPause sets in which directions a queue is paused at this node. QSTAT names a pause as the obstacle only if the queue has settings.
+func (q *queue) setPause(pause string) {
+	q.pause = pause
+	if stopped := pause == "out" || pause == "all"; stopped && q.length > 0 {
+		q.waitsFor = cmp.Or(q.waitsFor, "pause")
 	}
 }
 

@@ -1,7 +1,6 @@
 package top
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -33,67 +32,18 @@ func (p *display) nodes(most int) []line {
 	return list
 }
 
-// column is a column of the table of queues.
-type column struct {
-	title string
-	width int
-	by    order // the order that sorts by this column; 0 if none
-	text  func(r *row) string
-}
-
-// columns are those that the table always has, except the name.
-var columns = []column{
-	{"LENGTH", 8, byLength, func(r *row) string { return formatCount(r.length) }},
-	{"IN/S", 7, byIn, func(r *row) string { return formatRate(r.inRate) }},
-	{"OUT/S", 7, byOut, func(r *row) string { return formatRate(r.outRate) }},
-	{"ACTIVE", 7, 0, func(r *row) string { return formatCount(r.active) }},
-	{"DELAYED", 8, 0, func(r *row) string { return formatCount(r.delayed) }},
-	{"DEAD", 7, byDead, func(r *row) string { return formatCount(r.dead) }},
-	{"OLDEST", 8, 0, func(r *row) string {
-		if r.length == 0 {
-			return "-"
-		}
-		return formatAge(r.age)
-	}},
-	{"PAUSE", 6, 0, func(r *row) string {
-		if r.pause == "none" {
-			return "-"
-		}
-		return r.pause
-	}},
-}
-
-// waitsColumn says which limit holds the jobs of a queue back.
-var waitsColumn = column{"WAITS", 8, 0, func(r *row) string { return cmp.Or(printable(r.waitsFor), "-") }}
-
-// columnsFor returns the columns for a width. waitsColumn is among them if it fits, and if some queue has settings.
-func (p *display) columnsFor(width int) []column {
-	all := append(slices.Clone(columns), waitsColumn)
-	for _, c := range all {
-		width -= c.width
-	}
-	if width < nameMin || !slices.ContainsFunc(p.rows, func(r row) bool { return r.hasSettings }) {
-		return columns
-	}
-	return all
-}
-
-// nameMin is the least width of the column for the name, in characters.
-const nameMin = 12
-
 // queues draws a blank line, a header and at most `most` queues.
 func (p *display) queues(width, most int) []line {
-	space, shown := width, p.columnsFor(width)
+	shown := p.columnsFor(width)
 	title := line{}
 	for _, c := range shown {
-		space -= c.width
 		style := header
 		if c.by == p.by {
 			style = header + ";" + strong
 		}
 		title = append(title, span{style, alignRight(c.title, c.width)})
 	}
-	space = max(nameMin, space)
+	space := max(nameMin, width-widthOf(shown))
 	list := []line{{}, append(line{{header, alignLeft("QUEUE", space)}}, title...)}
 	if p.options.rows > 0 {
 		most = min(most, p.options.rows)
@@ -101,19 +51,26 @@ func (p *display) queues(width, most int) []line {
 	sorted := slices.Clone(p.rows)
 	p.by.sort(sorted)
 	for _, r := range sorted[:min(most, len(sorted))] {
-		l := line{{plain, alignLeft(name(r.name), space)}}
+		l := line{{r.styleOf(byName), alignLeft(name(r.name), space)}}
 		for _, c := range shown {
-			l = append(l, span{p.styleOf(c.by, &r), alignRight(c.text(&r), c.width)})
+			l = append(l, span{r.styleOf(c.by), alignRight(c.text(&r), c.width)})
 		}
 		list = append(list, l)
 	}
 	return list
 }
 
-// styleOf highlights dead jobs.
-func (p *display) styleOf(column order, r *row) style {
-	if column == byDead && r.dead > 0 {
-		return bad
+// styleOf highlights dead jobs, and queues that mostly fail. A column is named by its order.
+func (r *row) styleOf(column order) style {
+	switch column {
+	case byDead:
+		if r.dead > 0 {
+			return bad
+		}
+	case byName, byFailing:
+		if r.failingSince != 0 {
+			return bad
+		}
 	}
 	return plain
 }

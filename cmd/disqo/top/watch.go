@@ -39,7 +39,7 @@ func watch(ctx context.Context, o *options, stdin *os.File, stdout io.Writer) (e
 	samples, keys := make(chan sampleResult), make(chan byte)
 	helpers.Go(func() { b.follow(ctx, samples) })
 	helpers.Go(func() { readKeys(ctx, stdin, keys) })
-	p := display{options: o, by: byLength}
+	p := display{options: o, by: byFailing}
 	p.setSample(first)
 	return s.loop(ctx, p, samples, keys)
 }
