@@ -71,7 +71,9 @@ func (s *screen) draw(p *display) error {
 			b = append(b, "\r\n"...)
 		}
 		b = append(b, l.render(width, p.color)...)
-		b = append(b, clearLine...)
+		if _, used := truncate(l.render(width, false), width); used < width { // on a full line, it would erase the last character
+			b = append(b, clearLine...)
+		}
 	}
 	b = append(b, clearBelow...)
 	_, err := s.out.Write(b)

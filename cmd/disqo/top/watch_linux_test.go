@@ -26,6 +26,7 @@ func TestWatch(t *testing.T) {
 	s.waitFor(`(?s)^disqo 0\.0\.0 at ` + b.Addr + `.*\nmail +2 +0.*\nevil\\x1b\[2J +1`)
 	require.Len(t, s.lines(), 24)
 	require.Contains(t, s.output(), "\x1b[7m", "in color")
+	require.NotContains(t, s.output(), "ROUND TRIP\x1b[0m\x1b[K", "that would erase the last column of a full line")
 
 	s.press("n")
 	s.waitFor(`(?s)\nevil.*\nmail.*\[n name\]`)
