@@ -83,7 +83,7 @@ export function jobRow(columns, job, wanted) {
 
 const cellTexts = {
   priority: (j) => j.priority,
-  tries: (j) => `${j.tries}${j.maxTries > 0 ? ` of ${j.maxTries}` : ''}`,
+  tries: (j) => (j.maxTries > 0 ? `${j.tries} of ${j.maxTries}` : Math.max(j.tries, j.nacks)), // a plain job counts only its NACKs
   age: (j) => span(now() - j.ctime / 1e6),
   failed: (j) => ago(j.failedAt),
   due: (j) => `in ${span(dueAt(j) - now())}`,

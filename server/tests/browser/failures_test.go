@@ -63,6 +63,7 @@ func TestOnCall(t *testing.T) {
 	b.rows(1)
 	b.click("Retrying 60")
 	b.seeIn("#jobs tr", "KeyError: 'to'\non web-3:4711:mailer")
+	b.seeIn("#jobs [data-label=Tries]", "1")
 	require.Empty(t, b.unnamed())
 	b.click("Select all matches")
 	b.see("60 selected")
@@ -159,6 +160,7 @@ func TestListsBesideAnOldNode(t *testing.T) {
 	for view, body := range map[string]string{"retrying": "bounced", "scheduled": "name"} {
 		b.visit("#/queue/mail/" + view)
 		b.seeIn("#jobs tr", body)
+		b.see("retrying jobs may be counted as scheduled")
 		b.rows(1)
 	}
 	b.search("Zoë")
