@@ -7,6 +7,8 @@ import "math"
 
 const (
 	halfLife     = 120_000 // milliseconds after which an outcome counts half
+	busyHalfLife = 15_000  // the same in a busy queue, whose verdict must change within a minute
+	busy         = 20      // recent outcomes above which a queue is busy
 	oneOutcome   = 1000    // the unit of the sums
 	leastFailing = 3       // recent failures, or jobs that wait for a retry, with which a queue can count as failing
 )
@@ -23,7 +25,8 @@ func (r Recent) fadedTo(now int64) Recent {
 	if r.At == 0 || now <= r.At {
 		return r
 	}
-	share := math.Exp2(-float64(now-r.At) / halfLife)
+	age, quietShare := float64(now-r.At), min(1, busy*oneOutcome/float64(max(1, r.Done+r.Failed)))
+	share := max(math.Exp2(-age/busyHalfLife), quietShare*math.Exp2(-age/halfLife))
 	return Recent{int64(float64(r.Done) * share), int64(float64(r.Failed) * share), now, r.FailingSince}
 }
 

@@ -35,3 +35,22 @@ func TestFailing(t *testing.T) {
 	sum.Add(after(Queue{}, began+1000, 5, 0))
 	require.EqualValues(t, began, sum.FailingSince(began+1000))
 }
+
+func TestBusyQueueChangesItsVerdictSoon(t *testing.T) {
+	t.Parallel()
+	q, now := Queue{}, int64(1_700_000_000_000)
+	run := func(seconds int, done, failed int64) {
+		for range seconds {
+			was := q
+			now, q.Done, q.Failed = now+1000, q.Done+done, q.Failed+failed
+			q.setRecent(was, now)
+		}
+	}
+	run(3600, 1000, 10)
+	require.Zero(t, q.FailingSince(now))
+	run(20, 0, 1000)
+	require.NotZero(t, q.FailingSince(now))
+	run(3600, 0, 1000)
+	run(20, 1000, 0)
+	require.Zero(t, q.FailingSince(now))
+}

@@ -207,6 +207,11 @@ func qStatCluster(s *session.Session, name []byte) {
 		{"retrying", q.Retrying}, {"done", q.Done}, {"failed", q.Failed}, {"done-rate", q.DoneRate}, {"failed-rate", q.FailedRate},
 		{"failing-since", q.FailingSince(s.Node.Time.Now())},
 	}...)
+	if q.Obstacle != 0 && s.Node.Rules.Book().Match(name) == nil { // a pause, perhaps at another node
+		s.ExtendArray(from, 2)
+		s.Reply.BulkString("waits-for")
+		s.Reply.BulkString(q.WaitsFor())
+	}
 	if incomplete {
 		addNumbers(s, from, named{"incomplete", 1})
 	}

@@ -14,7 +14,7 @@ func TestFailedJobsOpenTheBreaker(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	requireReplies(t, s.c[0], "OK", "QSET q BREAKER 3 3600")
-	reason := "x" + strings.Repeat("é", 255)
+	reason := "x" + strings.Repeat("é", 255) // as much as WAITJOB returns
 	for _, c := range s.c {
 		s.eventually("the node has the settings", func() bool { return strings.Contains(c.Do("QGET", "q"), "breaker") })
 	}
@@ -26,7 +26,17 @@ func TestFailedJobsOpenTheBreaker(t *testing.T) {
 		for _, other := range s.c {
 			require.Equal(t, "*2\r\n$4\r\ndead\r\n$511\r\n"+reason+"\r\n", other.Do("WAITJOB", id, "0", "WITHRESULT"))
 		}
-		require.Regexp(t, `(?s)reason\s+\$511.*outcome\s+\$6\s+failed.*result\s+\$-1`, c.Do("SHOW", id, "FULL", "CLUSTER"))
+		require.Regexp(t, `(?s)reason\s+\$515.*outcome\s+\$6\s+failed.*result\s+\$-1`, c.Do("SHOW", id, "FULL", "CLUSTER"))
 	}
 	require.Regexp(t, `waits-for\s+\$7\s+breaker`, s.c[0].Do("QSTAT", "q", "FULL"))
+}
+
+func TestEveryNodeNamesThePauseOfOne(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	s.c[0].Job("q", "body")
+	requireReplies(t, s.c[0], "out", "PAUSE q out")
+	for _, c := range s.c {
+		s.eventually("the totals name the pause", func() bool { return strings.HasSuffix(c.Do("QSTAT", "q", "CLUSTER"), "waits-for\r\n$5\r\npause\r\n") })
+	}
 }

@@ -105,7 +105,7 @@ func (f *facts) differ(list string) (wrong []string) {
 }
 
 // same reports whether a value is compatible: it is unchanged, or has an addition where that is allowed. Errors and the
-// lists of FULL may have additions at their end, and ACL CAT may list more.
+// lists of FULL and of QSTAT CLUSTER may have additions at their end, and ACL CAT may list more.
 func same(key, want, got string) bool {
 	switch {
 	case want == "*" || got == want:
@@ -116,7 +116,9 @@ func same(key, want, got string) bool {
 	if strings.HasPrefix(key, "ACL CAT") {
 		return containsAll(got, want)
 	}
-	return strings.Contains(key, " FULL") && strings.HasPrefix(got, strings.TrimSuffix(want, "]")+" ")
+	isTotals := strings.Contains(key, "QSTAT ") && strings.HasSuffix(key, " CLUSTER")
+	mayGrow := isTotals || strings.Contains(key, " FULL")
+	return mayGrow && strings.HasPrefix(got, strings.TrimSuffix(want, "]")+" ")
 }
 
 // containsAll reports whether a list has all words of another one.
