@@ -273,6 +273,9 @@ var requests = map[string][]struct {
 	"DELETE /v1/settings/{pattern}":    {{"/v1/settings/billing", "", 403, 403}, {"/v1/settings/*", "", 403, 403}},
 	"GET /v1/queues/{queue}/settings":  {{"/v1/queues/billing/settings", "", 403, 403}},
 	"GET /v1/queues/{queue}/groups":    {{"/v1/queues/billing/groups", "", 403, 403}},
+	"GET /v1/queues/{queue}/times":     {{"/v1/queues/billing/times", "", 403, 403}, {"/v1/queues/billing/times?cluster=true", "", 403, 403}},
+	"GET /v1/queues/{queue}/history":   {{"/v1/queues/billing/history", "", 403, 403}},
+	"GET /v1/history":                  {{"/v1/history", "", 200, 200}},
 	"POST /v1/schedules/{name}:run":    {{"/v1/schedules/invoices:run", "", 403, 403}},
 
 	"GET of operators": {{"/metrics", "", 403, 403}, {"/healthz", "", 200, 200}, {"/readyz", "", 200, 200}, {"/", "", 200, 200}},
