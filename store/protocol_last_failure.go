@@ -76,10 +76,10 @@ func (s *protocol) sendFailure(h uint32, to nodeset.Set, afterAOF bool, fx *Effe
 	}
 }
 
-// onLastFailure keeps the failure that another holder reports.
+// onLastFailure keeps the failure that another holder reports. It comes just after a handover, so the job may have moved on without it.
 //
 // Invariant: it changes neither the state nor the owner of a job, and never replaces a later failure.
-func (s *protocol) onLastFailure(m *wire.LastFailure, fx *Effects) {
+func (s *protocol) onLastFailure(from uint16, m *wire.LastFailure, fx *Effects) {
 	if !s.lives(&m.ID) {
 		return
 	}
@@ -92,4 +92,10 @@ func (s *protocol) onLastFailure(m *wire.LastFailure, fx *Effects) {
 	}
 	s.setFailure(h, f)
 	s.journalFailure(h, fx)
+	switch c := s.slots.copies(h); {
+	case s.handedOver(h):
+		s.sendFailure(h, s.others(h).Without(from), true, fx)
+	case c != nil && c.handedOverTo(c.node):
+		s.sendFailure(h, nodeset.Of(c.node).Without(from), false, fx)
+	}
 }

@@ -104,3 +104,25 @@ func TestCrashesFollowTheJob(t *testing.T) {
 	j = owner.get(id)
 	require.Zero(t, j.Crashes())
 }
+
+// The failure comes just after its job. By then, the node may have passed the job on.
+func TestTraceFollowsAJobThatMovesOn(t *testing.T) {
+	t.Parallel()
+	for _, retry := range []int{0, 60} {
+		m := newMesh(t, 3)
+		first, second, third := m.nodes[0], m.nodes[1], m.nodes[2]
+		sp := m.spec("q", "b", 1, 1, retry)
+		sp.Delay = 100
+		id, _ := first.add(sp)
+		require.Empty(t, second.fetch("q", 1))
+		third.apply(func(s *Shard) {
+			_, err := s.Block(m.now, listName, Taking{}, &testWaiter{}, &third.fx)
+			require.NoError(t, err)
+		})
+		m.pass(5)
+		first.s.dropDemandOf(first.numberOf(2))
+		first.apply(func(s *Shard) { require.True(t, s.Nack(m.now, &id, &Refusal{Delay: -1, Blame: traced}, &first.fx)) })
+		m.pass(5)
+		requireTraced(t, third.testShard, id)
+	}
+}

@@ -103,7 +103,7 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 	case *wire.HasRevision:
 		s.onHasRevision(now, from, m, fx)
 	case *wire.LastFailure:
-		s.onLastFailure(m, fx)
+		s.onLastFailure(from, m, fx)
 	case *wire.SetAck:
 		s.onSetAck(now, from, m, jobid.ID{}, fx)
 	case *wire.OrphanAck:
