@@ -245,7 +245,7 @@ func TestHandlersChangeNoShard(t *testing.T) {
 	files, err := filepath.Glob("../../server/command/*/*.go")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	changes := regexp.MustCompile(`Shards\.(Apply|OnEach|Walk)\w*\(`)
+	changes := regexp.MustCompile(`Shards\.(Apply|ChangeTwo|OnEach|OnJob|Walk)\w*\(`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		require.NoError(t, err)
