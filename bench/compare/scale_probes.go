@@ -55,6 +55,8 @@ var probes = []probe{
 	{timed: "QLEN backlog CLUSTER"},
 	{timed: "QSTAT fair FULL"},
 	{timed: "QSTAT backlog CLUSTER"},
+	{timed: "QTIMES backlog"},
+	{timed: "QTIMES backlog CLUSTER"},
 	{timed: "QPEEK backlog 10"},
 	{timed: "QPEEK backlog 10 CLUSTER"},
 	{timed: "QSCAN 0 COUNT 10"},

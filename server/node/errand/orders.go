@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
@@ -159,7 +158,7 @@ func spaceForTexts(c *wire.Command, jobs int) shards.Reservation {
 		need = shards.ForBody(len(c.Body))
 	}
 	if c.Trace() != nil {
-		need.Class = aof.Ordinary
+		need = need.Ordinary()
 	}
 	if need.Bytes += jobs * len(c.Text); c.Worker != "" { // a trace is recorded beside its beginning
 		need.Bytes += jobs * (min(len(c.Trace()), wire.MaxReason) + shards.ForFailure(&wire.Failure{Worker: c.Worker}).Bytes)

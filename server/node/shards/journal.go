@@ -107,6 +107,12 @@ func ForFailure(f *wire.Failure) Reservation {
 // ForJobs returns the reservation for a change of n jobs that adds none.
 func ForJobs(n int) Reservation { return Reservation{Bytes: n * ChangeSize, Class: aof.Urgent} }
 
+// Ordinary returns a reservation of the same size that cannot use the space that a full AOF keeps for acknowledgements.
+func (r Reservation) Ordinary() Reservation {
+	r.Class = aof.Ordinary
+	return r
+}
+
 // reserveTimeout limits how long a change waits for space in the AOF.
 const reserveTimeout = 5 * time.Second
 

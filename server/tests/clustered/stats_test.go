@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,8 +26,7 @@ func TestStatsOfCluster(t *testing.T) {
 	consumer.Send(string(servertest.Command("GETJOB", "FROM", "other")))
 	for i, c := range s.c {
 		s.eventually("the node knows the totals", func() bool {
-			list, _ := servertest.Decode(t, c.Do("QSTAT", "q", "CLUSTER")).([]any)
-			return len(list) > 0 && c.Do("QLEN", "q", "CLUSTER") == ":8\r\n" && list[len(list)-1] == int64(3)
+			return strings.Contains(c.Do("QSTAT", "q", "CLUSTER"), "nodes\r\n:3\r\n") && c.Do("QLEN", "q", "CLUSTER") == ":8\r\n"
 		})
 		s.eventually("the node knows the consumer", func() bool { return httpQueue(t, c, "other")["blocked"] == 1.0 })
 		q := httpQueue(t, c, "q")

@@ -1,7 +1,6 @@
 package durable
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,7 +40,7 @@ func TestRestartKeepsAttributes(t *testing.T) {
 			require.Contains(t, c.Do("SHOW", id, "FULL"), want)
 		}
 		require.Contains(t, c.Do("SHOW", dead, "FULL"), "\r\nbecause\r\n$7\r\ndied-at\r\n:")
-		require.True(t, strings.HasSuffix(c.Do("SHOW", kicked, "FULL"), "\r\nby hand\r\n"))
+		require.Contains(t, c.Do("SHOW", kicked, "FULL"), "\r\nby hand\r\n$9\r\nfailed-at\r\n:")
 		require.Contains(t, c.Do("QSTAT", "q", "FULL"), "delayed\r\n:1\r\n$4\r\ndead\r\n:2\r\n")
 		require.Equal(t, ":2\r\n", c.Do("KICK", "q"))
 		require.Equal(t, []string{"dead", "last", "kicked", ""}, []string{get(c, "q"), get(c, "q"), get(c, "q"), get(c, "q")})
