@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
@@ -42,6 +43,17 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 	r.Value, err = s.execute(now, &o.Command, t, fx)
 	done(r.Value)
 	return r, nodeset.Self, err
+}
+
+// MissesHolder reports whether this node has an at-least-once job, and does not count another node among its holders.
+func (s *Shard) MissesHolder(id *jobid.ID, node uint16) bool {
+	h := s.index.Find(id)
+	return h != 0 && !id.AtMostOnce() && !s.holders(h).Has(node)
+}
+
+// MeetHolder is called when such a node says that it has a copy.
+func (s *Shard) MeetHolder(now int64, id *jobid.ID, node uint16, fx *Effects) {
+	s.onHolders(now, node, id, nodeset.Of(node), fx)
 }
 
 // owns reports whether this node decides what a command does to a job. Each node that knows of its end does.

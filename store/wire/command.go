@@ -68,6 +68,8 @@ type Target struct {
 	Seq    uint8
 	HasSeq bool
 	Lapsed bool // that node has said that the lease has run out
+
+	HasCopy bool // the client's node is a holder
 }
 
 // Order is the question.
@@ -117,7 +119,7 @@ func (m *Order) Append(dst []byte) []byte {
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for i := range m.Jobs {
 		t := &m.Jobs[i]
-		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed))
+		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed, t.HasCopy))
 	}
 	return appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body), []byte(m.Worker))
 }
@@ -163,7 +165,7 @@ func (r *reader) order() *Order {
 	}
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {
 		t := Target{ID: r.id(), Token: int64(r.uint64()), Seq: r.uint8()}
-		r.unpackFlags(&t.HasSeq, &t.Lapsed)
+		r.unpackFlags(&t.HasSeq, &t.Lapsed, &t.HasCopy)
 		m.Jobs = append(m.Jobs, t)
 	}
 	var hasBody bool

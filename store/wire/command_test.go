@@ -10,7 +10,7 @@ import (
 
 var (
 	someOrder = &Order{Round: 4, TakeOver: true, Command: Command{Op: OpNack, Delay: -1, Group: true, Priority: 5, Text: []byte{}, Body: []byte{}, TTL: 12},
-		Jobs: []Target{{ID: jobid.ID{1}, Token: 6}, {ID: jobid.ID{2}, Seq: 7, HasSeq: true, Lapsed: true}}}
+		Jobs: []Target{{ID: jobid.ID{1}, Token: 6}, {ID: jobid.ID{2}, Seq: 7, HasSeq: true, Lapsed: true, HasCopy: true}}}
 	someReceipts = &Receipts{Round: 8, Error: "ERR no",
 		Jobs: []Receipt{{Role: Owner, Value: 9}, {Role: Holder, Generation: 10, Number: 11, Serves: true, Expects: true, Unfit: true}, {Lapsed: true}}}
 )

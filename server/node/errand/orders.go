@@ -58,7 +58,7 @@ func (es *Errands) Run(o *wire.Order, wake func(), logged *shards.AOFPos) (t Tal
 			return
 		}
 		j := errandJob{Target: o.Jobs[k-1], next: hint}
-		j.Lapsed = r.Lapsed
+		j.Lapsed, j.HasCopy = r.Lapsed, r.Role == wire.Holder
 		rest = append(rest, j)
 	})
 	if len(rest) == 0 || t.Err != nil {
@@ -181,6 +181,7 @@ func (es *Errands) ReceiveCommand(from uint16, payload []byte) error {
 		es.rounds.deliver(from, receipts)
 		return nil
 	}
+	es.meetHolder(from, order.Jobs)
 	receipts = &wire.Receipts{Round: order.Round, Jobs: make([]wire.Receipt, 0, len(order.Jobs))}
 	var logged shards.AOFPos
 	if err := es.runOrder(order, &logged, func(r wire.Receipt, _ uint16) { receipts.Jobs = append(receipts.Jobs, r) }); err != nil {
@@ -188,6 +189,22 @@ func (es *Errands) ReceiveCommand(from uint16, payload []byte) error {
 	}
 	es.postCommand(from, receipts.Append, logged.Journal())
 	return nil
+}
+
+// meetHolder makes the sender of an order a holder of the jobs of which it has a copy. After a loss of data, the owner may not know of that
+// copy. It would outlast the acknowledgement that its own node has asked for.
+func (es *Errands) meetHolder(from uint16, jobs []wire.Target) {
+	for i := range jobs {
+		if !jobs[i].HasCopy {
+			continue
+		}
+		id, missed := &jobs[i].ID, false
+		sh := es.shards.ByHash(id.Hash())
+		if sh.Read(func(s *store.Shard) { missed = s.MissesHolder(id, from) }); missed {
+			// Without space in the AOF, the copy stays unknown.
+			_ = es.shards.Apply(sh, shards.ForJobs(1), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.MeetHolder(now, id, from, fx) })
+		}
+	}
 }
 
 // postCommand sends an order or its answer, and reports whether the link has taken it. j is the AOF that must be safe first, or nil.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -38,4 +40,25 @@ func TestHeldReturnIsNoRequest(t *testing.T) {
 	require.False(t, free.mayBe(held))
 	require.True(t, plain.mayBe(wire.Command{Op: wire.OpNack, Delay: -1}))
 	require.True(t, free.mayBe(wire.Command{Op: wire.OpNack, Free: true, Delay: 3}))
+}
+
+// The owner has lost a job, and got it back from a node that does not know all holders. ACKJOB at one of these must end its copy too.
+func TestAckAtAHolderThatTheOwnerDoesNotKnow(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2})
+	defer s.endCoroutines()
+	s.wholeBrokers, s.profile.loss, s.profile.misdelivered = true, 0, 0
+	owner, holder := s.addNode(), s.addNode()
+	s.gossip()
+	s.waitForLinks()
+	id := owner.addJobs("ADDJOB mail body 0 REPLICATE 2")[0]
+	s.advance(s.now + newsTime)
+	dropped := wire.Wrap(&wire.Dropped{ID: id})
+	forget := func(sh *store.Shard, now int64, fx *store.Effects) {
+		require.NoError(t, sh.Receive(now, owner.node.Peers.View().Known.At(0), dropped, fx))
+	}
+	require.NoError(t, owner.node.Shards.Apply(owner.node.Shards.ByHash(id.Hash()), shards.ForJobs(1), &shards.AOFPos{}, forget))
+	require.Equal(t, []string{"1"}, holder.askAndWait("ACKJOB "+id.String()))
+	s.advance(s.now + newsTime)
+	require.False(t, holder.hasLive(id))
 }
