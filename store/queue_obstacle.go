@@ -62,7 +62,8 @@ func (s *queueTable) presentObstacle(now int64, q *queue) (why Obstacle, until i
 		return ByPause, maxTime
 	case g != nil:
 		why, until = s.obstacle(now, g)
-		if brief := why == ByRate && g.rules.Rate.interval() < briefInterval; why != NoObstacle && !brief {
+		rate := g.rules.Rate // there may be none: after a takeover, that of the groups closes the queue too
+		if brief := why == ByRate && rate.Count > 0 && rate.interval() < briefInterval; why != NoObstacle && !brief {
 			return why, until
 		}
 	}

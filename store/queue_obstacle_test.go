@@ -65,3 +65,13 @@ func TestObstacleIsSteady(t *testing.T) {
 		})
 	}
 }
+
+// After a takeover, the rate of the groups closes the whole queue for a moment, although that has no rate of its own.
+func TestObstacleOfAGroupRateAfterATakeover(t *testing.T) {
+	t.Parallel()
+	r := limitedShard(t, Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 3}}})
+	r.addTo("ann", "x")
+	r.s.SetView(&View{TookOverAt: r.now})
+	stat, _ := r.s.Stat(r.now, []byte("q"), true)
+	require.Equal(t, ByRate, stat.Obstacle)
+}
