@@ -346,3 +346,22 @@ func TestBackOffMovesWithTheJob(t *testing.T) {
 	m.run(2000)
 	require.Contains(t, m.states(id), "queued")
 }
+
+// A node leaves on the smaller side of a partition, while the job is acknowledged on the other side. No copy may outlast that.
+func TestLeavingWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 2, 2, 60))
+	m.pass(10)
+	leaver, stranger := m.holderAndStranger(id)
+	m.partition([]int{0}, []int{1, 2})
+	near := nodeset.Of(leaver.numberOf(stranger.num))
+	leaver.s.SetView(&View{Known: leaver.s.view.Known, Reachable: near, Linked: near, Leaving: true, ByMajority: true, Minority: true})
+	leaver.apply(func(s *Shard) { s.Drain(m.now, 0, 100, &leaver.fx) })
+	m.pass(10)
+	require.True(t, m.nodes[0].ack(id))
+	m.heal()
+	m.connect(0)
+	m.pass(5000)
+	require.Zero(t, m.jobCount())
+}

@@ -32,7 +32,7 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	c := s.addCopies(h)
 	delayed := s.class(h) == ClassDelayed
 	staysWithConsumer := c.leased(j, now) && !delayed && !s.view.Ending
-	if staysWithConsumer || c.flags&flagDraining != 0 || len(fx.Outbox.Buf) >= maxOutbox {
+	if staysWithConsumer || s.staysForHolders(h) || c.flags&flagDraining != 0 || len(fx.Outbox.Buf) >= maxOutbox {
 		return
 	}
 	to := s.pickNodes(now, 1, s.holders(h))
@@ -62,6 +62,20 @@ func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	s.offerCopy(now, h, to, held, fx)
 }
 
+// staysForHolders reports whether the majority rule makes a leaving node keep its copy for now. A holder that it cannot reach would not hear of
+// the new copy, so that would outlast an acknowledgement on the other side.
+func (s *protocol) staysForHolders(h uint32) bool {
+	v := s.view
+	if !v.ByMajority || v.Ending {
+		return false
+	}
+	unreached := s.others(h).And(v.Known).Minus(v.responsive())
+	if !v.Minority {
+		unreached = unreached.And(v.Distant)
+	}
+	return !unreached.Empty()
+}
+
 // completeDrain is called when another node has confirmed that it holds a job. That node queues the job if it was
 // queued here, and this one forgets it.
 func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
@@ -75,7 +89,7 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	leased := c.leased(j, now) && !delayed
 	switch {
 	case s.follows(to) && s.movesToLeader(h):
-	case !s.view.Leaving, leased && !s.view.Ending:
+	case !s.view.Leaving, leased && !s.view.Ending, s.staysForHolders(h):
 		return
 	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
 		s.sendAfterAOF(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
