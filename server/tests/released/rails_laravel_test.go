@@ -90,7 +90,7 @@ func (a application) runUnderSettings(t *testing.T, nodes cluster) {
 	}
 	require.Equal(t, atQuota, jobHistory(notes, "full"))
 	kept := c.Do("JSCAN", "BUSYLOOP", "QUEUE", "keep", "STATE", "finished", "REPLY", "full", "CLUSTER")
-	require.Equal(t, []int{a.done, a.failed}, []int{strings.Count(kept, "done"), strings.Count(kept, "failed")}, kept)
+	require.Equal(t, []int{a.done, a.failed}, []int{strings.Count(kept, "done"), strings.Count(kept, "\r\nfailed\r\n")}, kept)
 }
 
 // followerOrOnlyNode waits for a leader, and returns the index of the node after it.

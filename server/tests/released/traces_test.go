@@ -23,25 +23,25 @@ func TestTracesAcrossVersions(t *testing.T) {
 	require.Contains(t, c.Do("QTIMES", "q", "CLUSTER"), "waiting-p50")
 	reason := "KeyError\n" + strings.Repeat("x", 8000)
 	beginning := "$512\r\n" + reason[:512] + "\r\n"
-	var ids []string
+	var ids []string // those of q first
 	for _, queue := range []string{"q", "limited"} {
 		for _, command := range [][]string{{"NACK", "", "DELAY", "500", "REASON"}, {"BURY", "", "REASON"}} {
 			id := c.Job(queue, "b", "REPLICATE", "2")
 			require.Contains(t, c.Do("GETJOB", "FROM", queue), id)
 			command[1], ids = id, append(ids, id)
 			require.Equal(t, ":1\r\n", c.Do(append(command, reason)...))
-			require.Contains(t, c.Do("SHOW", id, "FULL"), reason)
 		}
 	}
-	shows := func(n *node, text string) {
+	shows := func(n *node, text string, ids []string) {
 		c := n.dial(t)
 		for _, id := range ids {
 			servertest.Until(t, "the node shows the reason", upgradeWithin, func() bool { return strings.Contains(c.Do("SHOW", id, "FULL"), text) })
 		}
 	}
-	shows(nodes[0], beginning)
+	shows(nodes[0], beginning, ids)
+	shows(nodes[1], reason[:512], ids) // the leader, which may be the old node, owns the jobs of the limited queue
 	nodes[1].restart(t, current)
-	shows(nodes[1], reason)
+	shows(nodes[1], reason, ids[:2])
 	nodes[1].restart(t, old)
-	shows(nodes[1], beginning)
+	shows(nodes[1], beginning, ids)
 }
