@@ -38,7 +38,10 @@ func TestMillionJobs(t *testing.T) {
 	p := start(t)
 	c := p.Dial(t)
 	for q := range millionQueues {
-		require.Equal(t, "*-1\r\n", c.Do("GETJOB", "NOHANG", "FROM", fmt.Sprint("q", q)))
+		queue := fmt.Sprint("q", q)
+		id := c.Job(queue, "first") // with its first delivery, a queue gets its histograms
+		require.Contains(t, c.Do("GETJOB", "NOHANG", "FROM", queue), id)
+		require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 	}
 	used, goroutines, base := info(t, c, "memory", "used_memory"), info(t, c, "memory", "go_goroutines"), p.Resident(t)
 
