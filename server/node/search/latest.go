@@ -54,7 +54,7 @@ func (sr *Searcher) LatestJobs(q *Query, from uint64, limit int) (jobs []Ranked,
 	for _, sh := range sr.shards.All() {
 		pos := int64(0)
 		sh.Read(func(s *store.Shard) {
-			if n, _ := s.SearchSize(&q.Filter); n == 0 {
+			if n, _ := s.SearchSize(&q.Filter); n == 0 && q.Filter.Key == nil { // jobs that are found by their key do not count
 				pos = -1
 			}
 		})

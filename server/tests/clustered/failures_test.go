@@ -114,6 +114,8 @@ func TestSearchReadsLongBodies(t *testing.T) {
 	require.ElementsMatch(t, ids, scanAll(t, c, "JSCAN", "SEARCH", "nEEDLE", "CLUSTER"))
 	require.Empty(t, scanAll(t, c, "JSCAN", "MATCH", "*nEEDLE*"))
 	require.Len(t, scanAll(t, c, "JSCAN", "LATEST", "COUNT", "1"), 4)
+	c.Job("keyed", "body", "UNIQUE", "k")
+	require.Len(t, scanAll(t, c, "JSCAN", "LATEST", "UNIQUE", "k"), 1)
 	require.Regexp(t, "^-ERR LATEST sorts", c.Do("JSCAN", "LATEST", "SEARCH", "x"))
 	require.Regexp(t, "^-ERR SEARCH takes", c.Do("JSCAN", "SEARCH", ""))
 }
