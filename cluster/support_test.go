@@ -159,13 +159,13 @@ func eventually(t *testing.T, what string, f func() bool) time.Duration {
 // meshed reports whether all nodes see each other, and no other node.
 func meshed(nodes []*testNode) bool {
 	for _, n := range nodes {
-		if len(n.Members()) != len(nodes) {
-			return false
-		}
 		for _, other := range nodes {
 			if other != n && !n.sees(other.id()) {
 				return false
 			}
+		}
+		if len(n.Members()) != len(nodes) { // counted last: until then, a handshake may stand in for a node
+			return false
 		}
 	}
 	return true
