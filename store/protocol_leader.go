@@ -114,6 +114,12 @@ func (s *protocol) PassMisplaced(now int64, fx *Effects) (more bool) {
 // HasMisplaced reports whether PassMisplaced may have something to do.
 func (s *protocol) HasMisplaced() bool { return len(s.misplaced) > 0 }
 
+// AwaitsSlowLeader reports whether misplaced jobs wait here because the leader's link is up, but does not answer in time.
+func (s *protocol) AwaitsSlowLeader() bool {
+	v := s.view
+	return s.HasMisplaced() && v.Current.Minus(v.responsive()).Has(v.Leader)
+}
+
 // sweepList is the part of Sweep for lists.
 func (s *protocol) sweepList(now int64, q *queue, fx *Effects) {
 	if m := q.list.mark; m != nil && now >= m.until {

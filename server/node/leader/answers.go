@@ -103,7 +103,8 @@ func (l *Leader) answerStep() (worked, waits bool) {
 	if v.Leader != 0 && l.mustWaitFor(v.Leader) {
 		return false, true
 	}
-	passes, sends := l.passMisplaced(), l.sendWanted()
+	passes, _ := l.passMisplaced()
+	sends := l.sendWanted()
 	a.mu.Lock()
 	tasks := a.tasks
 	a.tasks = nil
@@ -133,7 +134,7 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 	case step == wire.AskCopies:
 		return !sends && !l.hasWanted(), false
 	case t.shard == len(l.shards.All()):
-		return !passes && !l.passMisplaced(), false
+		return !passes && l.passRest(), false
 	case step == wire.AskNames:
 		l.nameQueues(t)
 	case l.running.Load() > 0: // this node has just resigned
@@ -249,16 +250,24 @@ func (l *Leader) sendWanted() bool {
 	return true
 }
 
-// passMisplaced hands some queued jobs of lists over to the leader, and reports whether it can go on.
-func (l *Leader) passMisplaced() (more bool) {
+// passMisplaced hands some queued jobs of lists over to the leader, and reports whether it can go on now, or when the leader
+// answers again.
+func (l *Leader) passMisplaced() (more, later bool) {
 	for _, sh := range l.shards.All() {
 		if sh.HasMisplaced() {
 			_ = l.shards.Apply(sh, shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 				more = s.PassMisplaced(now, fx) || more
+				later = later || s.AwaitsSlowLeader()
 			})
 		}
 	}
-	return more
+	return more, later
+}
+
+// passRest goes on with passMisplaced, and reports whether the leader has all jobs that it takes.
+func (l *Leader) passRest() (done bool) {
+	more, later := l.passMisplaced()
+	return !more && !later
 }
 
 // sendChangeCounts is called when a question is answered. If the leader gathers all lists, it gets their versions too.

@@ -129,7 +129,7 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		l.gather.endTerm(f.Now, l.members)
 		l.gather.began = 0
 	case leads:
-		if l.gather.review(f.Now, l.term, l.members, v) {
+		if l.gather.review(f.Now, l.term, l.serving, l.members, v) {
 			l.workSoon()
 		}
 		if v.ByMajority {

@@ -112,14 +112,17 @@ func (g *gatherer) disturb(m *member) {
 }
 
 // review notes which peers follow, and completes a view. It reports whether there is work to do.
-func (g *gatherer) review(now int64, t term, members []*member, v *store.View) (work bool) {
+//
+// A leader that serves leaves a slow follower out. A new one waits until that is stale, because it may have the first jobs of a queue.
+func (g *gatherer) review(now int64, t term, serving bool, members []*member, v *store.View) (work bool) {
 	if g.began == 0 {
 		g.began = now
 	}
 	g.answering, g.expected = nodeset.Set{}, false
 	for _, m := range members {
 		follows := m.status != nil && m.status.Leader == t.leader && m.status.Term == t.since
-		answers := follows && peers.Working(v).Has(m.Number)
+		inTime := peers.Working(v).Has(m.Number) || !serving && m.Up && !m.Stale
+		answers := follows && inTime
 		if answers && !m.answers {
 			g.again, g.firstRound = true, g.lastRound+1
 		}

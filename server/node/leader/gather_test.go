@@ -9,8 +9,10 @@ import (
 
 	"github.com/disqo/disqo/server/node/leader"
 	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
 )
 
@@ -62,4 +64,54 @@ func TestLeaderThatKeepsStallingResigns(t *testing.T) {
 	}
 	require.False(t, leader.Leader.Leads())
 	require.True(t, followers[0].Leader.Leads() || followers[1].Leader.Leads())
+}
+
+const orderedJobs = 40
+
+// stalledHandover returns a node that has resigned, and its successor. A full link keeps the jobs of an ORDERED queue from the successor.
+func stalledHandover(t *testing.T) (c *nodetest.Cluster, old, next *nodetest.Node) {
+	c = nodetest.NewCluster(t, 2)
+	c.Run(8 * time.Second)
+	if old, next = c.Nodes[0], c.Nodes[1]; next.Leader.Leads() {
+		old, next = next, old
+	}
+	options, err := rules.Parse([]string{"ORDERED"})
+	require.NoError(t, err)
+	require.NoError(t, old.Rules.Set(&rules.Setting{Pattern: "q", Options: options}, &shards.AOFPos{}))
+	old.AddBacklog(orderedJobs, 1, 1, 300)
+	next.Waiting = peers.BulkBacklog + 1
+	old.Departure.SetLeaving(true)
+	c.Run(500 * time.Millisecond)
+	require.True(t, next.Leader.Leads())
+	return c, old, next
+}
+
+// A new job would overtake those that the successor still lacks.
+func TestLatePongsDoNotEndAHandover(t *testing.T) {
+	t.Parallel()
+	for i, name := range []string{"old leader", "successor"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, old, next := stalledHandover(t)
+			slow := []*nodetest.Node{old, next}[i]
+			slow.SlowSince = c.Now
+			c.Run(1500 * time.Millisecond)
+			slow.Waiting = 0
+			c.Run(500 * time.Millisecond)
+			require.NotZero(t, next.Leader.VacantSince(), "it serves with %d jobs", next.Shards.Jobs())
+
+			slow.SlowSince, next.Waiting = 0, 0
+			c.Run(500 * time.Millisecond)
+			require.Zero(t, next.Leader.VacantSince())
+			require.Equal(t, orderedJobs, next.Shards.Jobs())
+		})
+	}
+}
+
+func TestSuccessorDoesNotWaitForAnAbsentNode(t *testing.T) {
+	t.Parallel()
+	c, old, next := stalledHandover(t)
+	old.SlowSince = c.Now
+	c.Run(4 * time.Second)
+	require.Zero(t, next.Leader.VacantSince())
 }

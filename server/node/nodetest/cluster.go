@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -47,11 +48,12 @@ type Node struct {
 	Boot      uint64 // how often it was started
 	Resets    uint64 // how often the links to it were closed and opened again
 	Stopped   bool
-	Cut       bool // the links to it are down, and lose what is on its way
-	Refuses   bool // its machine refuses connections
-	Waiting   int  // bytes in the outboxes of other nodes for this one
-	Unread    int  // bytes that other nodes have sent to this one, and that fill their windows
-	Congested bool // these outboxes are half full
+	Cut       bool  // the links to it are down, and lose what is on its way
+	Refuses   bool  // its machine refuses connections
+	Waiting   int   // bytes in the outboxes of other nodes for this one
+	Unread    int   // bytes that other nodes have sent to this one, and that fill their windows
+	Congested bool  // these outboxes are half full
+	SlowSince int64 // since when its answers to pings are late; 0: they are not
 
 	ScheduledJob func(add [][]byte) (*store.Spec, error)
 	RunsStarted  int
@@ -152,7 +154,10 @@ func (m Links) State(id nodeset.ID) replication.LinkState {
 	if since, broken := m.Cluster.Broken[[2]*Node{m.Node, o}]; broken {
 		return replication.LinkState{Pong: since}
 	}
-	return replication.LinkState{Up: !o.Stopped && !o.Cut, Pong: m.Cluster.Now + m.ClockAhead, Session: o.Boot + o.Resets, Boot: o.Boot, Kinds: o.Kinds, Outbox: o.Waiting, Refused: o.Refuses}
+	return replication.LinkState{
+		Up: !o.Stopped && !o.Cut, Pong: cmp.Or(o.SlowSince, m.Cluster.Now+m.ClockAhead), PingSent: o.SlowSince,
+		Session: o.Boot + o.Resets, Boot: o.Boot, Kinds: o.Kinds, Outbox: o.Waiting, Refused: o.Refuses,
+	}
 }
 
 // PostBatched implements peers.Links.
