@@ -8,6 +8,7 @@ var (
 	ErrMaxLen        = errors.New("store: queue is longer than MAXLEN")
 	ErrTooManyQueues = errors.New("store: too many queues")
 	ErrFull          = errors.New("store: shard cannot address more jobs")
+	ErrNumberTaken   = errors.New("store: another job has the number of this id")
 )
 
 // Errors of commands that would add to a table that is full. Their texts are for clients.

@@ -61,6 +61,7 @@ type Spec struct {
 	Unique     []byte           // its key; empty: none. See table_keys.go
 	For        uint32           // seconds for which the key stays taken at least
 
+	Tracked     bool   // the job gets a history, and a number that no other job has; see table_histories.go
 	DefaultRepl bool   // the producer has not named Repl, so it grows with the default
 	firstLeader uint16 // a node that may have added the job too; Self: none. See shard_list_repeats.go
 

@@ -19,6 +19,9 @@ type Limits struct {
 	Links      Links                  // nil: no link is ever busy
 
 	DefaultCopies func() int // of a job whose producer names no number; nil: it never grows
+
+	// NextPlace returns a creation time from least on that is later than all that it has returned to any shard. nil: there is one shard.
+	NextPlace func(least int64) int64
 }
 
 // Links says how busy the links to other nodes are. Its methods are called during changes.

@@ -135,7 +135,7 @@ func (s *protocol) sendBackOffAfter(now int64, h uint32, to nodeset.Set, fx *Eff
 // isForLeader reports whether a node is the leader, and serves the queue of a job.
 func (s *protocol) isForLeader(h uint32, node uint16) bool {
 	j := s.slots.get(h)
-	return (j.isElement() || s.queues[j.queue].limiter != nil) && s.follows(node)
+	return (j.isElement() || s.leaderHolds(h)) && s.follows(node)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.

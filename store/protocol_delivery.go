@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/planted"
+import (
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
 
 // This file moves jobs into their queues and out to consumers.
 
@@ -76,12 +79,19 @@ func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effect
 
 // pop delivers the next job to a consumer. The queue must have one. The lease begins.
 func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
-	h := s.takeNext(now, q, how.Side, fx)
+	return s.lease(now, q, s.takeNext(now, q, how.Side, fx), &how, fx)
+}
+
+// lease delivers a job that has just left the order of its queue.
+func (s *protocol) lease(now int64, q *queue, h uint32, how *Taking, fx *Effects) *Job {
 	j := s.slots.get(h)
 	s.noteChange(q, j)
 	s.endWaiting(now, q, h, j)
 	if how.Tries && s.slots.attributes(h) == nil {
 		s.addAttributes(h).tries = j.nacks // of the earlier failures, only these are known
+	}
+	if how.Consumer != 0 || s.slots.annexes > 0 {
+		s.trackDelivery(now, h, how.Consumer, fx)
 	}
 	s.reschedule(h, func() {
 		j.state, j.qtime = Active, 0
@@ -121,9 +131,17 @@ func (s *protocol) pop(now int64, q *queue, how Taking, fx *Effects) *Job {
 	}
 	view := s.jobView(h)
 	if view.Token = token; s.observer != nil {
-		s.observer.Delivers(view, how)
+		s.observer.Delivers(view, *how)
 	}
 	return view
+}
+
+// trackDelivery adds a delivery to the history of a job. A consumer with a name begins one.
+func (s *protocol) trackDelivery(now int64, h uint32, to wire.Consumer, fx *Effects) {
+	if to != 0 {
+		s.track(h)
+	}
+	s.addToHistory(now, h, fx, func(history *wire.History) { history.Consumer, history.Deliveries = to, history.Deliveries+1 })
 }
 
 // cause is why a job enters its queue. It decides what is counted, and whether other nodes are told.
@@ -229,6 +247,9 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	if s.full() {
 		return nil, false, ErrFull
 	}
+	if spec.Tracked && s.isNumberTaken(&spec.ID) {
+		return nil, false, ErrNumberTaken
+	}
 	if q == nil {
 		if q, err = s.intern(spec.Queue); err != nil {
 			return nil, false, err
@@ -257,6 +278,9 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	}
 	if spec.Attributes != nil {
 		s.setAttributes(h, spec.Attributes)
+	}
+	if spec.Tracked {
+		s.track(h)
 	}
 	if spec.Repl > 1 || spec.External {
 		waits = !s.startCopies(now, h, j, spec, fx)

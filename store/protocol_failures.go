@@ -47,6 +47,11 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	case needsAttributes:
 		a = s.addAttributes(h)
 	}
+	s.addToHistory(now, h, fx, func(history *wire.History) {
+		if history.Nacks, history.Delay = history.Nacks+1, 0; hasDelay {
+			history.Delay = uint32(how.Delay)
+		}
+	})
 	if how.revises() {
 		s.revise(now, h, how, fx)
 		a = s.slots.attributes(h)
@@ -115,6 +120,9 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 		}
 	}
 	a := s.slots.attributes(h)
+	if a.uncounted() {
+		s.addToHistory(now, h, fx, countTimeout)
+	}
 	if c := s.slots.copies(h); c != nil && c.flags&flagUnclaimed != 0 && !a.uncounted() {
 		s.enqueue(now, h, j, byTakeover, fx)
 		return
@@ -223,6 +231,7 @@ func (s *protocol) die(now int64, h uint32, fx *Effects) {
 	a := s.addAttributes(h)
 	a.generation++
 	s.setExtension(h, a, s.keepOf(h), now)
+	s.addToHistory(now, h, fx, func(history *wire.History) { history.Deaths++ })
 	s.markDead(now, h)
 	s.countJobEvent(s.slots.get(h), EventDied)
 	s.journalStateAndAttributes(h, true, fx)
@@ -235,6 +244,12 @@ const lastGeneration = 1<<32 - 3
 
 // kick puts a dead job back into its queue.
 func (s *protocol) kick(now int64, h uint32, fx *Effects) {
+	s.addToHistory(now, h, fx, countKick)
+	s.putBack(now, h, fx)
+}
+
+// putBack is kick without an entry in the job's history.
+func (s *protocol) putBack(now int64, h uint32, fx *Effects) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	if s.observer != nil {
 		s.observer.Kicks(j.id)

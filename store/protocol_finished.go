@@ -169,6 +169,7 @@ func (s *protocol) finish(now int64, h uint32, end *wire.End, fx *Effects) {
 	if s.mergeEnd(now, &j.ID, end, fx) {
 		return
 	}
+	j.Attributes.DropAnnex()
 	m := wire.Finished{
 		ID: j.ID, Job: wire.Job{Queue: j.Queue, Body: j.Body, Created: j.Created, Delay: j.Delay, Retry: j.Retry, Repl: j.Repl},
 		Counts: s.slots.get(h).counts(), Attributes: j.Attributes, Holders: j.Holders, End: *end,

@@ -21,6 +21,20 @@ import (
 // If their queue has a limiter, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
 // job has no copies, so it moves to the leader, in the same way as from a node that leaves.
 
+// leaderHolds reports whether the leader needs a copy of a job in every state.
+func (s *protocol) leaderHolds(h uint32) bool {
+	return s.queues[s.slots.get(h).queue].limiter != nil || s.slots.history(h) != nil
+}
+
+// hasChanged reports whether the attributes of a job may differ from those that each copy has begun with.
+func (s *protocol) hasChanged(h uint32) bool {
+	j, a, history := s.slots.get(h), s.slots.attributes(h), s.slots.history(h)
+	if history != nil && history.Deliveries+history.Kicks > 0 {
+		return true
+	}
+	return a != nil && (a.generation > 0 || a.tries|a.priorityChanges|a.reasonLen|j.nacks|j.redeliveries > 0 || s.slots.yield(h) != 0)
+}
+
 // isGathered reports whether a job changes its node by gathering.
 func (s *protocol) isGathered(h uint32) bool {
 	j := s.slots.get(h)
@@ -51,13 +65,13 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 		switch {
 		case j.state == Queued && s.needsHandover(h):
 			s.noteMisplaced(q)
-		case !j.isElement() && q.limiter == nil:
+		case !j.isElement() && !s.leaderHolds(h):
 		case j.state == Acked:
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}
 		case s.reportBusy(now, h, leader, fx):
-			if q.limiter != nil && s.shareWithLeader(h, question.Step, fx) {
+			if s.leaderHolds(h) && s.shareWithLeader(h, question.Step, fx) {
 				ids = append(ids, j.id)
 			}
 		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
@@ -83,8 +97,7 @@ func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather
 func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	s.offerRevision(h, leader, fx)
-	a := s.slots.attributes(h)
-	mayKnowMore := s.tokens[j.id].value != 0 || a != nil && (j.isElement() || a.generation > 0)
+	mayKnowMore := s.tokens[j.id].value != 0 || s.generation(h) > 0 || j.isElement() && s.hasChanged(h)
 	if mayKnowMore && leader.In(s.holders(h)) {
 		s.sendUpdate(h, leader, fx)
 	}

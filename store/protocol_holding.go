@@ -136,6 +136,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 		s.setAttributes(h, m.Attributes)
 		s.setRevision(h, m.Attributes.Revision)
 		s.setYield(h, m.Attributes.Yield)
+		s.setHistory(h, m.Attributes.History)
 		s.newest = max(s.newest, s.slots.place(h))
 		a := s.slots.attributes(h)
 		a.setBackOff(false, m.Attributes.BackingOff || m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup)

@@ -50,7 +50,7 @@ func (s *protocol) crash(now int64, h uint32, worker string, fx *Effects) bool {
 	case f.Crashes >= limit && limit > 0 && a.generation < lastGeneration:
 		s.setReason(h, a, fmt.Appendf(nil, "lost its worker %d times", f.Crashes))
 		s.die(now, h, fx)
-	case f.Crashes > crashesAtOnce:
+	case f.Crashes > crashesAtOnce && s.historyOf(h).Consumer == 0: // consumers with a name see the deliveries, and decide for themselves
 		s.postpone(now, h, min(crashDelayMax, int64(1)<<min(f.Crashes-crashesAtOnce-1, 16))*1000, false, fx)
 	default:
 		s.enqueue(now, h, j, byFreeNack, fx)

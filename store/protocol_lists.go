@@ -12,7 +12,10 @@ import (
 // tail is, but a single job that is pushed to the other end, because it is urgent, does not.
 func (s *protocol) placePush(now int64, q *queue, j *slot, side Side, fx *Effects) {
 	l := &q.list
-	s.makeLive(q, now)
+	if s.makeLive(q, now); side == Tail {
+		s.placeAtTail(q, j)
+		return
+	}
 	empty := q.jobs.Len() == 0
 	if keepsPushingHere := empty && (side == l.pushed || q.rules().Ordered()); l.tail == 0 || keepsPushingHere {
 		s.turnList(now, q, side, fx)

@@ -108,6 +108,45 @@ func (s *protocol) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Eff
 	return nil
 }
 
+// PauseFor stops the output of a queue at all nodes for some seconds, or with 0 resumes it. It refuses like SetPause.
+func (s *protocol) PauseFor(now int64, name []byte, seconds uint32, fx *Effects) error {
+	if seconds == 0 {
+		return s.SetPause(now, name, s.PauseState(name)&^PauseOut, true, fx)
+	}
+	if err := s.MaySet(name); err != nil {
+		return err
+	}
+	p, last := s.PauseState(name)|PauseOut, s.settings.QueueOf(string(name))
+	err := s.SetPause(now, name, p, false, fx)
+	if err == nil {
+		s.writeEntry(&settings.Queue{Name: last.Name, Pause: uint8(p), PausedFor: seconds, PausedAt: max(s.toClusterTime(now), last.PausedAt+1)}, fx)
+	}
+	return err
+}
+
+// nextPauseEnd returns when endPauses has something to do. There must be a timed pause.
+func (s *protocol) nextPauseEnd() int64 {
+	first, _ := s.timedPauses.Min()
+	return s.fromClusterTime(first.PauseEnd())
+}
+
+// endPauses resumes up to n queues whose time has come, and reports whether more are due.
+//
+// Invariant: all nodes write the same entry, and it loses against each later pause.
+func (s *protocol) endPauses(now int64, n int, fx *Effects) (more bool) {
+	for ; s.timedPauses != nil && s.nextPauseEnd() <= now; n-- {
+		if n == 0 {
+			return true
+		}
+		e, _ := s.timedPauses.Min()
+		s.writeEntry(&settings.Queue{Name: e.Name, Pause: e.Pause &^ uint8(PauseOut), PausedAt: e.PausedAt + 1}, fx)
+		if q := s.names[e.Name]; q != nil {
+			s.pauseQueue(now, q, q.pause&^PauseOut, fx)
+		}
+	}
+	return false
+}
+
 // fallDueInPause is timeIsUp while the input of the job's queue is paused. If a lease has ended, the try counts now, because any holder
 // may be the one that queues the job after the pause.
 func (s *protocol) fallDueInPause(now int64, h uint32, j *slot, fx *Effects) {
@@ -122,6 +161,7 @@ func (s *protocol) fallDueInPause(now int64, h uint32, j *slot, fx *Effects) {
 		return
 	}
 	s.noteOutcome(now, h, false)
+	s.addToHistory(now, h, fx, countTimeout)
 	a.countFailure()
 	s.backOff(now, h, 1, false, fx) // this tells the other holders that the try has counted
 }

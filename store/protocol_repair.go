@@ -346,8 +346,8 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 // for it.
 func (s *protocol) onlyHolds(h uint32) bool {
 	j := s.slots.get(h)
-	gathers := s.view.Role.leads() && j.isElement() // it may be about to queue its copy
-	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !s.countsForLimits(j) && !gathers
+	gathers := s.view.Role.leads() && (j.isElement() || s.leaderHolds(h)) // it may be about to queue its copy
+	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !gathers
 }
 
 // countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot

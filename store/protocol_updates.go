@@ -188,6 +188,9 @@ func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (
 	s.compareRevision(now, from, h, revisionOf(r.attributes), fx)
 	if r.attributes != nil {
 		s.receiveYield(now, h, r.attributes.Yield, fx)
+		if s.setHistory(h, r.attributes.History) {
+			s.journalHistory(h, fx)
+		}
 	}
 	switch own, its := s.generation(h), generationOf(r.attributes); {
 	case its > own:

@@ -27,6 +27,7 @@ type queueTable struct {
 
 	rulebook Rulebook // nil until there is one
 	limiters limiters
+	agenda   *agenda // nil until a command needs it
 
 	loadedLists    map[string]loadedList // while loading: what the AOF says about lists, by queue
 	loadedExpiries map[string]expiry     // the same for their expiry times
@@ -41,7 +42,7 @@ type queueTable struct {
 func (s *queueTable) init(now int64) {
 	s.jobTable.init(now)
 	s.touched.forgetAll(s.queues)
-	s.limiters, s.loadedLists = limiters{}, nil
+	s.limiters, s.agenda, s.loadedLists = limiters{}, nil, nil
 	s.counts.Jobs, s.resting = [numJobClasses]int{}, 0
 	s.names, s.lastNamed, s.directory = map[string]*queue{}, nil, newDirectory()
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil

@@ -38,6 +38,9 @@ func (s *queueTable) schedule(h uint32) {
 	if s.count(h, 1); s.limiters.inUse {
 		s.updateStanding(h)
 	}
+	if s.agenda != nil {
+		s.updateAgenda(h)
+	}
 }
 
 func (s *queueTable) unschedule(h uint32) {
@@ -98,6 +101,9 @@ func (s *queueTable) remove(h uint32, fx *Effects) {
 	if len(s.slots.paused) > 0 {
 		delete(s.slots.paused[j.queue], h)
 	}
+	if s.agenda != nil {
+		s.leaveAgenda(h)
+	}
 	s.forgetRun(h)
 	s.dropCopies(h)
 	s.dropAttributes(h)
@@ -147,7 +153,7 @@ func (s *queueTable) jobView(h uint32) *Job {
 	v.Delay, v.Token, v.Attributes, v.Failure, v.Key, v.End, v.Confirmed = 0, 0, nil, nil, "", nil, nodeset.Set{}
 	if a := s.slots.attributes(h); a != nil {
 		s.shownAttributes = a.view(&s.arena)
-		s.shownAttributes.Revision, s.shownAttributes.Yield = s.revision(h), s.slots.yield(h)
+		s.addNotes(h, &s.shownAttributes)
 		v.Attributes, v.Failure = &s.shownAttributes, s.failure(h)
 	}
 	if j.state == WaitRepl || j.state == Acked {

@@ -20,6 +20,9 @@ type Side uint8
 const (
 	Left Side = iota + 1
 	Right
+
+	// Tail is for a push. It is the end at which ADDJOB adds. Such jobs are in order of arrival across all queues of a node.
+	Tail
 )
 
 // String returns the name that LMOVE has for it, "" for other values.
@@ -38,6 +41,8 @@ type Taking struct {
 	Side  Side // the end of the list from which it takes; 0: the end from which the consumers of the list take
 	Token bool // it wants a token
 	Tries bool // it wants to know how many deliveries have failed, so the job gets attributes, which count them
+
+	Consumer wire.Consumer // if it is not 0, the job is tracked from now on
 
 	// These are for consumers that wait.
 	More      int   // how many jobs it takes besides the first one, if they are queued
@@ -89,6 +94,19 @@ func (s *queueTable) placeLast(jobs *line.Line, j *slot) {
 		if s.newest = max(s.newest, j.ctime); j.ctime/1e6 == s.lastCtime/1e6 { // an ADDJOB in this millisecond must come behind it
 			s.lastCtime = j.ctime
 		}
+	}
+}
+
+// placeAtTail puts a new job behind those of its queue, and behind all that this node has pushed to Tail.
+func (s *queueTable) placeAtTail(q *queue, j *slot) {
+	if element := j.isElement(); s.limits.NextPlace != nil {
+		s.lastCtime = s.limits.NextPlace(j.ctime)
+		if j.ctime = s.lastCtime; element {
+			j.etime = foreverFrom(j.ctime / 1e6)
+		}
+	}
+	if s.placeLast(q.jobs.usual, j); q.jobs.special != nil {
+		s.placeLast(q.jobs.special, j)
 	}
 }
 

@@ -173,6 +173,20 @@ func (a rank) before(b rank) bool {
 	return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ctime, b.ctime)) < 0
 }
 
+// Urgency compares the next jobs of several queues.
+type Urgency struct{ rank }
+
+// Before reports whether a job goes before another one.
+func (u Urgency) Before(other Urgency) bool { return u.before(other.rank) }
+
+// Urgency returns that of the first job of a queue. ok is false if it has none to deliver, apart from its limits.
+func (s *queueTable) Urgency(name []byte) (u Urgency, ok bool) {
+	if q := s.lookup(name); q != nil && q.live && s.hasJobToDeliver(q) {
+		return Urgency{s.rankAt(q, 0)}, true
+	}
+	return u, false
+}
+
 // rankAt returns the rank of the i-th job of a queue, which must exist.
 func (s *queueTable) rankAt(q *queue, i int) rank {
 	h, _ := q.jobs.GetAt(i)

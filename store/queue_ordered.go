@@ -36,7 +36,7 @@ func (s *queueTable) awaitsEarlier(grp *group) bool {
 
 // checkPush returns an error if a push would put an element in front of others in an ORDERED list.
 func (q *queue) checkPush(side Side) error {
-	if side != 0 && q.rules().Ordered() && q.live && q.jobs.Len() > 0 && side == q.list.tail.opposite() {
+	if side.isValid() && q.rules().Ordered() && q.live && q.jobs.Len() > 0 && side == q.list.tail.opposite() {
 		return errPushInOrder
 	}
 	return nil

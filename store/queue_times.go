@@ -91,7 +91,7 @@ func (s *queueTable) endWaiting(now int64, q *queue, h uint32, j *slot) {
 func (s *queueTable) endRun(now int64, h uint32, j *slot, outcome Event) {
 	q := s.queues[j.queue]
 	s.countEvent(q, outcome)
-	isElement := q.list.elements > 0 && j.isElement()
+	isElement := q.list.elements > 0 && j.isElement() && s.slots.history(h) == nil
 	if q.times != nil && !isElement && s.leased(h, j, s.slots.copies(h)) {
 		q.times.Running.add(s.deliveredAt(h, j), now)
 	}

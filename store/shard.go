@@ -61,6 +61,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if s.limiters.inUse || s.limiters.rebuilding {
 		at = min(at, s.nextAtLimiters())
 	}
+	if s.timedPauses != nil {
+		at = min(at, s.nextPauseEnd())
+	}
 	if s.stale.latest != nil {
 		at = min(at, s.stale.next)
 	}

@@ -256,6 +256,9 @@ func (s *Shard) Discard(now int64, id *jobid.ID, fx *Effects) bool {
 // ones, and at-most-once jobs that were delivered.
 func (s *Shard) Enqueue(now int64, id *jobid.ID, fx *Effects) bool {
 	h := s.index.Find(id)
+	if h != 0 && s.phaseOf(h) == Delayed {
+		s.addToHistory(now, h, fx, countKick)
+	}
 	return h != 0 && s.enqueue(now, h, s.slots.get(h), byClient, fx)
 }
 
@@ -278,6 +281,7 @@ func (s *Shard) Return(now int64, id *jobid.ID, lease int64, turn uint8, fx *Eff
 		s.evictable.Delete(h)
 		s.reschedule(h, func() { j.flags &^= flagEvictable | flagDelivered })
 	}
+	s.addToHistory(now, h, fx, uncountDelivery)
 	return s.enqueue(now, h, j, byReturn, fx)
 }
 
@@ -292,6 +296,7 @@ func (s *Shard) GiveBack(now int64, id *jobid.ID, lease int64, turn uint8, fx *E
 		if s.observer != nil {
 			s.observer.Returns(*id)
 		}
+		s.addToHistory(now, h, fx, uncountDelivery)
 		s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
 	}
 }

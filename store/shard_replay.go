@@ -52,6 +52,10 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		if s.lives(&r.ID) {
 			s.setFailure(s.index.Find(&r.ID), *r.Failure)
 		}
+	case record.KindHistory:
+		if s.lives(&r.ID) {
+			s.setHistory(s.index.Find(&r.ID), r.History)
+		}
 	case record.KindKey:
 		s.replayKey(&r)
 	case record.KindFinished:

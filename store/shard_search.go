@@ -78,6 +78,14 @@ func (s *Shard) KeyOf(j *Job) string {
 	return j.Key
 }
 
+// Priority returns the priority of the job.
+func (j *Job) Priority() uint32 {
+	if j.Attributes == nil {
+		return wire.DefaultPriority
+	}
+	return j.Attributes.Priority
+}
+
 // Kicks returns how often the job was put back after it had died.
 func (j *Job) Kicks() uint32 {
 	if j.Attributes == nil {

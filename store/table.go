@@ -27,6 +27,7 @@ type jobTable struct {
 	evictable       *btree.BTreeG[uint32] // jobs that will never be delivered again, oldest first
 	clusterAhead    int64                 // see SetClusterAhead
 	lastCtime       int64
+	lastChange      int64 // of any history by this node
 	newest          int64 // the latest creation time of jobs that came from other nodes
 	used            int64 // bytes, see Used
 	usage           Usage // the parts of used, without Jobs
@@ -51,8 +52,9 @@ type jobTable struct {
 
 	clock recordedClock
 
-	settings  settings.Table  // what is valid for all nodes
-	rewritten settings.Cursor // how far Rewrite is with it
+	settings    settings.Table                 // what is valid for all nodes
+	rewritten   settings.Cursor                // how far Rewrite is with it
+	timedPauses *btree.BTreeG[*settings.Queue] // its pauses that end by themselves, the next one first; nil: there are none
 
 	tokens map[jobid.ID]jobToken // of jobs that were delivered with one
 	keys   *unique.Table         // of jobs that were added with one
@@ -174,6 +176,14 @@ func (s sender) Token(id jobid.ID) int64 { return s.table.tokens[id].value }
 // bodyOf returns the body of a job.
 func (s *jobTable) bodyOf(j *slot) []byte {
 	return s.arena.Get(j.body, j.chunk())[j.chunk()-int(j.bodyLen):]
+}
+
+// delayOf returns the DELAY of a job, in seconds.
+func (s *jobTable) delayOf(j *slot) uint32 {
+	if j.flags&flagDelay == 0 {
+		return 0
+	}
+	return binary.LittleEndian.Uint32(s.arena.Get(j.body, j.chunk()))
 }
 
 // Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.

@@ -96,6 +96,7 @@ func (s *jobTable) dropAttributes(h uint32) {
 	s.dropRevision(h)
 	s.dropYield(h)
 	s.dropFailure(h)
+	s.dropHistory(h)
 	*a = attributes{}
 	s.slots.attributed--
 	s.used -= attributesSize
@@ -233,8 +234,13 @@ func (s *jobTable) attributesOf(h uint32) *wire.Attributes {
 		return nil
 	}
 	v := a.view(&s.arena)
-	v.Revision, v.Yield = s.revision(h), s.slots.yield(h)
+	s.addNotes(h, &v)
 	return &v
+}
+
+// addNotes completes a view of the attributes of a job with those that the AOF has in notes.
+func (s *jobTable) addNotes(h uint32, v *wire.Attributes) {
+	v.Revision, v.Yield, v.History = s.revision(h), s.slots.yield(h), s.slots.history(h)
 }
 
 // attributesWithoutReason is attributesOf without the reason.
@@ -251,8 +257,12 @@ func recordSizeOf(a *wire.Attributes) int {
 	if a == nil {
 		return 0
 	}
+	size := attributesRecord + len(a.Reason)
 	if a.Extended() || len(a.Group) > 0 {
-		return attributesRecord + extensionRecord + len(a.Group) + len(a.Reason)
+		size += extensionRecord + len(a.Group)
 	}
-	return attributesRecord + len(a.Reason)
+	if a.History != nil {
+		size += record.HistorySize
+	}
+	return size
 }

@@ -1,6 +1,10 @@
 package store
 
 import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/settings"
 )
@@ -29,6 +33,12 @@ func (s *jobTable) putEntry(e settings.Entry) *settings.Row {
 		row.Entry = e
 	}
 	s.account(s.usage.entryPart(e), e.Cost())
+	if q, ok := e.(*settings.Queue); ok && q.PausedFor != 0 {
+		if s.timedPauses == nil {
+			s.timedPauses = btree.NewBTreeGOptions(endsBefore, btree.Options{NoLocks: true})
+		}
+		s.timedPauses.Set(q)
+	}
 	return row
 }
 
@@ -36,6 +46,15 @@ func (s *jobTable) putEntry(e settings.Entry) *settings.Row {
 func (s *jobTable) releaseEntry(row *settings.Row) {
 	s.moveRecord(&row.Segment, 0, entryRecordSize(row.Entry))
 	s.account(s.usage.entryPart(row.Entry), -row.Cost())
+	if q, ok := row.Entry.(*settings.Queue); ok && q.PausedFor != 0 {
+		if s.timedPauses.Delete(q); s.timedPauses.Len() == 0 {
+			s.timedPauses = nil
+		}
+	}
+}
+
+func endsBefore(a, b *settings.Queue) bool {
+	return cmp.Or(cmp.Compare(a.PauseEnd(), b.PauseEnd()), cmp.Compare(a.Name, b.Name)) < 0
 }
 
 // storeEntry replaces the entry with the same key, and records that.

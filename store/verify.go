@@ -181,6 +181,9 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 			sum.used += revisionCost
 		}
 		sum.used += failureCost(s.failure(h))
+		if s.slots.history(h) != nil {
+			sum.used += historyCost
+		}
 		if s.slots.yield(h) != 0 {
 			sum.used += yieldCost
 		}
@@ -235,7 +238,7 @@ func wideSet(nodes *nodeset.High) bool {
 
 // verifySums compares what the shard counts with the sums.
 func (s *Shard) verifySums(sum *recount) error {
-	sum.used += int64(tokenCost * len(s.tokens))
+	sum.used += int64(tokenCost*len(s.tokens)) + s.agenda.cost()
 	parts := s.recountUsage()
 	sum.used += parts.Total() - parts.Queues + s.limiterBytes() // verifyQueues has added the queues themselves
 	switch {

@@ -72,6 +72,9 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 		fmt.Fprintf(out, " %s revision=%d", r.ID, r.Revision)
 	case record.KindYield:
 		fmt.Fprintf(out, " %s yield=%dns", r.ID, r.Yield.Distance())
+	case record.KindHistory:
+		h := r.History
+		fmt.Fprintf(out, " %s deliveries=%d timeouts=%d nacks=%d deaths=%d kicks=%d", r.ID, h.Deliveries, h.Timeouts, h.Nacks, h.Deaths, h.Kicks)
 	case record.KindFailure:
 		f := r.Failure
 		fmt.Fprintf(out, " %s at=%s worker=%q crashes=%d trace=%dB", r.ID, formatTime(f.At), f.Worker, f.Crashes, len(f.Trace))

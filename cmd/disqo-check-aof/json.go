@@ -37,6 +37,7 @@ type line struct {
 	Revision uint64    `json:"revision,omitempty,string"`
 	Yield    int64     `json:"yield,omitempty"` // nanoseconds from the creation of a job to its place
 	Failure  *failure  `json:"failure,omitempty"`
+	History  *history  `json:"history,omitempty"`
 	Key      string    `json:"key,omitempty"`
 	Until    int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
 	Outcome  string    `json:"outcome,omitempty"`
@@ -50,6 +51,15 @@ type line struct {
 	Does     string    `json:"does,omitempty"`
 	Error    string    `json:"error,omitempty"`
 	*bodyLine
+}
+
+// history has the counters of a tracked job.
+type history struct {
+	Deliveries uint32 `json:"deliveries"`
+	Timeouts   uint32 `json:"timeouts"`
+	Nacks      uint32 `json:"nacks"`
+	Deaths     uint32 `json:"deaths"`
+	Kicks      uint32 `json:"kicks"`
 }
 
 // progressLine has the fields of put and state records.
@@ -154,6 +164,8 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.Revision = r.Revision
 	case record.KindYield:
 		l.Yield = r.Yield.Distance()
+	case record.KindHistory:
+		l.History = &history{r.History.Deliveries, r.History.Timeouts, r.History.Nacks, r.History.Deaths, r.History.Kicks}
 	case record.KindFailure:
 		l.Failure = &failure{r.Failure.At, r.Failure.Worker, r.Failure.Crashes, string(r.Failure.Trace)}
 	case record.KindKey:

@@ -99,7 +99,9 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		if r.Time, err = timeOfNote(rec); err != nil {
 			return err
 		}
-		r.Entry, err = settings.ParseQueue(note)
+		if r.Entry, err = settings.ParseQueue(note); err == nil {
+			r.Entry.(*settings.Queue).PausedFor = binary.LittleEndian.Uint32(rec[notePausedForAt:])
+		}
 	case noteList:
 		r.Kind = KindList
 		if len(note) == 0 || note[0] == 0 || note[0] > MaxSide {
@@ -134,6 +136,13 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		}
 		r.ID = jobid.ID(note)
 		r.Failure, err = wire.ReadFailure(rec[FailureHead:])
+	case noteHistory:
+		r.Kind = KindHistory
+		if len(rec) < HistorySize {
+			return wire.Corrupt("the history of a job in %d bytes", len(rec))
+		}
+		r.ID = jobid.ID(note)
+		r.History, err = wire.ReadHistory(note[len(jobid.ID{}):])
 	case noteKey:
 		r.Kind = KindKey
 		if len(note) < len(jobid.ID{}) {

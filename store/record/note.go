@@ -29,6 +29,7 @@ const (
 	noteYield    = 11 // id 24 | wire.Yield 8
 	noteRateUse  = 12 // see settings.RateUse
 	noteFailure  = 13 // id 24 | wire.Failure
+	noteHistory  = 14 // id 24 | wire.History
 )
 
 // Sizes of notes in bytes, without names.
@@ -40,6 +41,7 @@ const (
 	RevisionSize = NoteHead + len(jobid.ID{}) + 8
 	YieldSize    = NoteHead + len(jobid.ID{}) + 8
 	FailureHead  = NoteHead + len(jobid.ID{})
+	HistorySize  = NoteHead + len(jobid.ID{}) + wire.HistorySize
 	TokenSize    = NoteHead + len(jobid.ID{}) + 8
 )
 
@@ -56,6 +58,10 @@ func appendNote(dst []byte, hash uint16, kind byte) []byte {
 // noteTimeAt is where a note may have a time: in the place of the next queue time of a state. Version 0.2 writes 0 there,
 // and ignores it.
 const noteTimeAt = 2 + len(jobid.ID{}) + 1
+
+// notePausedForAt is where the note of a setting has the length of a pause: in the place of the counts of a state. Version 0.3
+// writes 0 there, and ignores it.
+const notePausedForAt = noteTimeAt + 8
 
 // appendTimedNote is appendNote for a note with a time, in milliseconds.
 func appendTimedNote(dst []byte, hash uint16, kind byte, at int64) []byte {
@@ -91,7 +97,11 @@ var entryNotes = [...]byte{
 // AppendEntry appends the note of an entry of the replicated table. latestPurge becomes the time of the note.
 func AppendEntry(dst []byte, e settings.Entry, latestPurge int64) []byte {
 	kind, name := e.Key()
-	return e.AppendRecord(appendTimedNote(dst, jobid.Hash16([]byte(name)), entryNotes[kind], latestPurge))
+	dst = appendTimedNote(dst, jobid.Hash16([]byte(name)), entryNotes[kind], latestPurge)
+	if q, ok := e.(*settings.Queue); ok {
+		binary.LittleEndian.PutUint32(dst[len(dst)-NoteHead+notePausedForAt:], q.PausedFor)
+	}
+	return e.AppendRecord(dst)
 }
 
 // AppendList appends the note that says where the tail of a list is.
@@ -123,6 +133,11 @@ func AppendYield(dst []byte, id *jobid.ID, y wire.Yield) []byte {
 // AppendFailure appends the note with the last failure of a job.
 func AppendFailure(dst []byte, id *jobid.ID, f *wire.Failure) []byte {
 	return f.Append(append(appendNote(dst, id.Hash(), noteFailure), id[:]...))
+}
+
+// AppendHistory appends the note with the history of a job.
+func AppendHistory(dst []byte, id *jobid.ID, h *wire.History) []byte {
+	return h.Append(append(appendNote(dst, id.Hash(), noteHistory), id[:]...))
 }
 
 // AppendKey appends the note with the key of a job. added becomes the time of the note.

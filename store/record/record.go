@@ -24,6 +24,7 @@ const (
 	KindRevision = "revision" // NACK has changed the body or the TTL of a job
 	KindYield    = "yield"    // NACK has moved a job back in its queue
 	KindFailure  = "failure"  // the last failure of a job
+	KindHistory  = "history"  // what has happened to a tracked job
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
 	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
@@ -54,6 +55,7 @@ type Record struct {
 	Revision  uint64
 	Yield     wire.Yield
 	Failure   *wire.Failure
+	History   *wire.History
 	Key       string         // "": it is free
 	Finished  *wire.Finished // nil: it was dropped
 	Bodiless  bool           // an earlier record has the body of the finished job

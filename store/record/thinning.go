@@ -15,7 +15,7 @@ const thinningJobs = 1 << 17
 
 // Keeps reports whether the next record must stay. knows reports whether the node has a job, or keeps it as a finished one.
 func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
-	if kind, note := cutNote(rec); kind == noteFailure && len(rec) >= FailureHead { // it may be large, and brings no job back
+	if kind, note := cutNote(rec); followsJob(kind) && len(note) >= len(jobid.ID{}) {
 		return knows((*jobid.ID)(note))
 	}
 	id, _ := JobID(rec)
@@ -38,3 +38,6 @@ func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
 	}
 	return !gone
 }
+
+// followsJob reports whether notes of a kind begin with the id of a job, and mean nothing without it.
+func followsJob(kind byte) bool { return kind == noteFailure || kind == noteHistory }

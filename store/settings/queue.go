@@ -14,10 +14,11 @@ const NumClasses = 6
 
 // Queue has the latest PAUSE bcast and QPURGE bcast of a queue. The pause and each class merge on their own.
 type Queue struct {
-	Name     string
-	Pause    uint8             // a store.Pause
-	PausedAt int64             // milliseconds; 0: never
-	Purged   [NumClasses]int64 // for each class: jobs that were created until then are deleted, in milliseconds; 0: none
+	Name      string
+	Pause     uint8             // a store.Pause
+	PausedFor uint32            // seconds from PausedAt until the output resumes by itself; 0: it does not
+	PausedAt  int64             // milliseconds; 0: never
+	Purged    [NumClasses]int64 // for each class: jobs that were created until then are deleted, in milliseconds; 0: none
 }
 
 // maxPause is a pause of both input and output.
@@ -33,7 +34,7 @@ func (t *Table) QueueOf(name string) *Queue {
 
 // FromPause returns the entry that a message stands for.
 func FromPause(m *wire.Pause) *Queue {
-	return &Queue{Name: string(m.Queue), Pause: m.State & maxPause, PausedAt: m.At}
+	return &Queue{Name: string(m.Queue), Pause: m.State & maxPause, PausedAt: m.At, PausedFor: m.For}
 }
 
 // Purge returns the entry that stands for a purge. classes has a bit for each.
@@ -57,14 +58,17 @@ func (q *Queue) PurgedBefore(until int64) (classes uint8) {
 	return classes
 }
 
+// PauseEnd returns the cluster's time at which a pause with PausedFor ends, in milliseconds.
+func (q *Queue) PauseEnd() int64 { return q.PausedAt + int64(q.PausedFor)*1000 }
+
 // Key implements Entry.
 func (q *Queue) Key() (Kind, string) { return KindQueue, q.Name }
 
 // Merge implements Entry. Of two pauses in the same millisecond, that with the higher number wins.
 func (q *Queue) Merge(other Entry) (Entry, bool) {
 	merged, o := *q, other.(*Queue)
-	if cmp.Or(cmp.Compare(o.PausedAt, q.PausedAt), cmp.Compare(o.Pause, q.Pause)) > 0 {
-		merged.Pause, merged.PausedAt = o.Pause, o.PausedAt
+	if cmp.Or(cmp.Compare(o.PausedAt, q.PausedAt), cmp.Compare(o.Pause, q.Pause), cmp.Compare(o.PausedFor, q.PausedFor)) > 0 {
+		merged.Pause, merged.PausedAt, merged.PausedFor = o.Pause, o.PausedAt, o.PausedFor
 	}
 	for class, until := range o.Purged {
 		merged.Purged[class] = max(merged.Purged[class], until)
@@ -99,7 +103,7 @@ func (q *Queue) MapTimes(f func(int64) int64) Entry {
 func (q *Queue) Messages() (list []wire.Message) {
 	name := []byte(q.Name)
 	if q.PausedAt != 0 {
-		list = append(list, &wire.Pause{Queue: name, State: q.Pause, At: q.PausedAt})
+		list = append(list, &wire.Pause{Queue: name, State: q.Pause, At: q.PausedAt, For: q.PausedFor})
 	}
 	for class, until := range q.Purged {
 		if until != 0 && slices.Index(q.Purged[:], until) == class {

@@ -66,6 +66,8 @@ type Attributes struct {
 
 	Yield Yield // the AOF has it in a note
 
+	History *History // nil unless the job is tracked; the AOF has it in a note
+
 	// Group is the key of the job's group. It never changes, so only messages and records with the whole job have it.
 	Group []byte
 }
@@ -88,6 +90,9 @@ const (
 	encodedWaitsElsewhere = 1 << 1
 	encodedRestsGroup     = 1 << 2
 	encodedLeaseCounted   = 1 << 3 // version 0.3 ignores it
+	encodedAnnex          = 1 << 4 // only in packets; see annex.go
+
+	attributeFlagsAt = 4*4 + 3*2
 )
 
 // AppendAttributes appends the encoding of attributes.
@@ -99,7 +104,7 @@ func AppendAttributes(dst []byte, a *Attributes) []byte {
 		dst = le.AppendUint16(dst, n)
 	}
 	dst = append(dst, bit(a.BackingOff, encodedBackingOff)|bit(a.WaitsElsewhere, encodedWaitsElsewhere)|bit(a.RestsGroup, encodedRestsGroup)|
-		bit(a.LeaseCounted, encodedLeaseCounted))
+		bit(a.LeaseCounted, encodedLeaseCounted)|bit(a.hasAnnex(), encodedAnnex))
 	if a.WithoutReason {
 		return le.AppendUint16(dst, noReason)
 	}
@@ -119,8 +124,9 @@ func CutAttributes(src []byte) (a *Attributes, rest []byte, err error) {
 	for i, n := range [...]*uint16{&a.MaxTries, &a.Tries, &a.PriorityChanges} {
 		*n = le.Uint16(src[16+2*i:])
 	}
-	a.BackingOff, a.WaitsElsewhere, a.RestsGroup = src[22]&encodedBackingOff != 0, src[22]&encodedWaitsElsewhere != 0, src[22]&encodedRestsGroup != 0
-	a.LeaseCounted = src[22]&encodedLeaseCounted != 0
+	flags := src[attributeFlagsAt]
+	a.BackingOff, a.WaitsElsewhere, a.RestsGroup = flags&encodedBackingOff != 0, flags&encodedWaitsElsewhere != 0, flags&encodedRestsGroup != 0
+	a.LeaseCounted = flags&encodedLeaseCounted != 0
 	n := int(le.Uint16(src[23:]))
 	src = src[AttributesSize:]
 	switch {

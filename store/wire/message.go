@@ -164,7 +164,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindNeedEarlier:
 		return &NeedEarlier{Queue: p.name, Count: p.amount, Priority: p.number, Created: p.time, Round: p.stamp}
 	case KindPause:
-		return &Pause{Queue: p.name, State: uint8(p.amount), At: p.time}
+		return &Pause{Queue: p.name, State: uint8(p.amount), At: p.time, For: uint32(p.stamp)}
 	case KindPurge:
 		if p.has(purgeResend) {
 			return &Resend{}

@@ -23,6 +23,7 @@ import (
 //	             stamp 8, if it is not 0 or a text follows
 //	             text left 8 | a set of nodes that is ignored | length 2 | text, if there is one
 //	             an End, if there is one
+//	            the annex of the attributes, if they have one
 //
 // Further bytes after the text are ignored, so later versions may add some. Each message type says what its fields mean.
 type packet struct {
@@ -119,6 +120,9 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	if p.end != nil {
 		dst = p.end.append(dst)
 	}
+	if a := p.attributes; a != nil && a.hasAnnex() {
+		dst = a.appendAnnex(dst)
+	}
 	return dst
 }
 
@@ -166,7 +170,10 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 		p.job.DefaultRepl = p.has(jobDefaultRepl)
 	}
 	if parts&partAttributes != 0 {
-		p.attributes = r.attributes()
+		encoded := r.rest
+		if p.attributes = r.attributes(); r.err == nil && encoded[attributeFlagsAt]&encodedAnnex != 0 {
+			r.cutAnnex(p.attributes)
+		}
 	}
 	if parts&partOtherID != 0 {
 		if p.otherID = r.id(); p.attributes != nil {

@@ -171,6 +171,16 @@ func (p *Peers) Names(set nodeset.Set) []string {
 	return names
 }
 
+// Reaches reports whether the process that a consumer has connected to is this one, or a peer that answers.
+func (p *Peers) Reaches(c wire.Consumer) bool {
+	for number := range Working(p.view.Load()).Each {
+		if link := p.Link(number); link.Up && c.IsAt(link.Boot) {
+			return true
+		}
+	}
+	return c.IsAt(p.Self.StartID)
+}
+
 // HasSilent reports whether some node neither answers nor is gone.
 func (p *Peers) HasSilent() bool {
 	v := p.view.Load()

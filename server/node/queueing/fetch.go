@@ -1,9 +1,12 @@
 package queueing
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Fetch delivers up to count jobs. It takes one job from each queue in turn, or many at a time if there is only one
@@ -70,6 +73,40 @@ func (qs *Queues) FetchBeside(queues [][]byte, shares []int, how store.Taking, c
 	return got, err
 }
 
+// FetchUrgent is Fetch for one job: the most urgent one of all queues, and among those the oldest.
+func (qs *Queues) FetchUrgent(queues [][]byte, how store.Taking, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+	for len(queues) > 1 {
+		best, first := -1, store.Urgency{}
+		for i, name := range queues {
+			qs.shards.ReadSettled(qs.shards.ByQueue(name), func(s *store.Shard) {
+				u, ok := s.Urgency(name)
+				if isBetter := best < 0 || u.Before(first); ok && isBetter {
+					best, first = i, u
+				}
+			})
+		}
+		if best < 0 {
+			return 0, nil
+		}
+		if got, err = qs.Fetch(queues[best:best+1], how, 1, logged, yield); got > 0 || err != nil {
+			return got, err
+		}
+		queues = slices.Concat(queues[:best], queues[best+1:]) // it has reached a limit, or another consumer was faster
+	}
+	return qs.Fetch(queues, how, 1, logged, yield)
+}
+
+// Lease is Fetch for a certain job; see store.Shard.Lease.
+func (qs *Queues) Lease(id *jobid.ID, how store.Taking, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+	err = qs.shards.Apply(qs.shards.ByHash(id.Hash()), shards.ForJobs(2), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		if j := s.Lease(now, id, how, fx); j != nil {
+			got = 1
+			yield(j)
+		}
+	})
+	return got, err
+}
+
 // Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many.
 func (qs *Queues) Kick(name []byte, count int, logged *shards.AOFPos) (kicked int, err error) {
 	for after := int64(0); kicked < count; {
@@ -89,7 +126,19 @@ func (qs *Queues) Kick(name []byte, count int, logged *shards.AOFPos) (kicked in
 // return later.
 func (qs *Queues) SetPause(name []byte, p store.Pause, bcast bool, logged *shards.AOFPos) error {
 	var refused error
-	err := qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + 2*len(name), Class: aof.Urgent}, logged,
+	err := qs.shards.Apply(qs.shards.ByQueue(name), forPause(name), logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { refused = s.SetPause(now, name, p, bcast, fx) })
 	return shards.FirstError(err, refused)
+}
+
+// PauseFor stops the deliveries of a queue at all nodes for some seconds, or with 0 resumes them.
+func (qs *Queues) PauseFor(name []byte, seconds uint32, logged *shards.AOFPos) error {
+	var refused error
+	err := qs.shards.Apply(qs.shards.ByQueue(name), forPause(name), logged,
+		func(s *store.Shard, now int64, fx *store.Effects) { refused = s.PauseFor(now, name, seconds, fx) })
+	return shards.FirstError(err, refused)
+}
+
+func forPause(name []byte) shards.Reservation {
+	return shards.Reservation{Bytes: shards.ChangeSize + 2*len(name), Class: aof.Urgent}
 }

@@ -18,7 +18,7 @@ const listBatch = 256
 
 // Push has the options of Queues.Push.
 type Push struct {
-	// Spec describes all elements, without their bodies. It needs a Side, and has no key and no delay. Push completes it as
+	// Spec describes all elements, without their bodies. It needs a Side, and has no key. Push completes it as
 	// Add does, with the id of the last element. Its Adder is called for each element whose copies the producer must wait for.
 	store.Spec
 	Bodies   [][]byte

@@ -66,10 +66,11 @@ func New(n Node, c clock.Clock, alarm *clock.Alarm, p *peers.Peers, count int) *
 	ss := &Shards{state: &state{node: n, clock: c, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
 	ss.plain = ss
 	ss.orphanAcks.SetMax(maxOrphanAcks)
+	places := new(sequence)
 	for i := range count {
 		sh := &Shard{number: i, store: store.NewShard(c.Now(), store.Limits{
 			Queues: &ss.QueueQuota, OrphanAcks: &ss.orphanAcks, Nodes: p.Index, Seed: p.Self.Rand(),
-			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies,
+			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies, NextPlace: places.next,
 		})}
 		sh.nextTimer.Store(clock.Never)
 		ss.all = append(ss.all, sh)
@@ -214,3 +215,14 @@ func (q *Quota) Max() int64 { return q.max.Load() }
 
 // Taken returns how many are taken.
 func (q *Quota) Taken() int64 { return q.taken.Load() }
+
+// sequence implements store.Limits.NextPlace.
+type sequence struct{ last atomic.Int64 }
+
+func (s *sequence) next(least int64) int64 {
+	for {
+		if last := s.last.Load(); s.last.CompareAndSwap(last, max(last+1, least)) {
+			return max(last+1, least)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package queueing
+
+import (
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// The methods in this file find jobs by their numbers, or by their places in a queue. They are for the leader, which takes a job over if
+// an earlier leader still owns it.
+
+// shardOf returns the shard that has the job with a number, if any has.
+func (qs *Queues) shardOf(n jobid.Number) *shards.Shard {
+	low, high := n.Hashes()
+	for _, sh := range qs.shards.All()[low>>qs.shards.HashShift : high>>qs.shards.HashShift] {
+		found := false
+		if sh.Read(func(s *store.Shard) { found = s.Status(0, n).Job != nil }); found {
+			return sh
+		}
+	}
+	return qs.shards.ByHash(high)
+}
+
+// Look calls look with the job that has a number, if there is one, under the lock of its shard.
+func (qs *Queues) Look(n jobid.Number, look func(store.Status)) {
+	qs.shards.ReadSettled(qs.shardOf(n), func(s *store.Shard) {
+		if st := s.Status(qs.clock.Now(), n); st.Job != nil {
+			look(st)
+		}
+	})
+}
+
+// Decision says what ChangeIf does to a job.
+type Decision struct {
+	wire.Command
+	SetsPriority bool // the job first gets the Priority of the command
+}
+
+// ChangeIf is Look, and runs a command for the job in the same step if decide returns true. It reports whether the job has changed.
+func (qs *Queues) ChangeIf(n jobid.Number, logged *shards.AOFPos, decide func(store.Status) (Decision, bool)) (changed bool, err error) {
+	var refused error
+	err = qs.shards.Apply(qs.shardOf(n), shards.ForJobs(2), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		st := s.Status(now, n)
+		if st.Job == nil {
+			return
+		}
+		d, ok := decide(st)
+		target := wire.Target{ID: st.ID, Token: st.Token}
+		if ok && d.SetsPriority && d.Priority != st.Priority() {
+			_, refused = runHere(s, now, wire.Command{Op: wire.OpPromote, Priority: d.Priority}, target, fx)
+		}
+		if ok && refused == nil {
+			changed, refused = runHere(s, now, d.Command, target, fx)
+		}
+	})
+	return changed, shards.FirstError(err, refused)
+}
+
+func runHere(s *store.Shard, now int64, c wire.Command, t wire.Target, fx *store.Effects) (changed bool, err error) {
+	r, _, err := s.Run(now, &wire.Order{Command: c, TakeOver: true}, &t, nil, fx)
+	return r.Value > 0, err
+}
+
+// agendaBatch is how many jobs enter the agenda before the shard's lock is released for a moment.
+const agendaBatch = 1024
+
+// withAgenda returns the shard of a queue when its agenda is complete.
+func (qs *Queues) withAgenda(name []byte) *shards.Shard {
+	sh := qs.shards.ByQueue(name)
+	for complete := false; !complete; {
+		qs.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, _ *store.Effects) { complete = s.BuildAgenda(agendaBatch) })
+	}
+	return sh
+}
+
+// First calls look with the result of store.Shard.First, under the lock of the shard.
+func (qs *Queues) First(name []byte, phase store.State, look func(*store.Job)) {
+	qs.shards.ReadSettled(qs.withAgenda(name), func(s *store.Shard) { look(s.First(name, phase)) })
+}
+
+// Inventory counts the jobs of a queue.
+func (qs *Queues) Inventory(name []byte) (in store.Inventory) {
+	qs.withAgenda(name).Read(func(s *store.Shard) { in = s.Inventory(qs.clock.Now(), name) })
+	return in
+}
+
+// ChangeFirst runs a command for the first count jobs of a queue in a phase, and returns how many have changed. The command must end
+// that phase.
+func (qs *Queues) ChangeFirst(name []byte, phase store.State, count int, op wire.Op, logged *shards.AOFPos) (done int, err error) {
+	var refused error
+	for more := true; more && done < count && err == nil; {
+		end := min(count, done+shards.FetchBatch)
+		err = qs.shards.Apply(qs.withAgenda(name), shards.ForJobs(2*(end-done)), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			for ; done < end; done++ {
+				j := s.First(name, phase)
+				if more = j != nil; more {
+					more, refused = runHere(s, now, wire.Command{Op: op}, wire.Target{ID: j.ID}, fx)
+				}
+				if !more {
+					return
+				}
+			}
+		})
+	}
+	return done, shards.FirstError(err, refused)
+}
