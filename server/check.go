@@ -22,11 +22,14 @@ var errNoListener = errors.New("no client could reach this broker: set port (0 i
 // Check finds errors that config.Load cannot find: directives that need each other, renamed commands that do not exist,
 // and certificates that cannot be read. It does not check whether ports are free.
 func Check(cfg *config.Config) error {
-	if cfg.Port == 0 && !cfg.ServesTLS() && cfg.UnixSocket == "" && cfg.HTTPPort < 0 {
+	if cfg.Port == 0 && !cfg.ServesTLS() && cfg.UnixSocket == "" && cfg.HTTPPort < 0 && cfg.BeanstalkPort == 0 {
 		return errNoListener
 	}
 	if cfg.SentinelPort != 0 && cfg.Port == 0 && !cfg.ServesTLS() {
 		return errSentinelAlone
+	}
+	if cfg.BeanstalkUser != "" && cfg.Account(cfg.BeanstalkUser) == nil {
+		return fmt.Errorf("beanstalk-user %s: there is no such user; define it with the directive user", cfg.BeanstalkUser)
 	}
 	if cfg.ClusterSecret == "" && cfg.ClusterSecretAlso != "" {
 		return broker.ErrSecondSecret
@@ -68,7 +71,7 @@ func checkPorts(cfg *config.Config) error {
 	for _, l := range []struct {
 		directive string
 		port      int
-	}{{"port", cfg.Port}, {"tls-port", tlsPort}, {"http-port", cfg.HTTPPort}, {"sentinel-port", cfg.SentinelPort}, {"cluster-port", bus}} {
+	}{{"port", cfg.Port}, {"tls-port", tlsPort}, {"http-port", cfg.HTTPPort}, {"sentinel-port", cfg.SentinelPort}, {"beanstalk-port", cfg.BeanstalkPort}, {"cluster-port", bus}} {
 		if other := taken[l.port]; other != "" && l.port > 0 && l.port != config.AnyPort {
 			return fmt.Errorf("%s and %s are both %d: give each its own port", other, l.directive, l.port)
 		}

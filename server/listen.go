@@ -100,14 +100,14 @@ func (s *Server) listenUnix(path string, perm fs.FileMode) error {
 }
 
 // accept serves a listener until it is closed.
-func (s *Server) accept(l net.Listener, commands *session.Commands) {
+func (s *Server) accept(l net.Listener, admit func(net.Conn)) {
 	pause := acceptPauseMin
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
 			pause = acceptPauseMin
-			s.admit(nc, commands)
+			admit(nc)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -122,35 +122,45 @@ func (s *Server) accept(l net.Listener, commands *session.Commands) {
 	}
 }
 
-// admit starts a connection, or refuses it and gives the reason.
-func (s *Server) admit(nc net.Conn, commands *session.Commands) {
-	cfg := s.Config.Get()
-	if cfg.ProtectedMode && cfg.Open() && !isLocal(nc) {
-		s.refuse(nc, "DENIED Disqo is running in protected mode: there is no password, so it talks only to clients "+
-			"on its own machine. Set one there (CONFIG SET requirepass ..., or requirepass in the configuration file), or, if the "+
-			"network is trusted, protected-mode no (CONFIG SET protected-mode no, in the configuration file, or as --protected-mode no "+
-			"at the start); or connect from that machine")
-		return
-	}
-	var c *conn.Conn
-	full := s.Clients.Len() >= cfg.MaxClients
-	if !full {
-		c = conn.New(s.Broker, commands, nc)
-		c.Client.Login.Store(&broker.Login{Sentinel: commands == s.sentinelCommands})
-		if full = !s.Clients.Add(cfg.MaxClients, &c.Client); full {
-			c.Discard()
+const errProtected = "-DENIED Disqo is running in protected mode: there is no password, so it talks only to clients " +
+	"on its own machine. Set one there (CONFIG SET requirepass ..., or requirepass in the configuration file), or, if the " +
+	"network is trusted, protected-mode no (CONFIG SET protected-mode no, in the configuration file, or as --protected-mode no " +
+	"at the start); or connect from that machine"
+
+// admitTo returns a function that starts a connection of RESP, or refuses it and gives the reason.
+func (s *Server) admitTo(commands *session.Commands) func(net.Conn) {
+	return func(nc net.Conn) {
+		if isProtectedFrom(s.Config.Get(), nc) {
+			s.refuse(nc, errProtected)
+		} else if c := s.addClient(nc, commands, broker.Login{Sentinel: commands == s.sentinelCommands}); c == nil {
+			s.refuse(nc, "-ERR max number of clients reached")
+		} else {
+			s.conns.Go(c.Serve)
 		}
 	}
-	if full {
-		s.refuse(nc, "ERR max number of clients reached")
-		return
+}
+
+func isProtectedFrom(cfg *config.Config, nc net.Conn) bool {
+	return cfg.ProtectedMode && cfg.Open() && !isLocal(nc)
+}
+
+// addClient returns a connection that the caller must serve, or nil if the node has as many clients as maxclients allows.
+func (s *Server) addClient(nc net.Conn, commands *session.Commands, login broker.Login) *conn.Conn {
+	cfg := s.Config.Get()
+	if s.Clients.Len() >= cfg.MaxClients {
+		return nil
+	}
+	c := conn.New(s.Broker, commands, nc)
+	if c.Client.Login.Store(&login); !s.Clients.Add(cfg.MaxClients, &c.Client) {
+		c.Discard()
+		return nil
 	}
 	s.Stats.Connections.Add(1)
 	if tcp, ok := conn.Plain(nc).(*net.TCPConn); ok {
 		keepalive(tcp, cfg.TCPKeepalive)
 	}
 	s.Log.Debug("client connected", "client", c.Client.Addr)
-	s.conns.Go(c.Serve)
+	return c
 }
 
 func keepalive(c *net.TCPConn, seconds int) {
@@ -166,7 +176,7 @@ func (s *Server) refuse(nc net.Conn, text string) {
 	s.Stats.Rejected.Add(1)
 	send := func() {
 		_ = nc.SetDeadline(time.Now().Add(refusalTimeout))
-		_, _ = nc.Write([]byte("-" + text + "\r\n"))
+		_, _ = nc.Write([]byte(text + "\r\n"))
 		_ = nc.Close()
 	}
 	if conn.Plain(nc) == nc {

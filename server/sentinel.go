@@ -33,7 +33,7 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 // here does not ask the next sentinel.
 func (s *Server) serveSentinel() {
 	for _, l := range s.sentinelListeners {
-		s.Go(func() { s.accept(l, s.sentinelCommands) })
+		s.Go(func() { s.accept(l, s.admitTo(s.sentinelCommands)) })
 		s.Go(func() { s.closeAtEnd(l) })
 	}
 	if s.Sentinel.Port != 0 {

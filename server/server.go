@@ -15,6 +15,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/certs"
 	"github.com/disqo/disqo/server/command"
@@ -39,6 +40,9 @@ type Server struct {
 
 	sentinelListeners []net.Listener
 	sentinelCommands  *session.Commands
+
+	beanstalkListeners []net.Listener
+	beanstalk          *beanstalk.Service
 
 	http          *http.Server // this and the next five fields are for HTTP; nil if there is no HTTP side
 	httpListeners []net.Listener
@@ -127,6 +131,9 @@ func (s *Server) open(cfg *config.Config) error {
 	if err := s.listenSentinel(cfg); err != nil {
 		return err
 	}
+	if err := s.listenBeanstalk(cfg); err != nil {
+		return err
+	}
 	if err := s.listenHTTP(cfg); err != nil {
 		return err
 	}
@@ -144,7 +151,7 @@ func (s *Server) open(cfg *config.Config) error {
 func (s *Server) Close() (err error) {
 	s.closeHTTP()
 	s.endGuests()
-	for _, l := range slices.Concat(s.listeners, s.sentinelListeners) {
+	for _, l := range slices.Concat(s.listeners, s.sentinelListeners, s.beanstalkListeners) {
 		_ = l.Close()
 	}
 	if s.Cluster != nil {
@@ -189,7 +196,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var once sync.Once
 	serve := func() {
 		for _, l := range s.listeners {
-			s.Go(func() { s.accept(l, s.commands) })
+			s.Go(func() { s.accept(l, s.admitTo(s.commands)) })
 		}
 	}
 	loadingTimer := time.AfterFunc(s.loadingWait, func() { once.Do(serve) })
@@ -220,6 +227,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.Loaded()
 	loadingTimer.Stop()
 	once.Do(serve)
+	s.serveBeanstalk()
 	s.Go(s.catchUp)
 	s.logReady()
 	if s.ready != nil {
@@ -259,6 +267,9 @@ func (s *Server) logReady() {
 	}
 	if s.Sentinel.Port != 0 {
 		ready = append(ready, "sentinel", s.sentinelListeners[0].Addr().String())
+	}
+	if addr := s.BeanstalkAddr(); addr != nil {
+		ready = append(ready, "beanstalk", addr.String())
 	}
 	s.Log.Info("ready for clients", ready...)
 	if !cfg.AppendOnly {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/disqo/disqo/store"
@@ -91,7 +92,7 @@ func (s *Server) beginStop() {
 	s.BeginStopping()
 	s.stopMu.Unlock()
 	s.Shutdown()
-	for _, l := range s.listeners {
+	for _, l := range slices.Concat(s.listeners, s.beanstalkListeners) {
 		_ = l.Close()
 	}
 }

@@ -11,6 +11,7 @@ type Login struct {
 	Name     string
 	Password acl.Hash
 	Sentinel bool // the client uses sentinel-port, where only sentinel-pass counts
+	Trusted  bool // its protocol has no password, and the operator has chosen its user
 }
 
 // Owner returns the user of the login. It returns nil if the login is no longer valid, because the user was removed, is
@@ -27,7 +28,7 @@ func (l *Login) Owner(cfg *config.Config) *acl.User {
 	switch {
 	case u == nil || !u.On:
 		return nil
-	case cfg.NeedsNone(u), l.Name != "" && cfg.HasPassword(u, l.Password):
+	case l.Trusted, cfg.NeedsNone(u), l.Name != "" && cfg.HasPassword(u, l.Password):
 		return u
 	}
 	return nil

@@ -39,6 +39,9 @@ type Config struct {
 	SentinelName   string    // the name of the master there, 1 to 200 bytes
 	SentinelPass   string    // the password there, at most 512 bytes; "" = none
 
+	BeanstalkPort int    // TCP port for clients of beanstalkd, 0..65535 or AnyPort; 0 = none
+	BeanstalkUser string // the user that they act as; "" = the default user
+
 	SentinelAnnounceHostnames bool // sentinel-port names a node by its AdvertiseAddr, if that is a host name
 
 	Dashboard     string   // "yes", "ro" (pages without buttons that change something) or "no"

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
@@ -32,6 +33,8 @@ type Conn struct {
 	dec resp.Decoder
 	out output
 	s   session.Session
+
+	stalk *beanstalk.Conn // nil if the client speaks RESP
 
 	eof           bool
 	reserved      int          // the bytes that are reserved for the large command that is arriving; 0 if none is
@@ -170,17 +173,10 @@ func (c *Conn) run(now time.Time) {
 		c.s.ExecuteParked()
 	}
 	for !c.s.Closing && !c.s.Halt() && !c.Client.Memory.Evicted() {
-		cmd, ok, err := c.dec.Next(c.s.Limits())
-		if err != nil {
-			c.reserved = 0
-			c.s.RefuseInput(c.dec.Refused(), err)
-			continue
-		}
-		if !ok {
+		if !c.runNext() {
 			break
 		}
-		c.commandStart, c.reserved, executed = time.Time{}, 0, true
-		c.execute(cmd)
+		c.commandStart, executed = time.Time{}, true
 		if len(c.s.Ready()) >= batchOutput {
 			if !c.flush() {
 				c.s.Closing = true
@@ -202,6 +198,23 @@ func (c *Conn) run(now time.Time) {
 		c.dec.Release()
 	}
 	c.countMemory()
+}
+
+// runNext executes or refuses the next command, and reports whether there was a whole one.
+func (c *Conn) runNext() bool {
+	if c.stalk != nil {
+		return c.runBeanstalk()
+	}
+	cmd, ok, err := c.dec.Next(c.s.Limits())
+	if !ok && err == nil {
+		return false
+	}
+	if c.reserved = 0; ok {
+		c.execute(cmd)
+	} else {
+		c.s.RefuseInput(c.dec.Refused(), err)
+	}
+	return true
 }
 
 // flush sends the replies of the batch, when everything that they confirm is safe in the AOF. It waits if the client
@@ -246,6 +259,9 @@ func (c *Conn) flush() bool {
 func (c *Conn) sendReady() (pending int, err error) {
 	if c.Client.Memory.Evicted() {
 		c.out.fail(errEvicted)
+	}
+	if c.stalk != nil {
+		return c.sendBeanstalk()
 	}
 	b := c.s.Ready()
 	// The output may keep a large buffer instead of a copy, unless most of it is empty.
@@ -300,7 +316,11 @@ func (c *Conn) close() {
 		_ = tcp.SetLinger(0) // a job that returns to its queue must not arrive later
 	}
 	_ = c.nc.Close()
-	c.s.Close(sent, arrived)
+	if c.stalk != nil {
+		c.stalk.Close()
+	} else {
+		c.s.Close(sent, arrived)
+	}
 	c.closeAccount()
 	c.b.Clients.Remove(&c.Client)
 	c.b.Log.Debug("client closed", "client", c.Client.Addr)

@@ -33,7 +33,7 @@ func (c *Conn) closeAccount() {
 
 // countMemory brings the account of the client up to date.
 func (c *Conn) countMemory() {
-	c.Client.Memory.Set(broker.PartInput, max(c.dec.Memory(), c.reserved))
+	c.Client.Memory.Set(broker.PartInput, max(c.dec.Memory(), c.reserved)+c.stalk.Memory())
 	c.s.CountMemory()
 }
 

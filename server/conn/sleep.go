@@ -103,6 +103,9 @@ func (c *Conn) await() error {
 // settle is Session.Settle. It fails if the client has left while a command waited; closing the session returns its jobs.
 // The socket is asked last, because a job may arrive at any moment.
 func (c *Conn) settle() (progress bool, err error) {
+	if c.stalk != nil {
+		return c.stalk.Settle(c.eof), nil
+	}
 	waited := c.s.Waits()
 	if waited && c.eof {
 		return false, errGone
@@ -141,7 +144,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 		after(c.lastRead, quietAfter, nil)
 	}
 	if c.s.Halted() {
-		if t := c.s.Deadline(); !t.IsZero() {
+		if t := c.due(); !t.IsZero() {
 			sooner(t, nil)
 		}
 		return at, nil
@@ -150,7 +153,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 		after(c.commandStart, cfg.CommandTimeout, errCommandTimeout)
 	}
 	if cfg.Timeout > 0 && !c.s.GetsPushes() {
-		if _, pending := c.out.progress(); pending == 0 && !c.s.HoldsJobs() && !c.s.Owes() {
+		if _, pending := c.out.progress(); pending == 0 && !c.holdsJobs() && !c.s.Owes() {
 			after(c.lastRead, cfg.Timeout, errIdle)
 		} else if pending == 0 {
 			after(time.Now(), cfg.Timeout, nil) // then its jobs may be done
@@ -163,7 +166,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 		sooner(c.lastRead.Add(eofCheckAfter), nil)
 	}
 	if c.s.Owes() {
-		if t := c.s.Deadline(); !t.IsZero() {
+		if t := c.due(); !t.IsZero() {
 			sooner(t, nil)
 		}
 	}
@@ -192,12 +195,13 @@ func (c *Conn) sleep(at time.Time) (got bool, err error) {
 	if c.woken.Swap(false) {
 		return false, nil
 	}
-	switch got, err = c.receive(); {
+	got, err = c.receive()
+	switch mayHalfClose := !c.s.Waits() || c.stalk != nil; {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.woken.Store(false)
 		c.readDeadline = pastDeadline
 		return got, nil
-	case isEOF(err) && !c.s.Waits() && !c.Client.Killed.Load():
+	case isEOF(err) && mayHalfClose && !c.Client.Killed.Load():
 		c.eof = true
 		c.s.LimitCopiesWait(eofCopiesTimeout)
 		return true, nil

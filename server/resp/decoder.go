@@ -61,6 +61,14 @@ func (d *Decoder) Next(lim *Limits) (cmd Command, ok bool, err error) {
 	return Command{}, false, d.err
 }
 
+// Skip takes the place of Next for a caller that parses Unread in another protocol. It consumes so many bytes. If the rest is
+// an incomplete request, partial is true, and size is its length as far as that is known.
+func (d *Decoder) Skip(lim *Limits, n int, partial bool, size int) {
+	d.consume(n)
+	d.maxSize, d.partial = lim.maxBuffer(), partial
+	d.state.inBulk, d.state.bulkSize = size > 0, size
+}
+
 // Refused returns the name of the command that has exceeded a limit, after Next has returned that error. It is "" if the
 // name is not known. Call it once for each error.
 func (d *Decoder) Refused() (name string) {

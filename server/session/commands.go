@@ -32,6 +32,10 @@ type Command struct {
 	Repeatable bool
 	// OtherPort says that it belongs to another port, and is in this table only to say so.
 	OtherPort bool
+	// ActsAs is the name of the command whose right it needs: its own, unless it belongs to another protocol; see Translate.
+	ActsAs string
+	// Barrier says that later commands wait for its reply, even if it is forwarded.
+	Barrier bool
 
 	Took broker.Histogram // empty unless Commands.Timed
 
@@ -133,7 +137,7 @@ func NewCommands(run map[string]*Command, renames []config.Rename) (*Commands, e
 		if cmd == nil {
 			return nil, fmt.Errorf("command %s is in the catalog, but does nothing", row.Name)
 		}
-		cmd.Traits = cmd.For(row)
+		cmd.Traits, cmd.ActsAs = cmd.For(row), row.Name
 		c.all = append(c.all, cmd)
 		original[row.Name], c.byName[row.Name] = cmd, cmd
 	}
@@ -174,6 +178,9 @@ func NewCommands(run map[string]*Command, renames []config.Rename) (*Commands, e
 	}
 	return c, nil
 }
+
+// AddTranslated adds a command for sessions of another protocol. Clients of RESP cannot call it. Call it before the first command.
+func (c *Commands) AddTranslated(cmd *Command) { c.all, c.original[cmd.Name] = append(c.all, cmd), cmd }
 
 // yields reports whether rename-command may give the name of this command to another one.
 func (c *Commands) yields(name string) bool {

@@ -15,6 +15,7 @@
 //	inquiry.go        the requests of the CLUSTER forms
 //	held.go           GETJOB HELD
 //	waitjob.go        WAITJOB
+//	translation.go   clients of other protocols
 //	tracking.go       CLIENT TRACKING
 //	waiting.go        GETJOB
 //	turns.go          a GETJOB for both plain queues and those of the leader

@@ -100,7 +100,7 @@ func (s *Session) find(name []byte) *Command {
 		}
 	}
 	cmd := s.Commands.Find(name)
-	if s.guest != nil { // nodes may rename commands differently
+	if s.guest != nil || s.translated { // nodes may rename commands differently
 		cmd = s.Commands.original[string(name)]
 	}
 	if cmd != nil {

@@ -210,7 +210,7 @@ func (g *Guest) settle(upTo uint64) {
 func (g *Guest) WaitLogged() error { return g.s.WaitLogged() }
 
 // Deadline is Session.Deadline.
-func (g *Guest) Deadline() time.Time { return g.s.timeOf(g.Due()) }
+func (g *Guest) Deadline() time.Time { return g.s.TimeOf(g.Due()) }
 
 // Due is Session.Due.
 func (g *Guest) Due() int64 {

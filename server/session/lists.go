@@ -231,9 +231,7 @@ func (s *Session) Pops() int { return s.pops }
 // Push adds elements to a list and replies with its length. If other nodes must have copies, the reply is sent only
 // when they do, or when none can take them.
 func (s *Session) Push(p *queueing.Push) {
-	if s.history.marked {
-		p.Mark = &s.history.pushMark
-	}
+	p.Mark = s.PushMark()
 	s.AddElements(p, func() (int, error) {
 		length, waiting, err := s.Node.Queues.Push(p, &s.Logged)
 		if err == nil {

@@ -100,5 +100,5 @@ var amplifiers = map[string]bool{
 // never do.
 func (s *Session) Amplifies(args [][]byte) bool {
 	cmd := s.find(args[0])
-	return cmd != nil && amplifiers[cmd.Name] && (s.tx == nil || cmd.Name == "exec") && s.Authenticated(s.Config.Get())
+	return cmd != nil && amplifiers[cmd.ActsAs] && (s.tx == nil || cmd.Name == "exec") && s.Authenticated(s.Config.Get())
 }

@@ -72,7 +72,7 @@ func (s *Session) extendByLists(r *reach, cmd *Command, args [][]byte) {
 	for _, name := range names {
 		r.queues = append(r.queues, jobid.Hash16(name))
 	}
-	switch pops := cmd.Repeatable && cmd.Lists == route.UsesLists; {
+	switch pops := cmd.Repeatable && cmd.Lists == route.UsesLists && len(names) > 0; {
 	case pops: // it removes its element only when the reply has arrived, and an ADDJOB may hold that back without limit
 		r.afterJobs = true
 	case cmd.WritesList() && cmd.Lists != route.PushesToList:

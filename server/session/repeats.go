@@ -77,6 +77,14 @@ func (s *Session) markPushes(r *request) bool {
 	return true
 }
 
+// PushMark returns the mark for the pushes of the current command, or nil.
+func (s *Session) PushMark() *queueing.PushMark {
+	if !s.history.marked {
+		return nil
+	}
+	return &s.history.pushMark
+}
+
 // onlyPushes reports whether a request pushes, changes nothing else, and depends on no WATCH.
 func (s *Session) onlyPushes(r *request) (pushes bool) {
 	if r.tx == nil {

@@ -104,7 +104,7 @@ func (s *Session) requestsBlock() bool {
 		return false
 	}
 	last := q.line[len(q.line)-1]
-	changesSession := last.cmd.IsWatch || last.blocks
+	changesSession := last.cmd.IsWatch || last.cmd.Barrier || last.blocks
 	waitsHere := q.sent < len(q.line) && !last.ahead
 	return s.parked != nil || waitsHere || changesSession || s.link.blocked || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
 }

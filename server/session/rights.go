@@ -48,7 +48,7 @@ func (s *Session) permits(u *acl.User, cmd *Command, args [][]byte) (fault strin
 	if len(args) > 1 && cmd.HasSubcommands() {
 		sub = arg.Lower(args[1][:min(len(args[1]), longestName)])
 	}
-	right, name := acl.RightFor(cmd.Name, sub)
+	right, name := acl.RightFor(cmd.ActsAs, sub)
 	if !u.May(right) {
 		s.LogRefused(acl.ReasonCommand, u.Name, name)
 		return NoCommandPermission(u, name)

@@ -68,6 +68,7 @@ type Session struct {
 	sleepUntil      int64                    // the end of DEBUG SLEEP, in milliseconds; 0 if the client does not sleep
 	halted          bool                     // the last result of Halt, or of the same check in Settle
 	stopped         bool                     // Stop was called
+	translated      bool                     // see Translate
 
 	requests     requests // commands that wait for the leader
 	link         link     // to the leader
@@ -160,7 +161,7 @@ func (s *Session) Settle() bool {
 
 // Deadline returns when to call Settle if the session is not woken before. Zero means never. The time may be in the
 // past.
-func (s *Session) Deadline() time.Time { return s.timeOf(s.Due()) }
+func (s *Session) Deadline() time.Time { return s.TimeOf(s.Due()) }
 
 // Due is Deadline in milliseconds of the node's clock.
 func (s *Session) Due() (until int64) {
@@ -187,7 +188,8 @@ func sooner(a, b int64) int64 {
 	return min(a, b)
 }
 
-func (s *Session) timeOf(until int64) (at time.Time) {
+// TimeOf converts milliseconds of the node's clock to a deadline.
+func (s *Session) TimeOf(until int64) (at time.Time) {
 	if until == 0 {
 		return at
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // GetJob has the options of GETJOB.
@@ -21,7 +22,9 @@ type GetJob struct {
 	Count   int
 	Timeout int64 // milliseconds; 0: none
 	NoHang  bool
-	Shares  []int // at the leader: the jobs that each queue has at the client's node; see turns.go
+	Urgent  bool      // it takes one job, the most urgent of all queues
+	job     *jobid.ID // it takes this job; see Lease
+	Shares  []int     // at the leader: the jobs that each queue has at the client's node; see turns.go
 	Extras
 }
 
@@ -32,9 +35,13 @@ type Extras struct {
 	Tries    bool // with the number of failed deliveries
 	Kicks    bool // with how often the job came back from the dead ones
 	Held     bool // the jobs return when the connection ends
+
+	Consumer wire.Consumer // the jobs remember it, and come with their RETRY; 0: it has no name
 }
 
-func (e Extras) taking() store.Taking { return store.Taking{Token: e.Token || e.Held, Tries: e.Tries} }
+func (e Extras) taking() store.Taking {
+	return store.Taking{Token: e.Token || e.Held, Tries: e.Tries, Consumer: e.Consumer}
+}
 
 // Get replies with available jobs, or waits for one.
 func (s *Session) Get(req *GetJob) {
@@ -43,7 +50,7 @@ func (s *Session) Get(req *GetJob) {
 	}
 	s.asks(req.Queues)
 	var refusal string
-	if s.guest != nil && req.NoHang && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
+	if s.guest != nil && req.NoHang && !req.Urgent && !s.InExec && len(req.Queues) > 1 { // the client's node looks into the other queues
 		refusal = s.leadersTurns(req)
 	} else {
 		req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
@@ -57,11 +64,19 @@ func (s *Session) Get(req *GetJob) {
 		s.Fail(fault.Limit(refusal))
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
-	case s.takesNoWaits(false):
+	case s.takesNoWaits(req.Consumer != 0):
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
+}
+
+// Lease is Get for a certain job of a queue, which may be delayed or dead. If it cannot be delivered, there is no reply.
+func (s *Session) Lease(queue []byte, id *jobid.ID, with Extras) (replied bool, err error) {
+	s.dropHeld()
+	s.asks([][]byte{queue})
+	got, err := s.fetch(&GetJob{Count: 1, job: id, Extras: with})
+	return got > 0, err
 }
 
 // takesNoWaits reports whether the client must wait at another node. For a guest, its own node decides that.
@@ -96,9 +111,14 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		s.Deliveries.Add(&d.id, d.turn)
 		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
 	}
-	if req.Shares == nil {
+	switch {
+	case req.job != nil:
+		got, err = s.Node.Queues.Lease(req.job, req.taking(), &s.Logged, write)
+	case req.Urgent:
+		got, err = s.Node.Queues.FetchUrgent(req.Queues, req.taking(), &s.Logged, write)
+	case req.Shares == nil:
 		got, err = s.Node.Queues.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, write)
-	} else {
+	default:
 		got, err = s.Node.Queues.FetchBeside(req.Queues, req.Shares, req.taking(), req.Count, &s.Logged, write)
 	}
 	if got == 0 {
@@ -348,7 +368,7 @@ func (s *Session) endWaitIfOver(done bool) bool {
 		return false
 	case sick != nil && w.takeClaim():
 		s.replyToWaiter(w, sickError(sick))
-	case s.leavingEndsWait(w.pop != nil) && w.takeClaim():
+	case s.leavingEndsWait(w.followsLeader) && w.takeClaim():
 		s.replyToWaiter(w, string(fault.ErrLeaving))
 	default:
 		return false
@@ -414,6 +434,9 @@ func WriteJob(r *resp.Reply, queue string, j *store.Job, with Extras) {
 	if with.Kicks {
 		fields += 2
 	}
+	if with.Consumer != 0 {
+		fields++
+	}
 	r.Array(fields)
 	r.BulkString(queue)
 	WriteID(r, &j.ID)
@@ -435,6 +458,9 @@ func WriteJob(r *resp.Reply, queue string, j *store.Job, with Extras) {
 	if with.Kicks {
 		r.BulkString("kicks")
 		r.Int(int64(j.Kicks()))
+	}
+	if with.Consumer != 0 {
+		r.Int(int64(j.Retry))
 	}
 }
 

@@ -47,7 +47,7 @@ func (s *Session) asksLeader(r *request) {
 // asksForJobs reports whether a command is GETJOB or a blocking pop. The names of these begin with a B.
 func (c *Command) asksForJobs() bool {
 	blockingPop := c.Lists != route.NoLists && c.Name[0] == 'b'
-	return c.IsGetJob || blockingPop
+	return c.ActsAs == "getjob" || blockingPop
 }
 
 // asksWith is asks for the queues from which a command takes jobs. args have the full names of queues.

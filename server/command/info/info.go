@@ -243,3 +243,9 @@ func heapStats() (bytes, cycles uint64) {
 	metrics.Read(samples)
 	return samples[0].Value.Uint64(), samples[1].Value.Uint64()
 }
+
+// CPUTimes returns the processor time that this process has used.
+func CPUTimes() (user, system time.Duration) {
+	t := cpuTimes()
+	return t.user, t.system
+}

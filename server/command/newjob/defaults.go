@@ -58,3 +58,10 @@ func DescribeElements(spec *store.Spec, n *node.Node, list []byte, side store.Si
 		applyDefaults(spec, &wire.Attributes{Priority: wire.DefaultPriority}, given{}, r, store.Forever)
 	}
 }
+
+// DescribeTracked completes the spec of a tracked job that has its queue, DELAY and RETRY. Like an element, it lives for ever unless its
+// queue has a TTL. Its producer cannot choose a longer one, so that begins after the delay. The job may refer to a afterwards.
+func DescribeTracked(spec *store.Spec, a *wire.Attributes, n *node.Node) {
+	applyDefaults(spec, a, given{retry: true}, n.Rules.Book().For(spec.Queue), store.Forever)
+	spec.Side, spec.Tracked, spec.TTL = store.Tail, true, spec.TTL+min(spec.Delay, store.Forever-spec.TTL)
+}

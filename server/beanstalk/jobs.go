@@ -1,0 +1,220 @@
+package beanstalk
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// These commands run at the leader. A job in a queue that the user may not access is not found.
+
+const errOldNode fault.Reply = "OLDNODE a node of version 0.3 is a member, and cannot serve tubes: upgrade it first"
+
+func checkVersions(s *session.Session) error {
+	if !s.Node.Peers.View().OldNodes.Empty() {
+		return errOldNode
+	}
+	return nil
+}
+
+func (sv *Service) runPut(s *session.Session, args [][]byte) {
+	tube, cfg := args[1], s.Config.Get()
+	if err := cmp.Or(checkVersions(s), arg.CheckQueueName(tube, cfg), newjob.CheckSize(args[5], cfg)); err != nil {
+		s.Fail(err)
+		return
+	}
+	p := queueing.Push{Bodies: args[5:], Mark: s.PushMark()}
+	p.Queue, p.Delay, p.Retry = tube, uint32(numberIn(args[3])), max(1, uint32(numberIn(args[4])))
+	s.Attributes = wire.Attributes{Priority: uint32(numberIn(args[2]))}
+	newjob.DescribeTracked(&p.Spec, &s.Attributes, s.Node)
+	s.AddElements(&p, func() (waiting int, err error) {
+		for err = store.ErrNumberTaken; err == store.ErrNumberTaken; { // each attempt has another id
+			_, waiting, err = s.Node.Queues.Push(&p, &s.Logged)
+		}
+		if err == nil {
+			var line [32]byte
+			s.Reply.Bulk(strconv.AppendUint(append(line[:0], "INSERTED "...), uint64(p.ID.Number()), 10))
+			sv.count(s, string(tube), tubeCounts{Puts: 1})
+		}
+		return waiting, err
+	})
+}
+
+func extrasIn(args [][]byte) session.Extras {
+	return session.Extras{Held: true, Consumer: consumerIn(args)}
+}
+
+func runReserve(s *session.Session, args [][]byte) {
+	s.Get(&session.GetJob{
+		Queues: args[3:], Count: 1, Urgent: true, NoHang: numberIn(args[2]) == 0, Timeout: timeoutOfReserve(args), Extras: extrasIn(args),
+	})
+}
+
+// look calls see with the job that a command names, under the lock of its shard. Otherwise it replies that there is none.
+func look(s *session.Session, args [][]byte, see func(store.Status)) (found bool) {
+	s.Node.Queues.Look(jobIn(args), func(st store.Status) {
+		if found = maySee(s, st.Queue); found {
+			see(st)
+		}
+	})
+	if !found {
+		s.Reply.BulkString(notFound)
+	}
+	return found
+}
+
+func maySee(s *session.Session, queue string) bool { return isTube(queue) && s.User().Queue(queue) }
+
+func runReserveJob(s *session.Session, args [][]byte) {
+	var id jobid.ID
+	var tube string
+	if !look(s, args, func(st store.Status) { id, tube = st.ID, st.Queue }) {
+		return
+	}
+	if replied, err := s.Lease([]byte(tube), &id, extrasIn(args)); err != nil {
+		s.Fail(err)
+	} else if !replied {
+		s.Reply.BulkString(notFound)
+	}
+}
+
+// replyChange replies to a command that renews or ends a reservation.
+func replyChange(s *session.Session, args [][]byte, word string, done bool, err error) {
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	if !done {
+		word = notFound
+	}
+	s.Reply.B = append(append(append(append(append(s.Reply.B, '+'), word...), ' '), args[2]...), crlf...)
+}
+
+// runDelete also deletes a job whose consumer has lost its node. That worker has connected again, and its work is done.
+func (sv *Service) runDelete(s *session.Session, args [][]byte) {
+	var tube string
+	var other wire.Consumer
+	deleteAs := func(consumer wire.Consumer) (bool, error) {
+		return s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, func(st store.Status) (queueing.Decision, bool) {
+			tube, other = st.Queue, st.History.Consumer
+			isFree := st.Phase != store.Active || st.History.Consumer == consumer
+			return queueing.Decision{Command: wire.Command{Op: wire.OpAck}}, isFree && maySee(s, tube)
+		})
+	}
+	done, err := deleteAs(consumerIn(args))
+	if !done && other != 0 && !s.Node.Peers.Reaches(other) {
+		done, err = deleteAs(other)
+	}
+	if done {
+		sv.count(s, tube, tubeCounts{Deletes: 1})
+	}
+	doneBefore := tube == "" && s.Repeats()
+	replyChange(s, args, "DELETED", done || doneBefore, err)
+}
+
+// changeReserved runs a command for a job that the client has reserved.
+func changeReserved(s *session.Session, args [][]byte, word string, d queueing.Decision) {
+	needless := false
+	done, err := s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, func(st store.Status) (queueing.Decision, bool) {
+		wasLast := st.History.Consumer == consumerIn(args) && maySee(s, st.Queue)
+		if d.Op == wire.OpWorking {
+			needless = wasLast && st.Retry == 0 // its delivery never ends
+		} else {
+			needless = wasLast && st.Phase != store.Active && s.Repeats()
+		}
+		return d, wasLast && st.Phase == store.Active
+	})
+	replyChange(s, args, word, done || needless, err)
+}
+
+func runRelease(s *session.Session, args [][]byte) {
+	delay := cmp.Or(int64(numberIn(args[4])), -1) // without one, the BACKOFF of the queue applies
+	c := wire.Command{Op: wire.OpNack, Priority: uint32(numberIn(args[3])), Delay: delay}
+	changeReserved(s, args, "RELEASED", queueing.Decision{Command: c, SetsPriority: true})
+}
+
+func runBury(s *session.Session, args [][]byte) {
+	c := wire.Command{Op: wire.OpBury, Priority: uint32(numberIn(args[3]))}
+	changeReserved(s, args, "BURIED", queueing.Decision{Command: c, SetsPriority: true})
+}
+
+func runTouch(s *session.Session, args [][]byte) {
+	changeReserved(s, args, touched, queueing.Decision{Command: wire.Command{Op: wire.OpWorking}})
+}
+
+// kicks has the command that queues a job in each phase from which it can be kicked.
+var kicks = map[store.State]wire.Op{store.Dead: wire.OpKick, store.Delayed: wire.OpEnqueue}
+
+func runKickJob(s *session.Session, args [][]byte) {
+	done, err := s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, func(st store.Status) (queueing.Decision, bool) {
+		op, ok := kicks[st.Phase]
+		return queueing.Decision{Command: wire.Command{Op: op}}, ok && maySee(s, st.Queue)
+	})
+	switch {
+	case err != nil:
+		s.Fail(err)
+	case done:
+		s.Reply.BulkString("KICKED")
+	default:
+		s.Reply.BulkString(notFound)
+	}
+}
+
+// runKick takes no more jobs than the tube has now, because workers may bury them again meanwhile.
+func runKick(s *session.Session, args [][]byte) {
+	in := s.Node.Queues.Inventory(args[1])
+	phase, count := store.Dead, in.Dead
+	if count == 0 {
+		phase, count = store.Delayed, in.Delayed
+	}
+	done, err := s.Node.Queues.ChangeFirst(args[1], phase, int(min(uint64(count), numberIn(args[2]))), kicks[phase], &s.Logged)
+	if err != nil && done == 0 {
+		s.Fail(err)
+		return
+	}
+	s.Reply.BulkString("KICKED " + strconv.Itoa(done))
+}
+
+func runPeek(s *session.Session, args [][]byte) {
+	look(s, args, func(st store.Status) { replyFound(s, st.Job) })
+}
+
+// peekFirst returns the command that shows the first job of a tube in a phase.
+func peekFirst(phase store.State) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		s.Node.Queues.First(args[1], phase, func(j *store.Job) { replyFound(s, j) })
+	}
+}
+
+// replyFound shows a job, which may be nil.
+func replyFound(s *session.Session, j *store.Job) {
+	if j == nil {
+		s.Reply.BulkString(notFound)
+	} else {
+		s.Reply.Bulk(appendJob(nil, "FOUND ", &j.ID, j.Body))
+	}
+}
+
+func (sv *Service) runPauseTube(s *session.Session, args [][]byte) {
+	if _, ok := takeCensus(s, args[1]); !ok {
+		return
+	}
+	err := checkVersions(s)
+	if err == nil {
+		err = s.Node.Queues.PauseFor(args[1], uint32(numberIn(args[2])), &s.Logged)
+	}
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	sv.count(s, string(args[1]), tubeCounts{Pauses: 1})
+	s.Reply.BulkString("PAUSED")
+}
