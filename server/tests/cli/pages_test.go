@@ -56,7 +56,7 @@ var pageServers = map[string]func(t *testing.T) (port string){
 	},
 	"beanstalkd": func(t *testing.T) string {
 		servertest.Need(t, "nc")
-		return startOther(t, "beanstalkd", "-l", "127.0.0.1", "-p")
+		return startOther(t, servertest.Binary(t), "--bind", "127.0.0.1", "--port", "any", "--dir", t.TempDir(), "--beanstalk-port")
 	},
 }
 
