@@ -75,6 +75,8 @@ type Spec struct {
 	place func(*slot) // gives the job its position in a list, instead of Side
 }
 
+func (spec *Spec) isMember() bool { return spec.Attributes != nil && spec.Attributes.Scored }
+
 // Job is a view of a job. Its memory belongs to the store and is valid only during the call that passed it.
 type Job struct {
 	ID           jobid.ID

@@ -33,7 +33,10 @@ func (s *protocol) serveWaiters(now int64, q *queue, fx *Effects) {
 		defer s.armLimiter(now, q.limiter)
 	}
 	for q.waiters.first != nil && s.deliverable(now, q) {
-		t := q.waiters.first
+		t := q.nextWaiter()
+		if t == nil {
+			break
+		}
 		if t.how.Move != nil { // that needs a second shard
 			q.unserved, fx.Movers = true, append(fx.Movers, t)
 			return
@@ -70,7 +73,7 @@ func (s *protocol) deliver(now int64, q *queue, how Taking, w Waiter, fx *Effect
 	for more, bytes := how.More, how.MoreBytes; ; more-- {
 		j := s.pop(now, q, how, fx)
 		w.Deliver(j)
-		if bytes -= len(j.Body); more == 0 || bytes <= 0 || !s.deliverable(now, q) {
+		if bytes -= len(j.Body); more == 0 || bytes <= 0 || !q.offers(how.Side) || !s.deliverable(now, q) {
 			break
 		}
 	}
@@ -237,6 +240,9 @@ func (s *protocol) addPlain(now int64, spec *Spec, fx *Effects) (waits bool, err
 func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool, err error) {
 	q = s.lookup(spec.Queue)
 	if q != nil {
+		if q.isSet() && !spec.isMember() {
+			return nil, false, ErrWrongType
+		}
 		if spec.MaxLen > 0 && q.live && q.jobs.Len() >= spec.MaxLen {
 			return nil, false, ErrMaxLen
 		}

@@ -191,7 +191,7 @@ func (s *protocol) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *Effe
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *protocol) canServe(now int64, q *queue) bool {
-	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.limiter != nil || q.list.mark.isAsked(now))
+	keepsList := s.isList(q) && (s.view.Role != Leader || s.view.Gathering || q.limiter != nil || q.isSet() || q.list.mark.isAsked(now))
 	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Ending && !keepsList && !s.awaitsPurge(q)
 }
 

@@ -35,6 +35,13 @@ func (s *protocol) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 // takeNext takes the job out of a queue's order that a consumer gets next. side is the end of the list from which it
 // takes. It is 0 for GETJOB, which takes from the same end as the consumers of the list.
 func (s *protocol) takeNext(now int64, q *queue, side Side, fx *Effects) (h uint32) {
+	if side.OfSet() {
+		if h = q.jobs.set.at(side, 0).h; q.limiter != nil {
+			s.countDelivery(now, q.limiter, h, fx)
+		}
+		q.jobs.Delete(h)
+		return h
+	}
 	switch last := s.takesLast(q, side, fx); {
 	case q.limiter != nil:
 		if h = q.nextJob(last); side == 0 { // a pop takes the end that it names

@@ -34,8 +34,9 @@ type queueTable struct {
 	expiries       expiries
 	changes        changes
 	marks          marks
-	markAt         int // the queue that UnmarkedLists has visited last
-	elements       int // jobs that are elements of lists
+	markAt         int      // the queue that UnmarkedLists has visited last
+	elements       int      // jobs that are elements of lists
+	superseded     []uint32 // members that may have to be deleted; see queue_sorted_sets.go
 }
 
 // init removes all jobs and queues.
@@ -46,7 +47,7 @@ func (s *queueTable) init(now int64) {
 	s.counts.Jobs, s.resting = [numJobClasses]int{}, 0
 	s.names, s.lastNamed, s.directory = map[string]*queue{}, nil, newDirectory()
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
-	s.expiries, s.loadedExpiries, s.elements = expiries{}, nil, 0
+	s.expiries, s.loadedExpiries, s.elements, s.superseded = expiries{}, nil, 0, nil
 	s.changes.forgetAll()
 }
 
@@ -193,6 +194,7 @@ func (q *queue) idle(now, limit int64) bool {
 
 // dropIdle drops an idle queue.
 func (s *queueTable) dropIdle(q *queue) {
+	s.account(&s.usage.Queues, -q.setBytes())
 	q.live, q.jobs = false, nil
 	s.liveQueues--
 	s.touched.touch(q.num)
@@ -204,6 +206,7 @@ type QueueStat struct {
 	Name    string
 	At      int64 // the cluster's time of the reading
 	Live    bool  // commands see it
+	Sorted  bool  // it is a sorted set
 	Len     int
 	Created int64
 	Active  int64 // when a job was last queued or delivered
@@ -230,7 +233,7 @@ type QueueStat struct {
 
 func (s *queueTable) stat(now int64, q *queue) QueueStat {
 	st := QueueStat{
-		Name: q.name, At: s.toClusterTime(now), Live: q.live, Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
+		Name: q.name, At: s.toClusterTime(now), Live: q.live, Sorted: q.isSet(), Created: q.ctime, Active: q.atime, Blocked: q.waiters.len, Pause: q.pause,
 		Rate: q.imports.rate(now), Counts: q.countsOf(), Leased: int(q.leased), DeadHere: int(q.deadHere), Imported: q.imported,
 		Retrying: int(q.retrying), Inherited: q.inherited, Held: q.held(), HasQuota: q.rules().HasQuota(), Obstacle: s.obstacleOf(now, q),
 	}
@@ -289,7 +292,7 @@ func (s *queueTable) Peek(name []byte, from, n int, newest bool, yield func(*Job
 		if newest {
 			at = q.jobs.Len() - 1 - at
 		}
-		if h, _ := q.jobs.GetAt(at); !yield(s.jobView(h)) {
+		if !yield(s.jobView(q.jobs.ShownAt(at))) {
 			break
 		}
 	}

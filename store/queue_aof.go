@@ -22,7 +22,7 @@ func (s *queueTable) putSize(h uint32) int64 {
 
 // notesSize returns the size of the notes that follow the put of a job with attributes.
 func (s *queueTable) notesSize(h uint32) int64 {
-	return s.revisionRecordSize(h) + s.yieldRecordSize(h) + s.historyRecordSize(h) + int64(FailureSize(s.failure(h)))
+	return s.revisionRecordSize(h) + s.yieldRecordSize(h) + s.historyRecordSize(h) + s.scoreRecordSize(h) + int64(FailureSize(s.failure(h)))
 }
 
 // recordSize returns the size of the record that journalJob writes.
@@ -68,6 +68,7 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 	s.journalYield(h, fx)
 	s.journalFailure(h, fx)
 	s.journalHistory(h, fx)
+	s.journalScore(h, fx)
 	if s.journalRevision(h, fx); a.flags&attrExtended != 0 { // version 0.2 ignores further bytes only in a state
 		s.journalStateAndAttributes(h, true, fx)
 		jn.Buf = append(jn.Buf, a.group(&s.arena)...)

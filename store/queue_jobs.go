@@ -288,6 +288,10 @@ func (s *queueTable) toAcked(h uint32, j *slot, successor jobid.ID, fx *Effects)
 // setBody replaces the body of a job that is not acknowledged. The caller must record the job.
 func (s *queueTable) setBody(h uint32, body []byte) {
 	j, delay := s.slots.get(h), s.jobView(h).Delay
+	if jobs := s.queues[j.queue].jobs; j.state == Queued && s.slots.isMember(h) { // its place depends on its body
+		jobs.Delete(h)
+		defer jobs.Load(h)
+	}
 	old, growth := *j, int64(len(body))-int64(j.bodyLen)
 	j.bodyLen = uint32(len(body))
 	s.keepBody(j, delay, body)
@@ -315,6 +319,9 @@ func (s *queueTable) setPriority(h uint32, priority uint32, changes uint16) {
 func (s *queueTable) setAttributes(h uint32, from *wire.Attributes) {
 	s.dropStanding(h)
 	a := s.addAttributes(h)
+	if from.Scored {
+		s.setScore(h, from.Score)
+	}
 	switch hasGroup := len(from.Group) > 0; {
 	case a.chunk() > 0:
 		if hasGroup && a.groupLen == 0 {

@@ -23,6 +23,10 @@ const (
 
 	// Tail is for a push. It is the end at which ADDJOB adds. Such jobs are in order of arrival across all queues of a node.
 	Tail
+
+	// The ends of a sorted set.
+	Lowest
+	Highest
 )
 
 // String returns the name that LMOVE has for it, "" for other values.
@@ -52,6 +56,9 @@ type Taking struct {
 }
 
 func (d Side) isValid() bool { return d == Left || d == Right }
+
+// OfSet reports whether it is an end of a sorted set.
+func (d Side) OfSet() bool { return d >= Lowest }
 
 // opposite returns the other end.
 func (d Side) opposite() Side { return Left + Right - d }

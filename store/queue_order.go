@@ -15,6 +15,7 @@ type order struct {
 	urgent  *line.Line // lower numbers; nil, like the next two, until a job has another priority
 	late    *line.Line // higher numbers
 	special *line.Line // the jobs of urgent and late, oldest first
+	set     *SortedSet // nil until a job is a member
 }
 
 func (s *queueTable) newQueueOrder() *order { return &order{s: s, usual: line.New(s.ahead)} }
@@ -58,14 +59,23 @@ func (o *order) Load(h uint32) {
 	if p != wire.DefaultPriority {
 		o.special.Load(h)
 	}
+	if o.s.slots.annexes > 0 && o.s.slots.isMember(h) {
+		if o.set == nil {
+			o.set = o.s.newSet()
+		}
+		o.set.enter(h)
+	}
 }
 
-// Delete removes a job, if it is there.
+// Delete removes a job.
 func (o *order) Delete(h uint32) {
 	p := o.s.priority(h)
 	o.lineOf(p).Delete(h)
 	if p != wire.DefaultPriority {
 		o.special.Delete(h)
+	}
+	if o.set != nil && o.s.slots.isMember(h) {
+		o.set.leave(h)
 	}
 }
 
@@ -110,6 +120,15 @@ func (o *order) PopMax() (uint32, bool) {
 func (o *order) GetAt(i int) (uint32, bool) {
 	jobs, at := o.lineAt(i)
 	return jobs.GetAt(at)
+}
+
+// ShownAt is GetAt in the order that clients expect.
+func (o *order) ShownAt(i int) uint32 {
+	if o.set.Len() == o.Len() {
+		return o.set.at(Lowest, i).h
+	}
+	h, _ := o.GetAt(i)
+	return h
 }
 
 // Around is line.Line.Around.
@@ -181,7 +200,7 @@ func (u Urgency) Before(other Urgency) bool { return u.before(other.rank) }
 
 // Urgency returns that of the first job of a queue. ok is false if it has none to deliver, apart from its limits.
 func (s *queueTable) Urgency(name []byte) (u Urgency, ok bool) {
-	if q := s.lookup(name); q != nil && q.live && s.hasJobToDeliver(q) {
+	if q := s.lookup(name); q != nil && q.live && !q.isSet() && s.hasJobToDeliver(q) {
 		return Urgency{s.rankAt(q, 0)}, true
 	}
 	return u, false

@@ -134,6 +134,23 @@ func (s *queueTable) unlinkWaited(q *queue) {
 	q.waitedNext, q.waitedPrev = nil, nil
 }
 
+// offers reports whether the jobs of a queue are of the kind that a consumer takes. There must be some.
+func (q *queue) offers(side Side) bool {
+	if side.OfSet() {
+		return q.jobs.set.Len() > 0
+	}
+	return !q.isSet()
+}
+
+// nextWaiter returns the first ticket that a live queue offers its jobs to, or nil. As in Redis, the others go on waiting.
+func (q *queue) nextWaiter() *Ticket {
+	t := q.waiters.first
+	for t != nil && !q.offers(t.how.Side) {
+		t = t.next
+	}
+	return t
+}
+
 // hasJobToDeliver reports whether a live queue has a job for a consumer, apart from its limits. A node without a majority has none.
 func (s *queueTable) hasJobToDeliver(q *queue) bool {
 	return q.jobs.Len() > 0 && q.pause&PauseOut == 0 && !s.view.Minority

@@ -61,6 +61,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if s.limiters.inUse || s.limiters.rebuilding {
 		at = min(at, s.nextAtLimiters())
 	}
+	if len(s.superseded) > 0 {
+		at = s.wheel.cur
+	}
 	if s.timedPauses != nil {
 		at = min(at, s.nextPauseEnd())
 	}

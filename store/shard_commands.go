@@ -65,7 +65,9 @@ func (s *Shard) Fetch(now int64, name []byte, how Taking, n int, fx *Effects, yi
 	if err != nil {
 		return 0, err
 	}
-	s.makeLive(q, now)
+	if s.makeLive(q, now); how.Side.OfSet() || q.isSet() {
+		return s.popMembers(now, q, how, n, fx, yield)
+	}
 	if q.pause&PauseOut != 0 {
 		return 0, nil
 	}
@@ -98,7 +100,7 @@ func (s *Shard) Block(now int64, name []byte, how Taking, w Waiter, fx *Effects)
 	}
 	s.makeLive(q, now)
 	q.atime = now
-	if how.Move == nil && s.deliverable(now, q) {
+	if how.Move == nil && s.deliverable(now, q) && q.offers(how.Side) {
 		if w.Claim() {
 			s.deliver(now, q, how, w, fx)
 		}

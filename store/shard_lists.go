@@ -76,7 +76,16 @@ func (s *Shard) undoPush(now int64, added []Spec, fx *Effects) {
 // many jobs the command deletes. Only a very large one is paced: a steady stream of small ones must not fall behind.
 func (s *Shard) Remove(now int64, name []byte, side Side, at, total int, fx *Effects) {
 	q := s.lookup(name)
+	if side.OfSet() {
+		s.removeJob(now, q, q.jobs.set.at(side, at).h, total, fx)
+		return
+	}
 	h, _ := q.jobs.GetAt(q.inOrder(side, at))
+	s.removeJob(now, q, h, total, fx)
+}
+
+// removeJob is Remove for a certain job.
+func (s *Shard) removeJob(now int64, q *queue, h uint32, total int, fx *Effects) {
 	if total > paceBurst {
 		s.purgeJob(now, h, q, fx)
 		return

@@ -22,9 +22,15 @@ import (
 // MoveJob moves a job from one shard to another, or within one. It reports whether there was such a job, and calls look
 // with it. It refuses with ErrPaused, ErrFull, ErrTooManyQueues or a *RuleError.
 func MoveJob(now int64, from, to *Shard, m *Move, look func(*Job), fx *Effects) (moved bool, err error) {
+	if from.IsSortedSet(m.From) {
+		return false, ErrWrongType
+	}
 	h := from.toBeMoved(now, m, fx)
 	if h == 0 {
 		return false, nil
+	}
+	if to.IsSortedSet(m.To) {
+		return false, ErrWrongType
 	}
 	if to.PauseState(m.To)&PauseIn != 0 {
 		return false, ErrPaused
@@ -122,7 +128,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 // from and to are the shards of its Move. refused is why no job can be moved now; nil: one can.
 func ServeMover(now int64, from, to *Shard, t *Ticket, refused error, fx *Effects) {
 	m := t.how.Move
-	if q := t.queue; q != nil && q.waiters.first == t && from.deliverable(now, q) {
+	if q := t.queue; q != nil && q.nextWaiter() == t && from.deliverable(now, q) {
 		from.endWait(q, t, fx)
 		if t.waiter.Claim() {
 			if m.Err = refused; refused == nil {
@@ -178,6 +184,7 @@ func (s *Shard) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slo
 func renewed(a *wire.Attributes) *wire.Attributes {
 	return &wire.Attributes{
 		Priority: a.Priority, BackoffFirst: a.BackoffFirst, BackoffMax: a.BackoffMax, MaxTries: a.MaxTries, Keep: a.Keep, Group: a.Group,
+		Score: a.Score, Scored: a.Scored,
 		Revision: a.Revision, // it belongs to the body
 	}
 }

@@ -123,6 +123,9 @@ func (s *Shard) takeOverFor(now int64, h uint32, op wire.Op) {
 // execute runs a command for one job here, and returns Receipt.Value.
 func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects) (value uint32, err error) {
 	id, changed := &t.ID, false
+	if s.slots.annexes > 0 && !fitsMembers(c.Op) && s.lives(id) && s.slots.isMember(s.index.Find(id)) {
+		return 0, ErrWrongType
+	}
 	switch c.Op {
 	case wire.OpAck:
 		switch {
@@ -165,4 +168,9 @@ func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects)
 		value = 1
 	}
 	return value, err
+}
+
+// fitsMembers reports whether a command may name a member of a sorted set by its id. An operator can only delete one.
+func fitsMembers(op wire.Op) bool {
+	return op == wire.OpAck || op == wire.OpFastAck || op == wire.OpDiscard || op == wire.OpLook
 }

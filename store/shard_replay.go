@@ -56,6 +56,10 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		if s.lives(&r.ID) {
 			s.setHistory(s.index.Find(&r.ID), r.History)
 		}
+	case record.KindScore:
+		if s.lives(&r.ID) {
+			s.setScore(s.index.Find(&r.ID), r.Score)
+		}
 	case record.KindKey:
 		s.replayKey(&r)
 	case record.KindFinished:

@@ -13,6 +13,9 @@ func (s *Shard) Tick(now int64, budget int, fx *Effects) (more bool) {
 	s.tickClaims(now, fx)
 	s.tickNotices(now, fx)
 	s.tickStale(now, fx)
+	if s.dropSuperseded(now, budget, fx) {
+		return true
+	}
 	if s.ExpireLists(now, budget, fx) || s.expireFinished(now, budget, fx) || s.endPauses(now, budget, fx) || s.tickLimiters(now, budget, fx) {
 		return true
 	}

@@ -97,6 +97,7 @@ func (s *jobTable) dropAttributes(h uint32) {
 	s.dropYield(h)
 	s.dropFailure(h)
 	s.dropHistory(h)
+	s.dropScore(h)
 	*a = attributes{}
 	s.slots.attributed--
 	s.used -= attributesSize
@@ -241,6 +242,7 @@ func (s *jobTable) attributesOf(h uint32) *wire.Attributes {
 // addNotes completes a view of the attributes of a job with those that the AOF has in notes.
 func (s *jobTable) addNotes(h uint32, v *wire.Attributes) {
 	v.Revision, v.Yield, v.History = s.revision(h), s.slots.yield(h), s.slots.history(h)
+	v.Score, v.Scored = s.slots.score(h)
 }
 
 // attributesWithoutReason is attributesOf without the reason.
@@ -263,6 +265,9 @@ func recordSizeOf(a *wire.Attributes) int {
 	}
 	if a.History != nil {
 		size += record.HistorySize
+	}
+	if a.Scored {
+		size += record.ScoreSize
 	}
 	return size
 }

@@ -47,7 +47,7 @@ type slots struct {
 	partial    []uint32 // slabs with free slots
 	live       int
 	attributed int // jobs with attributes
-	annexes    int // their histories, which messages have in an annex
+	annexes    int // their histories and scores, which messages have in an annex
 
 	paused    map[uint32]map[uint32]int64 // by queue and job: the qtime that fell into a pause; see waitForPause
 	revisions map[uint32]uint64           // by job; see table_revisions.go
@@ -64,6 +64,7 @@ type slab struct {
 	standings   *[slabSlots]standing          // nil until a job of the slab has one
 	yields      *[slabSlots]wire.Yield        // nil until a job of the slab has yielded
 	histories   *[slabSlots]wire.History      // nil until a job of the slab is tracked
+	scores      *scores                       // nil until a job of the slab is a member
 	defaultRepl [(slabSlots + 63) / 64]uint64 // a bit for each job; see protocol_growth.go
 	retrying    [(slabSlots + 63) / 64]uint64 // a bit for each job that queue.retrying counts
 	free        uint32                        // the first free slot plus one; slot.next links them

@@ -184,6 +184,9 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 		if s.slots.history(h) != nil {
 			sum.used += historyCost
 		}
+		if s.slots.isMember(h) {
+			sum.used += scoreCost
+		}
 		if s.slots.yield(h) != 0 {
 			sum.used += yieldCost
 		}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/disqo/disqo/store/record"
 )
@@ -41,7 +42,7 @@ func (s *Shard) verifyQueue(num uint32, q *queue) error {
 		return badQueue(q, "the ends of its list of waiters do not fit its length")
 	case w.len == 0 && (q.waitedNext != nil || q.waitedPrev != nil || s.waited == q):
 		return badQueue(q, "it has no waiters, but is listed with those that have")
-	case !q.live || !s.hasJobToDeliver(q) || q.unserved:
+	case !q.live || !s.hasJobToDeliver(q) || q.unserved || q.nextWaiter() == nil:
 	case w.len > 0 && q.limiter != nil:
 		return s.verifyAlarm(q)
 	case w.len > 0:
@@ -56,7 +57,7 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if q == nil {
 			continue
 		}
-		sum.used += QueueBytes(len(q.name)) + q.timesBytes()
+		sum.used += QueueBytes(len(q.name)) + q.timesBytes() + q.setBytes()
 		if s.inAOF(q.recordedIn) {
 			sum.live[q.recordedIn] += int64(record.QueueFixed + len(q.name))
 		}
@@ -110,6 +111,9 @@ func (s *Shard) verifyOrders(q *queue, classes [numJobClasses]int) error {
 	listed, gone := 0, 0
 	if q.live {
 		if err := s.verifyOrder(q.jobs.Scan, s.beforeByPriority, func(j *slot) bool { return j.state == Queued && j.queue == q.num }); err != nil {
+			return err
+		}
+		if err := s.verifySet(q); err != nil {
 			return err
 		}
 		listed = q.jobs.Len()
@@ -173,4 +177,27 @@ func badQueue(q *queue, format string, a ...any) error {
 	}
 	return broken("queue %q: %s; number %d, live %t, refs %d, length %d, waiters %d, pause %d", q.name, fmt.Sprintf(format, a...),
 		q.num, q.live, q.refs, length, q.waiters.len, q.pause)
+}
+
+// verifySet checks that each queued member is in both indexes of its set, or is about to be deleted.
+func (s *Shard) verifySet(q *queue) error {
+	set, members, indexed := q.jobs.set, 0, 0
+	if set == nil {
+		return nil
+	}
+	for h := range q.jobs.Scan {
+		if !s.slots.isMember(h) {
+			continue
+		}
+		members++
+		if e, _ := set.byScore.Get(set.scoreEntry(h)); e.h == h && set.has(h) {
+			indexed++
+		} else if !slices.Contains(s.superseded, h) {
+			return s.badJob(h, "it is missing in its sorted set")
+		}
+	}
+	if members != set.queued || indexed != set.byScore.Len() || indexed != set.byMember.Len() {
+		return badQueue(q, "its sorted set does not fit its %d queued members", members)
+	}
+	return nil
 }

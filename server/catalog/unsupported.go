@@ -11,14 +11,13 @@ const noValues = "Disqo keeps jobs and no other values; put them into the jobs, 
 // unsupported has the commands of Redis that Disqo does not have, and what to use instead. Programs that need them fail
 // at their first such command, and learn why.
 var unsupported = []struct{ names, instead string }{
-	{"zadd zcard zcount zdiff zincrby zinter zlexcount zmpop zmscore zpopmax zpopmin zrange zrangebylex zrangebyscore zrank zrem " +
-		"zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebyscore zrevrank zscan zscore zunion zunionstore zinterstore " +
-		"zrandmember zrangestore bzpopmax bzpopmin bzmpop",
-		"use ADDJOB with DELAY for jobs that are due later, or with PRIORITY"},
+	{"zdiff zdiffstore zinter zintercard zinterstore zunion zunionstore zlexcount zrangebylex zrevrangebylex zremrangebylex " +
+		"zrandmember zrangestore",
+		"Disqo has sorted sets for queues, so use one set at a time, and select its members by score or rank"},
 	{"sadd scard sdiff sinter sismember smembers smismember smove spop srandmember srem sscan sunion sdiffstore sinterstore sunionstore " +
 		"hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan hset hsetnx hstrlen hvals " +
 		"eval evalsha eval_ro evalsha_ro script function fcall fcall_ro",
-		"Disqo has lists and jobs only, so a framework that needs this command cannot use it as its Redis"},
+		"Disqo has lists, sorted sets and jobs only, so a framework that needs this command cannot use it as its Redis"},
 	{"xadd xack xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xtrim xsetid",
 		"use ADDJOB, GETJOB and ACKJOB: each job goes to one consumer, and comes again if it is not acknowledged"},
 	{"get set setnx setex psetex getset getdel getex mget mset msetnx append incr incrby incrbyfloat decr decrby strlen getrange setrange " +

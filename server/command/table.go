@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/command/queues"
 	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/command/sentinel"
+	"github.com/disqo/disqo/server/command/sortedsets"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
@@ -108,6 +109,30 @@ func table() map[string]*session.Command {
 		"ttl":         {Run: lists.TTL(lists.InSeconds), Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
 		"type":        {Run: lists.Type, Traits: route.Traits{Lists: route.UsesLists, Reads: route.Lengths}},
 		"unlink":      {Run: lists.Del, Traits: route.Traits{Lists: route.UsesLists}},
+
+		// Sorted sets
+		"bzmpop":           {Run: lists.BZMPop, Timeout: lists.TimeoutOfBLMPop, Repeatable: true, Traits: route.Traits{Queues: lists.QueuesOfBLMPop, Lists: route.UsesLists}},
+		"bzpopmax":         {Run: lists.BlockingPop(store.Highest), Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"bzpopmin":         {Run: lists.BlockingPop(store.Lowest), Timeout: lists.TimeoutAtEnd, Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"zadd":             {Run: sortedsets.ZAdd, Members: sortedsets.MembersOfAdd, Traits: route.Traits{Lists: route.AddsMembers}},
+		"zcard":            {Run: sortedsets.ZCard, Traits: route.Traits{Lists: route.UsesLists}},
+		"zcount":           {Run: sortedsets.ZCount, Traits: route.Traits{Lists: route.UsesLists}},
+		"zincrby":          {Run: sortedsets.ZIncrBy, Members: sortedsets.MembersOfAdd, Traits: route.Traits{Lists: route.AddsMembers}},
+		"zmpop":            {Run: lists.ZMPop, Repeatable: true, Traits: route.Traits{Queues: lists.QueuesOfLMPop, Lists: route.UsesLists}},
+		"zmscore":          {Run: sortedsets.ZMScore, Traits: route.Traits{Lists: route.UsesLists}},
+		"zpopmax":          {Run: lists.PopMembers(store.Highest), Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"zpopmin":          {Run: lists.PopMembers(store.Lowest), Repeatable: true, Traits: route.Traits{Lists: route.UsesLists}},
+		"zrange":           {Run: sortedsets.Range(sortedsets.Selection{}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrangebyscore":    {Run: sortedsets.Range(sortedsets.Selection{ByScore: true}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrank":            {Run: sortedsets.Rank(store.Lowest), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrem":             {Run: sortedsets.ZRem, Traits: route.Traits{Lists: route.UsesLists}},
+		"zremrangebyrank":  {Run: sortedsets.RemoveRange(sortedsets.Selection{}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zremrangebyscore": {Run: sortedsets.RemoveRange(sortedsets.Selection{ByScore: true}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrevrange":        {Run: sortedsets.Range(sortedsets.Selection{Reverse: true}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrevrangebyscore": {Run: sortedsets.Range(sortedsets.Selection{ByScore: true, Reverse: true}), Traits: route.Traits{Lists: route.UsesLists}},
+		"zrevrank":         {Run: sortedsets.Rank(store.Highest), Traits: route.Traits{Lists: route.UsesLists}},
+		"zscan":            {Run: sortedsets.ZScan, Traits: route.Traits{Lists: route.UsesLists}},
+		"zscore":           {Run: sortedsets.ZScore, Traits: route.Traits{Lists: route.UsesLists}},
 
 		// Schedules
 		"runschedule": {Run: schedules.RunSchedule},

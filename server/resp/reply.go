@@ -1,6 +1,11 @@
 package resp
 
-import "github.com/tidwall/redcon"
+import (
+	"math"
+	"strconv"
+
+	"github.com/tidwall/redcon"
+)
 
 // Reply appends replies to B, in RESP3 if Proto is 3 and else in RESP2. The caller writes B to the client. It can set B
 // to B[:0] to reuse the memory. Arguments are copied.
@@ -65,4 +70,27 @@ func (r *Reply) Push(n int) {
 	if r.Proto == 3 {
 		r.B[at] = '>'
 	}
+}
+
+// Double writes a floating-point number. RESP2 has it as a bulk string.
+func (r *Reply) Double(x float64) {
+	var buf [32]byte
+	if text := AppendDouble(buf[:0], x); r.Proto == 3 {
+		r.B = append(append(append(r.B, ','), text...), "\r\n"...)
+	} else {
+		r.Bulk(text)
+	}
+}
+
+// AppendDouble appends a number as Redis 7.0 prints it.
+func AppendDouble(b []byte, x float64) []byte {
+	switch {
+	case math.IsInf(x, 1):
+		return append(b, "inf"...)
+	case math.IsInf(x, -1):
+		return append(b, "-inf"...)
+	case x != 0 && math.Abs(x) < 1e17 && x == float64(int64(x)): // the same text, but faster
+		return strconv.AppendInt(b, int64(x), 10)
+	}
+	return strconv.AppendFloat(b, x, 'g', 17, 64)
 }

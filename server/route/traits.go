@@ -45,12 +45,16 @@ const (
 	PushesToList         // its arguments are a list and new elements
 	MovesToList          // its second argument is a list that gets elements of the first
 	EditsList            // its first argument is a list, and its last one a new element
+	AddsMembers          // its arguments are a sorted set, options, and pairs of a score and a member
 	ReadsAllLists
 	DeletesAllLists
 )
 
 // Adds reports whether a command brings new elements.
-func (u ListUse) Adds() bool { return u == PushesToList || u == EditsList }
+func (u ListUse) Adds() bool { return u.Pushes() || u == EditsList }
+
+// Pushes reports whether a command adds elements, and removes only what they replace. With a mark, it is safe to repeat.
+func (u ListUse) Pushes() bool { return u == PushesToList || u == AddsMembers }
 
 // QueuesIn returns the part of the arguments that names queues.
 func (c *Traits) QueuesIn(args [][]byte, cfg *config.Config) ([][]byte, error) {

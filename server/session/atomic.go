@@ -30,8 +30,13 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 	do()
 }
 
-// RefuseList replies that a list command cannot be done for a reason that Redis does not have, such as a limit.
+// RefuseList replies that a list command cannot be done for a reason that Redis does not have, such as a limit. The errors that
+// Redis has too do not stop an EXEC.
 func (s *Session) RefuseList(err error) {
+	if err == store.ErrWrongType || err == store.ErrNotANumber {
+		s.Fail(err)
+		return
+	}
 	s.listRefused = true
 	s.Refuse(err)
 }
@@ -69,7 +74,7 @@ func (s *Session) replacesJobs(t *transaction) bool {
 	adds, removes := false, false
 	for _, args := range t.commands() {
 		cmd := s.find(args[0])
-		onlyAdds := cmd.IsAddJob || cmd.Lists == route.PushesToList
+		onlyAdds := cmd.IsAddJob || cmd.Lists.Pushes()
 		adds = adds || onlyAdds || cmd.Lists == route.EditsList || cmd.Lists == route.MovesToList
 		mayRemove := !onlyAdds && cmd.Flags&catalog.Write != 0
 		removes = removes || mayRemove
@@ -99,6 +104,7 @@ type listSpan struct {
 	denyOOM     bool // a command is refused when memory is full
 	growth      queueing.Growth
 	targets     [][]byte              // the full names of the lists that get elements
+	sets        [][]byte              // those of them that get members
 	loads       map[string]store.Load // what those with settings get
 	largest     int                   // the size of the largest reply so far
 
@@ -160,9 +166,13 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		if cmd.Lists.Adds() || cmd.Lists == route.MovesToList {
 			span.addTarget(s.Node, keyspace.FullName(database, names[len(names)-1]), cmd, args)
 		}
-		if cmd.Lists == route.PushesToList {
+		switch cmd.Lists {
+		case route.PushesToList:
 			s.Node.Queues.AddGrowth(&span.growth, args[1], args[2:])
-		} else if cmd.Lists == route.EditsList {
+		case route.AddsMembers:
+			span.sets = append(span.sets, keyspace.FullName(database, args[1]))
+			s.Node.Queues.AddMemberGrowth(&span.growth, args[1], cmd.Members(args))
+		case route.EditsList:
 			s.Node.Queues.AddGrowth(&span.growth, args[1], args[len(args)-1:])
 		}
 	}
@@ -182,6 +192,10 @@ func (span *listSpan) addTarget(n *node.Node, list []byte, cmd *Command, args []
 	case cmd.Lists == route.PushesToList:
 		for _, body := range args[2:] {
 			load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(body))})
+		}
+	case cmd.Lists == route.AddsMembers: // an earlier command may remove those that the set has now
+		for _, member := range cmd.Members(args) {
+			load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(member))})
 		}
 	case cmd.Name == "linsert":
 		load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(args[4]))})
@@ -210,6 +224,9 @@ func (s *Session) beginListSpan(span *listSpan) {
 		if span.err = arg.CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
 			span.err = s.Node.Queues.PreparePush(span.targets[i], span.growth != queueing.Growth{}, span.loads[string(span.targets[i])])
 		}
+	}
+	for i := 0; i < len(span.sets) && span.err == nil; i++ {
+		span.err = s.Node.Queues.PrepareMembers(span.sets[i])
 	}
 }
 

@@ -26,6 +26,8 @@ type Command struct {
 	Selects func(s *Session, args [][]byte) shards.Selection
 	// Gets returns the options of GETJOB. It is nil for other commands.
 	Gets func(args [][]byte, cfg *config.Config) (GetJob, error)
+	// Members returns those that a command with route.AddsMembers names.
+	Members func(args [][]byte) [][]byte
 	// Timeout returns for how many milliseconds it waits at most; 0: no limit. It is nil if the command takes no timeout.
 	Timeout func(args [][]byte, cfg *config.Config) (int64, error)
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.

@@ -28,7 +28,8 @@ type Pop struct {
 	from string // the queue that a waiting command got its job from
 }
 
-// Shape is the form of a reply with elements of a list.
+// Shape is the form of a reply with elements of a list. A member of a sorted set is followed by its score. In an array of
+// elements, these two are an array themselves.
 type Shape uint8
 
 const (
@@ -36,6 +37,7 @@ const (
 	Elements                   // an array of elements
 	NamedElement               // an array with the name of the list and the element
 	NamedElements              // an array with the name of the list and an array of elements
+	FlatMembers                // an array of members and scores in turn
 )
 
 // head writes what comes before n elements.
@@ -43,14 +45,32 @@ func (p *Pop) head(r *resp.Reply, queue string, n int) {
 	switch p.Shape {
 	case Elements:
 		r.Array(n)
+	case FlatMembers:
+		r.Array(2 * n)
 	case NamedElement:
-		r.Array(2)
+		if p.Side.OfSet() {
+			r.Array(3)
+		} else {
+			r.Array(2)
+		}
 		r.BulkString(queue)
 	case NamedElements:
 		r.Array(2)
 		r.BulkString(queue)
 		r.Array(n)
 	}
+}
+
+// memberHead bounds what writeMember writes besides the member, in bytes.
+const memberHead = 64
+
+// writeMember writes a member with its score.
+func (p *Pop) writeMember(r *resp.Reply, j *store.Job) {
+	if p.Shape == Elements || p.Shape == NamedElements {
+		r.Array(2)
+	}
+	r.Bulk(j.Body)
+	r.Double(j.Attributes.Score)
 }
 
 // Pop replies with elements of a list, or waits for one.
@@ -86,7 +106,7 @@ func (s *Session) Pop(p *Pop) {
 func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
 	for _, q := range lists {
 		from, first := len(s.Reply.B), len(s.sent)
-		got, err := s.take(q, p.Side, p.Count)
+		got, err := s.take(q, p)
 		switch {
 		case got > 0:
 			s.insertHead(p, string(q), from, first)
@@ -128,23 +148,31 @@ func (p *Pop) taking(limit int) store.Taking {
 
 // none replies that there is no element.
 func (p *Pop) none(r *resp.Reply) {
-	if p.Shape == Element && !p.Blocks {
+	switch {
+	case p.Shape == Element && !p.Blocks:
 		r.Null()
-	} else {
+	case p.Shape == FlatMembers, p.Shape == Elements && p.Side.OfSet():
+		r.Array(0)
+	default:
 		r.NullArray()
 	}
 }
 
-// take writes up to count elements of a list, without a head.
-func (s *Session) take(queue []byte, side store.Side, count int) (got int, err error) {
+// take writes the elements that a pop gets from a list, without a head.
+func (s *Session) take(queue []byte, p *Pop) (got int, err error) {
 	limit, first := len(s.Reply.B)+s.ReplyLimit(), len(s.sent)
-	return s.Node.Queues.Fetch([][]byte{queue}, store.Taking{Side: side}, count, &s.Logged, func(j *store.Job) bool {
+	return s.Node.Queues.Fetch([][]byte{queue}, store.Taking{Side: p.Side}, p.Count, &s.Logged, func(j *store.Job) bool {
 		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
-		s.AddBody(j.Body)
+		if p.Side.OfSet() {
+			s.growReplies(len(j.Body) + memberHead)
+			p.writeMember(&s.Reply, j)
+		} else {
+			s.AddBody(j.Body)
+		}
 		d.end = s.sentBytes + uint64(len(s.Reply.B))
 		s.sent = append(s.sent, d)
 		s.pops++
-		return len(s.sent)-first == count || s.popTakesMore(limit, len(j.Body))
+		return len(s.sent)-first == p.Count || s.popTakesMore(limit, len(j.Body))
 	})
 }
 

@@ -94,6 +94,8 @@ var amplifiers = map[string]bool{
 	"getjob": true, "qpeek": true, "show": true, "jscan": true, "exec": true, "publish": true, "lrange": true, "lindex": true,
 	"lpop": true, "rpop": true, "blpop": true, "brpop": true, "lmpop": true, "blmpop": true,
 	"lmove": true, "blmove": true, "rpoplpush": true, "brpoplpush": true,
+	"zrange": true, "zrevrange": true, "zrangebyscore": true, "zrevrangebyscore": true, "zscan": true,
+	"zpopmin": true, "zpopmax": true, "zmpop": true, "bzpopmin": true, "bzpopmax": true, "bzmpop": true,
 }
 
 // Amplifies reports whether a command should wait for memory if clients hold much. Commands that add or acknowledge jobs

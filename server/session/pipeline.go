@@ -75,7 +75,7 @@ func (s *Session) extendByLists(r *reach, cmd *Command, args [][]byte) {
 	switch pops := cmd.Repeatable && cmd.Lists == route.UsesLists && len(names) > 0; {
 	case pops: // it removes its element only when the reply has arrived, and an ADDJOB may hold that back without limit
 		r.afterJobs = true
-	case cmd.WritesList() && cmd.Lists != route.PushesToList:
+	case cmd.WritesList() && !cmd.Lists.Pushes():
 		r.removes = true
 	}
 	r.afterJobs = r.afterJobs || len(names) == 0

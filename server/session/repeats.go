@@ -88,10 +88,10 @@ func (s *Session) PushMark() *queueing.PushMark {
 // onlyPushes reports whether a request pushes, changes nothing else, and depends on no WATCH.
 func (s *Session) onlyPushes(r *request) (pushes bool) {
 	if r.tx == nil {
-		return r.cmd.Lists == route.PushesToList
+		return r.cmd.Lists.Pushes()
 	}
 	for _, args := range r.tx.commands() {
-		if cmd := s.find(args[0]); cmd.Lists == route.PushesToList {
+		if cmd := s.find(args[0]); cmd.Lists.Pushes() {
 			pushes = true
 		} else if cmd.Flags&catalog.Write != 0 {
 			return false

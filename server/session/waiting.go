@@ -213,10 +213,14 @@ func (w *waiter) Deliver(j *store.Job) {
 		return
 	}
 	d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: w.pop != nil, start: uint64(len(w.reply.B))}
-	if w.pop != nil {
+	switch {
+	case w.pop != nil && w.pop.Side.OfSet():
+		w.pop.from = j.Queue
+		w.pop.writeMember(&w.reply, j)
+	case w.pop != nil:
 		w.pop.from = j.Queue
 		w.reply.Bulk(j.Body)
-	} else {
+	default:
 		w.reply.Array(1)
 		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.extras)
 	}

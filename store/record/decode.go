@@ -3,6 +3,7 @@ package record
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
@@ -143,6 +144,14 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		}
 		r.ID = jobid.ID(note)
 		r.History, err = wire.ReadHistory(note[len(jobid.ID{}):])
+	case noteScore:
+		r.Kind = KindScore
+		if len(rec) < ScoreSize {
+			return wire.Corrupt("a score of %d bytes", len(rec))
+		}
+		if r.ID, r.Score = jobid.ID(note), math.Float64frombits(binary.LittleEndian.Uint64(note[len(jobid.ID{}):])); math.IsNaN(r.Score) {
+			return wire.Corrupt("a score that is not a number")
+		}
 	case noteKey:
 		r.Kind = KindKey
 		if len(note) < len(jobid.ID{}) {

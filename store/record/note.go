@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/settings"
@@ -30,6 +31,7 @@ const (
 	noteRateUse  = 12 // see settings.RateUse
 	noteFailure  = 13 // id 24 | wire.Failure
 	noteHistory  = 14 // id 24 | wire.History
+	noteScore    = 15 // id 24 | score 8
 )
 
 // Sizes of notes in bytes, without names.
@@ -42,6 +44,7 @@ const (
 	YieldSize    = NoteHead + len(jobid.ID{}) + 8
 	FailureHead  = NoteHead + len(jobid.ID{})
 	HistorySize  = NoteHead + len(jobid.ID{}) + wire.HistorySize
+	ScoreSize    = NoteHead + len(jobid.ID{}) + 8
 	TokenSize    = NoteHead + len(jobid.ID{}) + 8
 )
 
@@ -138,6 +141,11 @@ func AppendFailure(dst []byte, id *jobid.ID, f *wire.Failure) []byte {
 // AppendHistory appends the note with the history of a job.
 func AppendHistory(dst []byte, id *jobid.ID, h *wire.History) []byte {
 	return h.Append(append(appendNote(dst, id.Hash(), noteHistory), id[:]...))
+}
+
+// AppendScore appends the note that makes a job a member of a sorted set.
+func AppendScore(dst []byte, id *jobid.ID, score float64) []byte {
+	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteScore), id[:]...), math.Float64bits(score))
 }
 
 // AppendKey appends the note with the key of a job. added becomes the time of the note.

@@ -25,6 +25,7 @@ const (
 	KindYield    = "yield"    // NACK has moved a job back in its queue
 	KindFailure  = "failure"  // the last failure of a job
 	KindHistory  = "history"  // what has happened to a tracked job
+	KindScore    = "score"    // of a member of a sorted set
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
 	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
@@ -56,6 +57,7 @@ type Record struct {
 	Yield     wire.Yield
 	Failure   *wire.Failure
 	History   *wire.History
+	Score     float64
 	Key       string         // "": it is free
 	Finished  *wire.Finished // nil: it was dropped
 	Bodiless  bool           // an earlier record has the body of the finished job

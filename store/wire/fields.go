@@ -54,6 +54,7 @@ type Attributes struct {
 	WaitsElsewhere           bool   // it does so at another node
 	RestsGroup               bool   // and its group waits with it
 	LeaseCounted             bool   // only in records: a consumer has the job, but Tries includes that delivery already
+	Scored                   bool   // the job is a member of a sorted set
 	Reason                   []byte // the beginning of what the consumer said about the last failure; see Failure
 	WithoutReason            bool   // Reason is not included: a node that knows one keeps it
 
@@ -67,6 +68,7 @@ type Attributes struct {
 	Yield Yield // the AOF has it in a note
 
 	History *History // nil unless the job is tracked; the AOF has it in a note
+	Score   float64  // of a member. It never changes, and the AOF has it in a note
 
 	// Group is the key of the job's group. It never changes, so only messages and records with the whole job have it.
 	Group []byte

@@ -46,7 +46,7 @@ func LInsert(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	s.Atomically(args[1:2], true, func() {
+	withList(s, args, true, func() {
 		s.Node.Queues.Find(args[1], args[3], store.Left, math.MaxInt32, func(at int) bool {
 			gap.At = at
 			return false
@@ -73,7 +73,7 @@ func LSet(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	s.Atomically(args[1:2], true, func() {
+	withList(s, args, true, func() {
 		length := int64(s.Node.Shards.QueueLen(args[1]))
 		at, ok := arg.StrictInt(args[2])
 		if at < 0 {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
@@ -94,9 +95,9 @@ func expireAt(s *session.Session, list []byte, at int64, condition expiryConditi
 	case length == 0 || !condition.allows(s.Node.Shards.ExpiresAt(list), at):
 		s.Reply.Int(0)
 	case at <= s.Node.Clock.Now():
-		replyRemoved(s, 1, s.Node.Queues.Trim(list, length, 0))
+		reply.Removed(s, 1, s.Node.Queues.Trim(list, length, 0))
 	default:
-		replyRemoved(s, 1, s.Node.Queues.SetExpiry(list, at))
+		reply.Removed(s, 1, s.Node.Queues.SetExpiry(list, at))
 	}
 }
 
@@ -106,7 +107,7 @@ func Persist(s *session.Session, args [][]byte) {
 		if s.Node.Shards.ExpiresAt(args[1]) == 0 {
 			s.Reply.Int(0)
 		} else {
-			replyRemoved(s, 1, s.Node.Queues.SetExpiry(args[1], 0))
+			reply.Removed(s, 1, s.Node.Queues.SetExpiry(args[1], 0))
 		}
 	})
 }

@@ -3,19 +3,20 @@ package lists
 import (
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/command/scan"
 	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/glob"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
 
-// The commands of Redis for keys. A key is a queue with queued jobs, so each key is a list.
+// The commands of Redis for keys. A key is a queue with queued jobs, so each key is a list or a sorted set.
 
 // DEL list [list ...]
 func Del(s *session.Session, args [][]byte) {
 	s.Atomically(args[1:], true, func() {
 		deleted, err := s.Node.Queues.DeleteLists(args[1:])
-		replyRemoved(s, deleted, err)
+		reply.Removed(s, deleted, err)
 	})
 }
 
@@ -83,11 +84,21 @@ func Flush(all bool) func(*session.Session, [][]byte) {
 
 // TYPE list
 func Type(s *session.Session, args [][]byte) {
-	if s.ListLen(args[1]) > 0 {
-		s.Reply.Status("list")
-	} else {
-		s.Reply.Status("none")
+	s.Atomically(args[1:], false, func() {
+		if s.ListLen(args[1]) > 0 {
+			s.Reply.Status(typeOf(s, args[1]))
+		} else {
+			s.Reply.Status("none")
+		}
+	})
+}
+
+// typeOf returns the type of a key that exists.
+func typeOf(s *session.Session, full []byte) string {
+	if s.Node.Shards.IsSortedSet(full) {
+		return "zset"
 	}
+	return "list"
 }
 
 // DBSIZE. For a tenant, it counts only its own lists.
@@ -104,12 +115,12 @@ func DBSize(s *session.Session, _ [][]byte) {
 
 // KEYS pattern. It shows the lists that the user may access.
 func Keys(s *session.Session, args [][]byte) {
-	pattern, u := glob.Simplify(string(args[1])), s.User()
+	filter, u := scan.Filter{Pattern: glob.Simplify(string(args[1]))}, s.User()
 	from := len(s.Reply.B)
 	n, err := reply.Whole(s, "use SCAN", func(more func() bool) {
 		eachList(s, SelectForKeys(s, args).Prefixes, func(full string) bool {
 			name, own := s.InDatabase(full)
-			if !own || !u.Queue(full) || !matchesKey(pattern, name) {
+			if !own || !u.Queue(full) || !filter.Matches(name) {
 				return true
 			}
 			s.Reply.BulkString(name)
@@ -122,9 +133,6 @@ func Keys(s *session.Session, args [][]byte) {
 	}
 	reply.InsertHead(s, from, func(head *resp.Reply) { head.Array(n) })
 }
-
-// matchesKey matches the name of a list with a pattern. Only the pattern * matches the empty name.
-func matchesKey(pattern, name string) bool { return pattern == "*" || glob.Match(pattern, name) }
 
 // SelectForDBSize is session.Command.Selects for DBSIZE. A user without any queue counts them all.
 func SelectForDBSize(s *session.Session, _ [][]byte) session.Selection {

@@ -41,8 +41,21 @@ func Push(side store.Side, existing bool) func(*session.Session, [][]byte) {
 	}
 }
 
+// withList is Session.Atomically for the list args[1]. If that is a sorted set, the reply is an error.
+func withList(s *session.Session, args [][]byte, writes bool, do func()) {
+	s.Atomically(args[1:2], writes, func() {
+		if s.Node.Shards.IsSortedSet(args[1]) {
+			s.Fail(store.ErrWrongType)
+		} else {
+			do()
+		}
+	})
+}
+
 // LLEN list
-func LLen(s *session.Session, args [][]byte) { s.Reply.Int(int64(s.ListLen(args[1]))) }
+func LLen(s *session.Session, args [][]byte) {
+	withList(s, args, false, func() { s.Reply.Int(int64(s.ListLen(args[1]))) })
+}
 
 // LRANGE list start stop. It measures the reply first, so a refusal copies nothing.
 func LRange(s *session.Session, args [][]byte) {
@@ -50,7 +63,7 @@ func LRange(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	s.Atomically(args[1:2], false, func() {
+	withList(s, args, false, func() {
 		found := s.Surveyed(ReadOfLRange, args)
 		from, n := survey.Within(first, last, s.Node.Shards.QueueLen(args[1]))
 		if found != nil {
@@ -128,6 +141,10 @@ func parseRange(s *session.Session, args [][]byte) (first, last int64, ok bool) 
 
 // LINDEX list position
 func LIndex(s *session.Session, args [][]byte) {
+	withList(s, args, false, func() { replyElement(s, args) })
+}
+
+func replyElement(s *session.Session, args [][]byte) {
 	at, ok := arg.StrictInt(args[2])
 	if !ok {
 		if s.ListLen(args[1]) > 0 { // Redis checks the position last
@@ -220,7 +237,7 @@ func LPos(s *session.Session, args [][]byte) {
 	}
 	var found []int
 	most := int64(s.ReplyLimit() / positionBytes)
-	s.Atomically(args[1:2], false, func() {
+	withList(s, args, false, func() {
 		if surveyed := s.Surveyed(ReadOfLPos, args); surveyed != nil {
 			found = surveyed.Positions
 		} else {
@@ -292,19 +309,10 @@ func LRem(s *session.Session, args [][]byte) {
 	case n < 0:
 		side, most = store.Right, -max(n, -math.MaxInt64)
 	}
-	s.Atomically(args[1:2], true, func() {
+	withList(s, args, true, func() {
 		deleted, err := s.Node.Queues.RemoveEqual(args[1], args[3], side, int(min(most, math.MaxInt32)))
-		replyRemoved(s, deleted, err)
+		reply.Removed(s, deleted, err)
 	})
-}
-
-// replyRemoved replies with the result of a command that removes something.
-func replyRemoved(s *session.Session, n int, err error) {
-	if err != nil {
-		s.RefuseList(err)
-		return
-	}
-	s.Reply.Int(int64(n))
 }
 
 // LTRIM list start stop
@@ -313,7 +321,7 @@ func LTrim(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	s.Atomically(args[1:2], true, func() {
+	withList(s, args, true, func() {
 		length := s.Node.Shards.QueueLen(args[1])
 		from, n := survey.Within(first, last, length)
 		s.Node.Queues.Touch(args[1]) // as in Redis, even if nothing is removed

@@ -3,8 +3,6 @@ package lists
 import (
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/config"
@@ -13,7 +11,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// The commands of Redis that take elements from a list, or move them to another one.
+// The commands of Redis that take elements from a list or a sorted set, or move them to another list.
 
 const (
 	errNotPositive  fault.Reply = "ERR value is out of range, must be positive"
@@ -41,10 +39,37 @@ func Pop(side store.Side) func(*session.Session, [][]byte) {
 			s.Fail(err)
 		case p.Count > 0:
 			take(s, &p)
+		case s.Node.Shards.IsSortedSet(args[1]):
+			s.Fail(store.ErrWrongType)
 		case s.Node.Shards.QueueLen(args[1]) > 0:
 			s.Reply.Array(0)
 		default:
 			s.Reply.NullArray()
+		}
+	}
+}
+
+// PopMembers returns the function of ZPOPMIN or ZPOPMAX.
+//
+// ZPOPMIN set [count]
+func PopMembers(side store.Side) func(*session.Session, [][]byte) {
+	return func(s *session.Session, args [][]byte) {
+		p := session.Pop{Queues: args[1:2], Side: side, Count: 1, Shape: session.FlatMembers}
+		var err error
+		if len(args) > 3 {
+			err = fault.ErrSyntax
+		} else if len(args) == 3 {
+			if p.Count, err = parseCount(args[2]); s.Reply.Proto == 3 {
+				p.Shape = session.Elements
+			}
+		}
+		if err == nil && p.Count == 0 {
+			err = s.Node.Shards.ReadSet(args[1], func(*store.SortedSet) { s.Reply.Array(0) })
+		}
+		if err != nil {
+			s.Fail(err)
+		} else if p.Count > 0 {
+			take(s, &p)
 		}
 	}
 }
@@ -78,7 +103,7 @@ func validNames(s *session.Session, lists [][]byte) bool {
 	return true
 }
 
-// BlockingPop returns the function of BLPOP or BRPOP.
+// BlockingPop returns the function of BLPOP, BRPOP, BZPOPMIN or BZPOPMAX.
 //
 // BLPOP list [list ...] seconds
 func BlockingPop(side store.Side) func(*session.Session, [][]byte) {
@@ -94,8 +119,13 @@ func BlockingPop(side store.Side) func(*session.Session, [][]byte) {
 }
 
 // LMPOP numkeys list [list ...] LEFT|RIGHT [COUNT n]
-func LMPop(s *session.Session, args [][]byte) {
-	if p, err := parsePopMany(args, 1); err != nil {
+func LMPop(s *session.Session, args [][]byte) { popMany(s, args, parseSide) }
+
+// ZMPOP numkeys set [set ...] MIN|MAX [COUNT n]
+func ZMPop(s *session.Session, args [][]byte) { popMany(s, args, parseSetSide) }
+
+func popMany(s *session.Session, args [][]byte, side func([]byte) store.Side) {
+	if p, err := parsePopMany(args, 1, side); err != nil {
 		s.Fail(err)
 	} else {
 		take(s, &p)
@@ -103,8 +133,13 @@ func LMPop(s *session.Session, args [][]byte) {
 }
 
 // BLMPOP seconds numkeys list [list ...] LEFT|RIGHT [COUNT n]
-func BLMPop(s *session.Session, args [][]byte) {
-	p, err := parsePopMany(args, 2)
+func BLMPop(s *session.Session, args [][]byte) { blockingPopMany(s, args, parseSide) }
+
+// BZMPOP seconds numkeys set [set ...] MIN|MAX [COUNT n]
+func BZMPop(s *session.Session, args [][]byte) { blockingPopMany(s, args, parseSetSide) }
+
+func blockingPopMany(s *session.Session, args [][]byte, side func([]byte) store.Side) {
+	p, err := parsePopMany(args, 2, side)
 	if p.Blocks = true; err == nil {
 		p.Timeout, err = parseSeconds(args[1])
 	}
@@ -116,13 +151,13 @@ func BLMPop(s *session.Session, args [][]byte) {
 }
 
 // parsePopMany parses the arguments from numkeys on, which is args[at].
-func parsePopMany(args [][]byte, at int) (p session.Pop, err error) {
+func parsePopMany(args [][]byte, at int, side func([]byte) store.Side) (p session.Pop, err error) {
 	p.Count, p.Shape = 1, session.NamedElements
 	if p.Queues, err = numberedQueues(args, at); err != nil {
 		return p, err
 	}
 	rest := args[at+1+len(p.Queues):]
-	if p.Side = parseSide(rest[0]); p.Side == 0 {
+	if p.Side = side(rest[0]); p.Side == 0 {
 		return p, fault.ErrSyntax
 	}
 	for rest, counted := rest[1:], false; len(rest) > 0; rest, counted = rest[2:], true {
@@ -209,16 +244,22 @@ func parseSide(b []byte) store.Side {
 	return 0
 }
 
-// parseSeconds parses a timeout in seconds, and returns it in milliseconds. Redis reads it with strtold of C, which takes
-// hexadecimal numbers without an exponent, and no underscores.
-func parseSeconds(b []byte) (int64, error) {
-	text := string(b)
-	if strings.ContainsAny(text, "xX") && !strings.ContainsAny(text, "pP") {
-		text += "p0"
+// parseSetSide is parseSide for MIN and MAX.
+func parseSetSide(b []byte) store.Side {
+	switch {
+	case arg.Is(b, "MIN"):
+		return store.Lowest
+	case arg.Is(b, "MAX"):
+		return store.Highest
 	}
-	x, err := strconv.ParseFloat(text, 64)
+	return 0
+}
+
+// parseSeconds parses a timeout in seconds, and returns it in milliseconds.
+func parseSeconds(b []byte) (int64, error) {
+	x, _, ok := arg.Float(b)
 	switch ms := math.Ceil(x * 1000); {
-	case err != nil || math.IsNaN(x) || strings.Contains(text, "_") || ms >= math.MaxInt64:
+	case !ok || ms >= math.MaxInt64:
 		return 0, errTimeout
 	case ms < 0:
 		return 0, errTimeoutBelow

@@ -2,13 +2,9 @@ package lists
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/scan"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/glob"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -19,44 +15,22 @@ import (
 // scanning has the arguments of SCAN.
 type scanning struct {
 	scan.Options
-	pattern string
-	lists   bool // TYPE selects them
+	filter scan.Filter
 }
 
 func parseScan(args [][]byte) (*scanning, error) {
 	cursor, ok := scan.ParseCursor(args[1])
 	if !ok {
-		return nil, fault.Reply("ERR invalid cursor")
+		return nil, scan.ErrCursor
 	}
-	a := &scanning{scan.Options{Cursor: cursor, Count: 10}, "*", true}
-	for i := 2; i < len(args); i += 2 {
-		switch {
-		case i+1 == len(args):
-			return nil, fault.ErrSyntax
-		case arg.Is(args[i], "MATCH"):
-			a.pattern = glob.Simplify(string(args[i+1]))
-		case arg.Is(args[i], "COUNT"):
-			n, ok := arg.StrictInt(args[i+1])
-			if !ok {
-				return nil, fault.ErrNotInteger
-			}
-			if n < 1 {
-				return nil, fault.ErrSyntax
-			}
-			a.Count = min(n, math.MaxInt32/10)
-		case arg.Is(args[i], "TYPE"):
-			a.lists = arg.Is(args[i+1], "LIST")
-		default:
-			return nil, fault.ErrSyntax
-		}
-	}
-	return a, nil
+	filter, err := scan.ParseFilter(args[2:], true)
+	return &scanning{scan.Options{Cursor: cursor, Count: filter.Count}, filter}, err
 }
 
 // shows reports whether the client may and wants to see a list.
 func (a *scanning) shows(s *session.Session, full string) bool {
 	name, own := s.InDatabase(full)
-	return a.lists && own && s.User().Queue(full) && matchesKey(a.pattern, name)
+	return own && s.User().Queue(full) && a.filter.Matches(name)
 }
 
 func (a *scanning) page(s *session.Session) session.Selection {
@@ -88,6 +62,9 @@ func (a *scanning) listsIn(s *session.Session, page session.Selection) (found []
 	s.Node.Shards.Selected(page, add)
 	for full := range s.EachOtherList {
 		add(full)
+	}
+	if a.filter.Type != nil {
+		found = slices.DeleteFunc(found, func(key scanned) bool { return typeOf(s, s.FullName([]byte(key.name))) != *a.filter.Type })
 	}
 	slices.SortFunc(found, func(a, b scanned) int { return cmp.Compare(a.position, b.position) })
 	return found

@@ -65,3 +65,10 @@ func DescribeTracked(spec *store.Spec, a *wire.Attributes, n *node.Node) {
 	applyDefaults(spec, a, given{retry: true}, n.Rules.Book().For(spec.Queue), store.Forever)
 	spec.Side, spec.Tracked, spec.TTL = store.Tail, true, spec.TTL+min(spec.Delay, store.Forever-spec.TTL)
 }
+
+// DescribeMembers is DescribeElements for a sorted set. The defaults of QSET are for deliveries and lifetimes of jobs, which members do
+// not have. The spec refers to a afterwards.
+func DescribeMembers(spec *store.Spec, a *wire.Attributes, set []byte) {
+	*a = wire.Attributes{Priority: wire.DefaultPriority}
+	spec.Queue, spec.Side, spec.TTL, spec.Retry, spec.Attributes = set, store.Tail, store.Forever, defaultRetry, a
+}

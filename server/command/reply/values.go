@@ -40,3 +40,12 @@ var Events = [...]struct {
 	{store.EventPurged, "purged", "total_jobs_purged"},
 	{store.EventReturned, "returned", "total_jobs_returned"},
 }
+
+// Removed replies with the result of a command that removes something.
+func Removed(s *session.Session, n int, err error) {
+	if err != nil {
+		s.RefuseList(err)
+		return
+	}
+	s.Reply.Int(int64(n))
+}

@@ -39,13 +39,18 @@ func (qs *Queues) pushOnce(p *Push, g Growth, logged *shards.AOFPos) (length, wa
 		p.ID = p.Mark.Next(hash, p.TTL, p.Retry == 0)
 		specs[i].ID, specs[i].Body = p.ID, body
 	}
-	earlier := store.Attempt{At: p.Mark.TriedAt}
-	if earlier.At != 0 {
-		earlier.Leader = qs.peers.CreatorOf(&p.ID, qs.peers.View().Known)
-	}
+	earlier := qs.earlierAttempt(p.Mark, &p.ID)
 	var refused error
 	err = qs.shards.Apply(qs.shards.ByHash(hash), shards.Reservation{Bytes: g.AOFBytes, Class: aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.PushOnce(now, specs, p.Existing, earlier, fx)
 	})
 	return length, waiting, shards.FirstError(err, refused)
+}
+
+// earlierAttempt returns what a mark, which may be nil, says about that. id is one that the mark has made.
+func (qs *Queues) earlierAttempt(m *PushMark, id *jobid.ID) store.Attempt {
+	if m == nil || m.TriedAt == 0 {
+		return store.Attempt{}
+	}
+	return store.Attempt{At: m.TriedAt, Leader: qs.peers.CreatorOf(id, qs.peers.View().Known)}
 }

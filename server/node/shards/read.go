@@ -141,3 +141,20 @@ func (ss *Shards) HasQueue(name []byte) (has bool) {
 	ss.ByQueue(name).Read(func(s *store.Shard) { has = s.HasQueue(name) })
 	return has
 }
+
+// ReadSet calls look with a sorted set under its shard's lock, or returns store.ErrWrongType.
+func (ss *Shards) ReadSet(name []byte, look func(*store.SortedSet)) (err error) {
+	ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) {
+		var set *store.SortedSet
+		if set, err = s.SortedSet(name); err == nil {
+			look(set)
+		}
+	})
+	return err
+}
+
+// IsSortedSet reports whether a queue is one.
+func (ss *Shards) IsSortedSet(name []byte) (is bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { is = s.IsSortedSet(name) })
+	return is
+}

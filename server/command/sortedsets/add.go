@@ -1,0 +1,117 @@
+package sortedsets
+
+import (
+	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+const errNotFloat fault.Reply = "ERR value is not a valid float"
+
+// adding has the arguments of ZADD.
+type adding struct {
+	store.Scoring
+	countsChanges bool
+	pairs         [][]byte // scores and members in turn
+}
+
+func parseAdd(args [][]byte) (a adding) {
+	for a.pairs = args[2:]; len(a.pairs) > 0; a.pairs = a.pairs[1:] {
+		switch word := a.pairs[0]; {
+		case arg.Is(word, "NX"):
+			a.OnlyNew = true
+		case arg.Is(word, "XX"):
+			a.OnlyKnown = true
+		case arg.Is(word, "GT"):
+			a.OnlyHigher = true
+		case arg.Is(word, "LT"):
+			a.OnlyLower = true
+		case arg.Is(word, "CH"):
+			a.countsChanges = true
+		case arg.Is(word, "INCR"):
+			a.Increment = true
+		default:
+			return a
+		}
+	}
+	return a
+}
+
+func (a *adding) check() error {
+	switch {
+	case len(a.pairs) == 0 || len(a.pairs)%2 != 0:
+		return fault.ErrSyntax
+	case a.OnlyNew && a.OnlyKnown:
+		return fault.Reply("ERR XX and NX options at the same time are not compatible")
+	case reply.Bit(a.OnlyNew)+reply.Bit(a.OnlyHigher)+reply.Bit(a.OnlyLower) > 1:
+		return fault.Reply("ERR GT, LT, and/or NX options at the same time are not compatible")
+	case a.Increment && len(a.pairs) > 2:
+		return fault.Reply("ERR INCR option supports a single increment-element pair")
+	}
+	return nil
+}
+
+func (a *adding) names() (names [][]byte) {
+	if len(a.pairs) == 2 {
+		return a.pairs[1:]
+	}
+	for i := 1; i < len(a.pairs); i += 2 {
+		names = append(names, a.pairs[i])
+	}
+	return names
+}
+
+// MembersOfAdd is session.Command.Members for ZADD and ZINCRBY.
+func MembersOfAdd(args [][]byte) [][]byte { return new(parseAdd(args)).names() }
+
+// ZADD set [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]
+func ZAdd(s *session.Session, args [][]byte) { add(s, args[1], parseAdd(args)) }
+
+// ZINCRBY set increment member
+func ZIncrBy(s *session.Session, args [][]byte) {
+	a := parseAdd(args)
+	a.Increment = true
+	add(s, args[1], a)
+}
+
+func add(s *session.Session, set []byte, a adding) {
+	if err := a.check(); err != nil {
+		s.Fail(err)
+		return
+	}
+	cfg, members := s.Config.Get(), make([]store.Member, 0, 1) // one fits on the stack
+	tooLarge := arg.CheckQueueName(set, cfg)
+	for i := 0; i < len(a.pairs); i += 2 {
+		score, inRange, _ := arg.Float(a.pairs[i])
+		if !inRange {
+			s.Fail(errNotFloat)
+			return
+		}
+		if members = append(members, store.Member{Name: a.pairs[i+1], Score: score}); tooLarge == nil {
+			tooLarge = newjob.CheckSize(a.pairs[i+1], cfg)
+		}
+	}
+	if tooLarge != nil {
+		s.RefuseList(tooLarge)
+		return
+	}
+	p := queueing.Push{Bodies: a.names(), Mark: s.PushMark()}
+	newjob.DescribeMembers(&p.Spec, &s.Attributes, set)
+	s.AddElements(&p, func() (int, error) {
+		r, err := s.Node.Queues.AddMembers(&p, members, a.Scoring, &s.Logged)
+		switch {
+		case err != nil:
+		case !a.Increment:
+			s.Reply.Int(int64(r.Added + r.Changed*reply.Bit(a.countsChanges)))
+		case r.Skipped:
+			s.Reply.Null()
+		default:
+			s.Reply.Double(r.Score)
+		}
+		return r.Waiting, err
+	})
+}

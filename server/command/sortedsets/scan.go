@@ -1,0 +1,72 @@
+package sortedsets
+
+import (
+	"strconv"
+
+	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/command/scan"
+	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// Redis returns a set with so few and short members in one page, by score. Programs rely on that without knowing.
+const (
+	smallSet    = 128
+	shortMember = 64
+)
+
+// scanMax is how many members a page visits at most, because it holds the lock of a shard.
+const scanMax = 10_000
+
+// ZSCAN set cursor [MATCH pattern] [COUNT n]
+func ZScan(s *session.Session, args [][]byte) {
+	cursor, ok := scan.ParseCursor(args[2])
+	if !ok {
+		s.Fail(scan.ErrCursor)
+		return
+	}
+	filter, err := scan.ParseFilter(args[3:], false)
+	begin, found, left := len(s.Reply.B), 0, min(filter.Count, scanMax)
+	limit := begin + s.ReplyLimit()
+	write := func(member []byte, score float64) bool {
+		if left--; filter.Matches(string(member)) {
+			s.AddBody(member)
+			s.Reply.Bulk(resp.AppendDouble(nil, score))
+			found++
+		}
+		return left > 0 && s.ReplyTakesMore(limit, len(member))
+	}
+	ok = read(s, args[1], func(set *store.SortedSet) {
+		switch {
+		case set.Len() == 0: // Redis reads the options only for a set that exists
+			cursor, err = 0, nil
+		case err != nil:
+		case isSmall(set):
+			cursor = 0
+			set.Range(store.Lowest, 0, func(member []byte, score float64) bool {
+				write(member, score)
+				return true
+			})
+		default:
+			cursor = set.Scan(cursor, write)
+		}
+	})
+	if ok && err != nil {
+		s.Fail(err)
+	} else if ok {
+		reply.InsertHead(s, begin, func(head *resp.Reply) {
+			head.Array(2)
+			head.BulkString(strconv.FormatUint(cursor, 10))
+			head.Array(2 * found)
+		})
+	}
+}
+
+func isSmall(set *store.SortedSet) (small bool) {
+	set.Range(store.Lowest, 0, func(member []byte, _ float64) bool {
+		small = set.Len() <= smallSet && len(member) <= shortMember
+		return small
+	})
+	return small
+}

@@ -1,0 +1,232 @@
+package store
+
+import (
+	"bytes"
+	"hash/crc32"
+	"sort"
+
+	"github.com/tidwall/btree"
+)
+
+// A queue is a sorted set while members are queued in it. They are in its order like all jobs, and in two indexes besides. Another job
+// can get there only by returning, or after a fault. It waits until the set is empty.
+//
+// A score never changes. If two jobs with the same member meet, the earlier one is superseded: it leaves the indexes at once, and
+// shard_sorted_sets.go deletes it. That covers both a new score and the end of a fault.
+
+// SortedSet has the indexes of a queue. A nil set is empty. It is valid until the next change of its shard.
+type SortedSet struct {
+	table    *queueTable
+	byScore  *btree.BTreeG[setEntry]
+	byMember *btree.BTreeG[setEntry]
+	queued   int    // members, also superseded ones
+	sought   []byte // the member of the entry without a job
+}
+
+// setEntry is the place of a member in an index. Entries are ordered by their keys, and then by their members.
+type setEntry struct {
+	key float64 // the score, or the hash of the member
+	h   uint32
+}
+
+// setCost is what Used counts for an empty SortedSet, in bytes.
+const setCost = 400
+
+func (s *queueTable) newSet() *SortedSet {
+	set, options := &SortedSet{table: s}, btree.Options{NoLocks: true}
+	before := func(a, b setEntry) bool {
+		if a.key != b.key {
+			return a.key < b.key
+		}
+		return a.h != b.h && bytes.Compare(set.memberOf(a.h), set.memberOf(b.h)) < 0
+	}
+	set.byScore, set.byMember = btree.NewBTreeGOptions(before, options), btree.NewBTreeGOptions(before, options)
+	s.account(&s.usage.Queues, setCost)
+	return set
+}
+
+func (q *queue) setBytes() int64 {
+	if !q.live || q.jobs.set == nil {
+		return 0
+	}
+	return setCost
+}
+
+// isSet reports whether a queue is a sorted set.
+func (q *queue) isSet() bool { return q.live && q.jobs.set != nil && q.jobs.set.queued > 0 }
+
+// hasOtherJobs reports whether a queue that is no sorted set has jobs that members would hide. Popped elements do not count, because
+// their clients take them for gone.
+func (q *queue) hasOtherJobs() bool {
+	jobs := q.countsOf().Jobs
+	hasLeases := jobs[ClassActive] > 0 && q.list.elements == 0
+	return hasLeases || jobs[ClassQueued]+jobs[ClassDelayed]+jobs[ClassDead]+jobs[ClassWaiting] > 0
+}
+
+// checkType returns ErrWrongType if a queue has queued jobs that are not of the kind that a command is for.
+func (q *queue) checkType(forSet bool) error {
+	if q.isSet() != forSet && q.live && q.jobs.Len() > 0 {
+		return ErrWrongType
+	}
+	return nil
+}
+
+func (set *SortedSet) memberOf(h uint32) []byte {
+	if h == 0 {
+		return set.sought
+	}
+	return set.table.bodyOf(set.table.slots.get(h))
+}
+
+func (set *SortedSet) scoreEntry(h uint32) setEntry {
+	score, _ := set.table.slots.score(h)
+	return setEntry{score, h}
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// memberEntry uses a hash that is the same at all nodes, because it is the cursor of Scan.
+func (set *SortedSet) memberEntry(h uint32) setEntry {
+	return setEntry{float64(crc32.Checksum(set.memberOf(h), castagnoli)), h}
+}
+
+// enter is called when a member is queued.
+func (set *SortedSet) enter(h uint32) {
+	set.queued++
+	if twin, met := set.byMember.Set(set.memberEntry(h)); met {
+		s := set.table
+		if s.before(h, twin.h) {
+			set.byMember.Set(twin)
+			s.superseded = append(s.superseded, h)
+			return
+		}
+		set.byScore.Delete(set.scoreEntry(twin.h))
+		s.superseded = append(s.superseded, twin.h)
+	}
+	set.byScore.Set(set.scoreEntry(h))
+}
+
+// leave undoes enter.
+func (set *SortedSet) leave(h uint32) {
+	if set.queued--; set.queued == 0 {
+		set.table.revealJobs(set.table.queues[set.table.slots.get(h).queue])
+	}
+	if e, found := set.byMember.Delete(set.memberEntry(h)); e.h == h {
+		set.byScore.Delete(set.scoreEntry(h))
+	} else if found { // h was superseded
+		set.byMember.Set(e)
+	}
+}
+
+// revealJobs is called when a set has lost its last member. If other jobs have waited behind it, the next ticks serve their consumers.
+func (s *queueTable) revealJobs(q *queue) {
+	if q.jobs.Len() > 0 && q.waiters.len > 0 {
+		q.unserved = true
+		s.beginRebuild(nil)
+	}
+}
+
+// has reports whether a job is in the indexes.
+func (set *SortedSet) has(h uint32) bool { return set.find(set.memberOf(h)) == h }
+
+// find returns the job with a member, or 0.
+func (set *SortedSet) find(member []byte) uint32 {
+	if set == nil {
+		return 0
+	}
+	set.sought = member
+	e, _ := set.byMember.Get(set.memberEntry(0))
+	set.sought = nil
+	return e.h
+}
+
+// at returns the entry with a rank, which counts from Lowest or Highest.
+func (set *SortedSet) at(from Side, rank int) setEntry {
+	if from == Highest {
+		rank = set.Len() - 1 - rank
+	}
+	e, _ := set.byScore.GetAt(rank)
+	return e
+}
+
+// SortedSet returns a sorted set, or ErrWrongType.
+func (s *queueTable) SortedSet(name []byte) (*SortedSet, error) {
+	if q := s.lookup(name); q != nil && q.live {
+		return q.jobs.set, q.checkType(true)
+	}
+	return nil, nil
+}
+
+// IsSortedSet reports whether a queue is one.
+func (s *queueTable) IsSortedSet(name []byte) bool {
+	q := s.lookup(name)
+	return q != nil && q.isSet()
+}
+
+// Len returns the number of members.
+func (set *SortedSet) Len() int {
+	if set == nil {
+		return 0
+	}
+	return set.byScore.Len()
+}
+
+// Score returns the score of a member.
+func (set *SortedSet) Score(member []byte) (score float64, ok bool) {
+	if h := set.find(member); h != 0 {
+		return set.table.slots.score(h)
+	}
+	return 0, false
+}
+
+// Rank returns how many members come before one.
+func (set *SortedSet) Rank(member []byte) (rank int, ok bool) {
+	h := set.find(member)
+	if h == 0 {
+		return 0, false
+	}
+	own := set.scoreEntry(h)
+	return set.count(func(e setEntry) bool { return set.byScore.Less(e, own) }), true
+}
+
+// Below returns how many members have a lower score than this one.
+func (set *SortedSet) Below(score float64) int {
+	return set.count(func(e setEntry) bool { return e.key < score })
+}
+
+// UpTo returns how many members have at most this score.
+func (set *SortedSet) UpTo(score float64) int {
+	return set.count(func(e setEntry) bool { return e.key <= score })
+}
+
+// count returns the number of the first entries, for which early is true. The tree finds an entry by its rank, but not the rank of an entry.
+func (set *SortedSet) count(early func(setEntry) bool) int {
+	if set.Len() == 0 || !early(set.at(Lowest, 0)) { // as when a delay queue has nothing due
+		return 0
+	}
+	return sort.Search(set.Len(), func(i int) bool { return !early(set.at(Lowest, i)) })
+}
+
+// Range calls yield with the members from a rank on, which must exist, until yield returns false.
+func (set *SortedSet) Range(from Side, rank int, yield func(member []byte, score float64) bool) {
+	walk := set.byScore.Ascend
+	if from == Highest {
+		walk = set.byScore.Descend
+	}
+	walk(set.at(from, rank), func(e setEntry) bool { return yield(set.memberOf(e.h), e.key) })
+}
+
+// Scan calls yield with the members from a cursor on, until soon after yield has returned false. It returns the next cursor, or 0 at
+// the end. A member keeps its place when its score changes.
+func (set *SortedSet) Scan(cursor uint64, yield func(member []byte, score float64) bool) (next uint64) {
+	more, last := true, 0.0
+	set.byMember.Ascend(setEntry{key: float64(cursor)}, func(e setEntry) bool {
+		if !more && e.key != last {
+			next = uint64(e.key)
+			return false
+		}
+		more, last = yield(set.memberOf(e.h), set.scoreEntry(e.h).key) && more, e.key
+		return true
+	})
+	return next
+}
