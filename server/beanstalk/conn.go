@@ -54,6 +54,9 @@ func (c *Conn) Next(input []byte) Step {
 	} else {
 		c.translate(&r)
 	}
+	if r.verb == quit {
+		c.s.Closing = true
+	}
 	if len(c.words) == 0 {
 		return Step{Progress: at}
 	}
@@ -102,8 +105,6 @@ func (c *Conn) translate(r *request) {
 		c.ignore(r.tube)
 	case listTubesWatched:
 		c.s.Answer(yamlList(c.watched))
-	case quit:
-		c.s.Closing = true
 	}
 }
 
@@ -166,7 +167,7 @@ func (c *Conn) Memory() int {
 	if c == nil {
 		return 0
 	}
-	return len(c.watched)*watchBytes + len(c.reservations.byJob)*reservationBytes + cap(c.output)
+	return len(c.watched)*watchBytes + cap(c.reservations.leases)*reservationBytes + cap(c.output)
 }
 
 // Close closes the session, which gives the reserved jobs back.

@@ -121,6 +121,9 @@ func (p *parser) next(input []byte, maxBody int64) (r request, at Progress) {
 	if p.skipBody > 0 {
 		return p.skip(input, 0)
 	}
+	if !p.skipLine && isHTTP(input) {
+		return request{verb: quit, refusal: unknownCommand}, Progress{Used: len(input)}
+	}
 	end := bytes.Index(input, []byte(crlf))
 	if end < 0 {
 		if len(input) >= lineMax {
@@ -155,6 +158,12 @@ func (p *parser) next(input []byte, maxBody int64) (r request, at Progress) {
 	return r, Progress{Used: whole}
 }
 
+// isHTTP reports whether a line, however long, is from a browser. A web page could send requests in the body of a form, as a client
+// on the broker's own machine. So the connection must end, as on the RESP port.
+func isHTTP(line []byte) bool {
+	return bytes.HasPrefix(line, []byte("POST ")) || bytes.HasPrefix(line, []byte("Host:"))
+}
+
 // skip drops the input of a body that is too large, from a position on.
 func (p *parser) skip(input []byte, from int) (request, Progress) {
 	n := min(p.skipBody, int64(len(input)-from))
@@ -174,7 +183,7 @@ func (r *request) parseLine(line []byte) {
 		}
 	}
 	if found == numVerbs {
-		r.refusal = "UNKNOWN_COMMAND"
+		r.refusal = unknownCommand
 		return
 	}
 	rest, ok := line[length:], true

@@ -12,12 +12,13 @@ import (
 
 // Replies that several places use.
 const (
-	InternalError = "INTERNAL_ERROR"
-	OutOfMemory   = "OUT_OF_MEMORY"
-	badFormat     = "BAD_FORMAT"
-	draining      = "DRAINING"
-	notFound      = "NOT_FOUND"
-	touched       = "TOUCHED"
+	InternalError  = "INTERNAL_ERROR"
+	OutOfMemory    = "OUT_OF_MEMORY"
+	badFormat      = "BAD_FORMAT"
+	draining       = "DRAINING"
+	notFound       = "NOT_FOUND"
+	touched        = "TOUCHED"
+	unknownCommand = "UNKNOWN_COMMAND"
 )
 
 // outputKeep is the most memory that a connection keeps for its next replies, in bytes.

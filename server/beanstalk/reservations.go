@@ -2,6 +2,7 @@ package beanstalk
 
 import (
 	"cmp"
+	"container/heap"
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/store/jobid"
@@ -12,50 +13,68 @@ const safetyMargin = 1000
 
 // reservations has the leases of a connection, as far as its replies have shown them. They only decide on DEADLINE_SOON.
 type reservations struct {
-	byJob   map[jobid.Number]lease
-	first   int64 // the earliest end; 0: it must be looked for
-	pruneAt int   // the size of byJob at which the leases go that are over
-	warns   bool  // a wait is being ended because of first
+	leases []lease              // a heap, with the earliest end first
+	byJob  map[jobid.Number]int // places in leases
+	warns  bool                 // a wait is being ended because of the first lease
 }
 
-// lease has milliseconds.
-type lease struct{ ttr, end int64 }
+type lease struct {
+	job      jobid.Number
+	ttr, end int64 // milliseconds
+}
 
-// pruneLeast is the size below which a map is not searched for entries that can go.
-const pruneLeast = 64
+func (r *reservations) Len() int { return len(r.leases) }
+
+func (r *reservations) Less(i, j int) bool { return r.leases[i].end < r.leases[j].end }
+
+func (r *reservations) Swap(i, j int) {
+	r.leases[i], r.leases[j] = r.leases[j], r.leases[i]
+	r.byJob[r.leases[i].job], r.byJob[r.leases[j].job] = i, j
+}
+
+// Push adds an empty place. Neither it nor Pop passes a lease, because that would allocate.
+func (r *reservations) Push(any) { r.leases = append(r.leases, lease{}) }
+
+func (r *reservations) Pop() any {
+	last := len(r.leases) - 1
+	delete(r.byJob, r.leases[last].job)
+	r.leases = r.leases[:last]
+	return nil
+}
 
 // begin notes a lease that begins now. An at-most-once job has none.
 func (r *reservations) begin(now int64, job jobid.Number, ttr int64) {
-	if r.byJob[job], r.first, r.warns = (lease{ttr, now + ttr}), 0, false; len(r.byJob) > r.pruneAt {
-		r.firstEnd(now)
-		r.pruneAt = max(pruneLeast, 2*len(r.byJob))
+	r.dropEnded(now)
+	i, has := r.byJob[job]
+	if !has {
+		i = r.Len()
+		r.Push(nil)
+	}
+	r.leases[i], r.byJob[job], r.warns = lease{job, ttr, now + ttr}, i, false
+	heap.Fix(r, i)
+}
+
+func (r *reservations) dropEnded(now int64) {
+	for r.Len() > 0 && r.leases[0].end <= now {
+		heap.Pop(r)
 	}
 }
 
 // firstEnd returns when the next lease ends, or 0 if there is none.
 func (r *reservations) firstEnd(now int64) int64 {
-	if r.first > now {
-		return r.first
+	if r.dropEnded(now); r.Len() == 0 {
+		return 0
 	}
-	r.first = 0
-	for job, l := range r.byJob {
-		if l.end <= now {
-			delete(r.byJob, job)
-		} else if r.first == 0 || l.end < r.first {
-			r.first = l.end
-		}
-	}
-	return r.first
+	return r.leases[0].end
 }
 
 // noteChange is called after a command for a job. Unless that has renewed the lease, the connection has none.
 func (c *Conn) noteChange(job jobid.Number, renewed bool) {
 	r := &c.reservations
-	if l, has := r.byJob[job]; has && renewed {
-		r.begin(c.s.Node.Clock.Now(), job, l.ttr)
+	if i, has := r.byJob[job]; has && renewed {
+		r.begin(c.s.Node.Clock.Now(), job, r.leases[i].ttr)
 	} else if has {
-		delete(r.byJob, job)
-		r.first = 0
+		heap.Remove(r, i)
 	}
 }
 
@@ -100,6 +119,6 @@ func (c *Conn) Due() int64 {
 	if !c.mayEndWait() || !c.HasReserved() {
 		return due
 	}
-	warning := c.reservations.first - safetyMargin
+	warning := c.reservations.leases[0].end - safetyMargin
 	return min(cmp.Or(due, warning), warning)
 }

@@ -24,6 +24,9 @@ type Service struct {
 	pruneAt     int // the size of tubes at which the entries go whose queues have gone
 }
 
+// pruneLeast is the size below which tubes is not searched for entries that can go.
+const pruneLeast = 64
+
 // tubeCounts has the connections of this node that name a tube, and the commands that this node has run for it.
 type tubeCounts struct{ Using, Watching, Puts, Deletes, Pauses int64 }
 
@@ -44,7 +47,7 @@ func New(commands *session.Commands) *Service {
 // Connect begins a connection with a new session. Close must end it.
 func (sv *Service) Connect(s *session.Session) *Conn {
 	c := &Conn{service: sv, s: s, used: []byte(defaultTube), watched: [][]byte{[]byte(defaultTube)}, places: map[string]int{defaultTube: 0}}
-	c.reservations.byJob = map[jobid.Number]lease{}
+	c.reservations.byJob = map[jobid.Number]int{}
 	s.Translate()
 	sv.count(s, defaultTube, tubeCounts{Using: 1, Watching: 1})
 	sv.mu.Lock()
