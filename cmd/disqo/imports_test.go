@@ -136,6 +136,7 @@ var rules = map[string]rule{
 	"server/tests/cli":       {tests: []string{testServer}},
 	"server/tests/clients":   {tests: []string{testServer, goRedis, "github.com/gomodule/redigo", "github.com/redis/rueidis"}},
 	"server/tests/sentinel":  {tests: []string{testServer, "server", "server/config", goRedis, "github.com/gomodule/redigo"}},
+	"server/tests/beanstalk": {tests: []string{testServer, "github.com/beanstalkd/go-beanstalk"}},
 	"server/tests/disque":    {tests: []string{testServer}},
 	"server/tests/clustered": {tests: []string{"store/wire", "server/resp", testServer, "aof", "aof/memfs", "bench", "store", "server/config", "server", goRedis, sys}},
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
