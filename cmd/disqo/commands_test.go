@@ -31,6 +31,7 @@ func TestHelpOn(t *testing.T) {
 	for topic, want := range map[string]string{
 		"top":           "Usage: disqo top ",
 		"completion":    "Usage: disqo completion bash | zsh | fish\n",
+		"import":        "Usage: disqo import [",
 		"import-disque": "Usage: disqo import-disque ",
 		"help":          "  --help\n",
 		"version":       "  --version\n",
@@ -68,7 +69,7 @@ func TestSuggestions(t *testing.T) {
 	for line, want := range map[string]string{
 		"tpo":                                 ", did you mean 'disqo top'?",
 		"TOP --once":                          ", did you mean 'disqo top'?",
-		"import x.aof":                        ", did you mean 'disqo import-disque'?",
+		"import-d x.aof":                      ", did you mean 'disqo import-disque'?",
 		"verison":                             ", did you mean 'disqo version'?",
 		"healthcheck":                         ", did you mean 'disqo --healthcheck'?",
 		"port 7712":                           ", did you mean 'disqo --port'?",

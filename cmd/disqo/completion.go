@@ -38,6 +38,7 @@ type script struct {
 	Options    []config.Doc // options that do not start a broker
 	Directives []config.Doc
 	Top        []config.Doc // options of top
+	Move       []config.Doc // options of import
 	Import     []config.Doc // options of import-disque
 }
 
@@ -69,6 +70,7 @@ func completed() script {
 		Options:    commandDocs(optionCommands()),
 		Directives: config.Directives(),
 		Top:        optionDocs(top.Flags()),
+		Move:       optionDocs(moveFlags(new(moveOptions))),
 		Import:     optionDocs(importFlags(new(importOptions))),
 	}
 }

@@ -34,7 +34,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo t":                                {"top"},
 		"disqo --he":                             {"--help", "--healthcheck"},
 		"disqo disqo.conf --port 1 --he":         {"--help", "--healthcheck"},
-		"disqo help imp":                         {"import-disque"},
+		"disqo help imp":                         {"import", "import-disque"},
 		"disqo help appendf":                     {"appendfilename", "appendfsync"},
 		"disqo help top ":                        {""},
 		"disqo --append":                         {"--appendfilename", "--appendfsync", "--appendonly"},
@@ -44,7 +44,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo --healthcheck --port 1 --loglev":  {"--loglevel"},
 		"disqo --healthcheck --port 1 ":          options,
 		"disqo disqo.conf ":                      options,
-		"disqo ":                                 append(options, "top", "completion", "import-disque", "help", "version"),
+		"disqo ":                                 append(options, "top", "completion", "import", "import-disque", "help", "version"),
 		"disqo disq":                             {""}, // the shell completes a file name
 		"disqo version --p":                      {""},
 		"disqo completion ":                      {"bash", "zsh", "fish"},
@@ -52,6 +52,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo top --":                           {"--cacert", "--cert", "--insecure", "--interval", "--key", "--node", "--once", "--password", "--sni", "--tls", "--user"},
 		"disqo top 127.0.0.1:7711 --once --in":   {"--insecure", "--interval"},
 		"disqo top --tls --cacert ":              {""}, // the shell completes a file name
+		"disqo import --t":                       {"--tls", "--to"},
 		"disqo import-disque --c":                {"--cacert", "--cert"},
 		"disqo import-disque --tls --re":         {"--replicate", "--resume", "--rewritten"},
 		"disqo import-disque --dry-run ":         {""}, // the shell completes a file name

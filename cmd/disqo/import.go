@@ -31,7 +31,7 @@ Exit codes: 0 done
 `
 )
 
-// Exit codes of import-disque.
+// Exit codes of import and import-disque.
 const (
 	importDone = iota
 	importFailed
@@ -72,12 +72,18 @@ func importDisque(args []string, stdout, stderr io.Writer) int {
 	return im.run()
 }
 
+// brokerFlags returns the options of a command that say how to reach the broker.
+func brokerFlags(command string, o *client.Options) *flag.FlagSet {
+	f := flag.NewFlagSet(command, flag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.StringVar(&o.Addr, "to", client.DefaultAddr, "`host:port` of the broker's RESP port; without it "+client.DefaultAddr)
+	o.Flags(f)
+	return f
+}
+
 // importFlags returns the options of import-disque.
 func importFlags(o *importOptions) *flag.FlagSet {
-	f := flag.NewFlagSet("import-disque", flag.ContinueOnError)
-	f.SetOutput(io.Discard)
-	f.StringVar(&o.Addr, "to", client.DefaultAddr, "`host:port` of the broker; without it "+client.DefaultAddr)
-	o.Flags(f)
+	f := brokerFlags("import-disque", &o.Options)
 	f.StringVar(&o.into, "into", "", "`directory` to make a new append-only file in, for a broker that is started with it as dir and appendonly yes; "+
 		"no broker runs meanwhile, and each job is on that one node")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only say which jobs there are, and what would be lost")
@@ -112,6 +118,13 @@ func parseImport(args []string) (*importOptions, error) {
 	return o, nil
 }
 
+// untilSignal returns a context that the first signal ends. A second one kills the process.
+func untilSignal() (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
+}
+
 // run reads the files and puts their jobs into the broker. It returns an exit code.
 func (im *importer) run() int {
 	p, err := im.read()
@@ -127,9 +140,8 @@ func (im *importer) run() int {
 		p.details(im.stdout)
 		return importDone
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	ctx, stop := untilSignal()
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal kills the process
 	put, err := im.putInto(ctx, p)
 	if put == nil {
 		fmt.Fprintf(im.stderr, "disqo: import-disque: nothing was put: %v\n", err)

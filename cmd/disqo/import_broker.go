@@ -49,6 +49,9 @@ func dialBroker(ctx context.Context, o *client.Options) (*broker, error) {
 	if no := resp.ErrorReply(""); errors.As(err, &no) && strings.HasPrefix(string(no), "ERR unknown command") {
 		return nil, fmt.Errorf("%s is not Disqo: is it Disque? Stop that, start Disqo, or say --to where it is", b.addr)
 	}
+	if strings.Contains(err.Error(), "UNKNOWN_COMMAND") {
+		return nil, fmt.Errorf("%s speaks the protocol of beanstalkd: --to takes Disqo's RESP port, usually 7711", b.addr)
+	}
 	return nil, b.wrapError("SELECT at", err)
 }
 
@@ -99,8 +102,6 @@ type replyError string
 func (r replyError) Error() string {
 	text := string(r)
 	switch word, _, _ := strings.Cut(text, " "); word {
-	case "NOREPL":
-		return text + " (add nodes, or say --replicate n)"
 	case "NOAUTH", "DENIED":
 		return text + " (say --password)"
 	case "LOADING":

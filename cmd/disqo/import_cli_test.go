@@ -245,7 +245,7 @@ func TestMeter(t *testing.T) {
 	at := now
 	shows := func(bar bool) string {
 		var out strings.Builder
-		m := newMeter(&out, func() time.Time { return at })
+		m := newMeter("import-disque", &out, func() time.Time { return at })
 		m.bar = bar
 		for i := range int64(4) {
 			m.next = at

@@ -10,6 +10,7 @@ import (
 
 // meter shows progress. On a terminal it redraws a bar, elsewhere it writes a line every few seconds.
 type meter struct {
+	name  string // of the command
 	w     io.Writer
 	now   func() time.Time
 	bar   bool
@@ -26,8 +27,8 @@ const (
 // barWidth is the width of the bar in characters.
 const barWidth = 30
 
-func newMeter(w io.Writer, now func() time.Time) *meter {
-	m := &meter{w: w, now: now, bar: isTerminal(w)}
+func newMeter(name string, w io.Writer, now func() time.Time) *meter {
+	m := &meter{name: name, w: w, now: now, bar: isTerminal(w)}
 	m.next = now().Add(m.every())
 	return m
 }
@@ -60,7 +61,7 @@ func (m *meter) show(done, total int64, what string) {
 		part = float64(done) / float64(total)
 	}
 	if !m.bar {
-		fmt.Fprintf(m.w, "disqo: import-disque: %.0f%% %s\n", part*100, what)
+		fmt.Fprintf(m.w, "disqo: %s: %.0f%% %s\n", m.name, part*100, what)
 		return
 	}
 	full := int(part * barWidth)

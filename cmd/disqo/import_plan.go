@@ -86,7 +86,7 @@ func (im *importer) readFile(path string) (*disqueaof.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := newMeter(im.stderr, im.now)
+	m := newMeter("import-disque", im.stderr, im.now)
 	l, err := disqueaof.Read(f, func(done int64, live int) {
 		m.show(done, info.Size(), fmt.Sprintf("of %s read, %d jobs live", path, live))
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/server/disqueaof"
@@ -48,7 +49,7 @@ func (im *importer) put(ctx context.Context, p *plan) (*outcome, error) {
 	o := &outcome{to: cmp.Or(im.into, im.Addr), progress: im.progress}
 	jobs := o.skip(p.jobs, l)
 	o.left = len(jobs)
-	m := newMeter(im.stderr, im.now)
+	m := newMeter("import-disque", im.stderr, im.now)
 	for len(jobs) > 0 && err == nil {
 		var batch []*disqueaof.Job
 		batch, jobs = nextBatch(jobs)
@@ -103,7 +104,7 @@ func (im *importer) putBatch(b *broker, l *progressFile, o *outcome, batch []*di
 			o.unknown--
 			l.note(j, "-")
 			if rejected == nil {
-				rejected = fmt.Errorf("%s is refused: %w", jobName(j), rejection)
+				rejected = refusal(j, rejection)
 			}
 		case err != nil:
 			return errors.Join(rejected, err, l.flush())
@@ -115,6 +116,15 @@ func (im *importer) putBatch(b *broker, l *progressFile, o *outcome, batch []*di
 		}
 	}
 	return errors.Join(rejected, l.flush())
+}
+
+// refusal returns the error for a job that the broker has rejected.
+func refusal(j *disqueaof.Job, reply replyError) error {
+	advice := ""
+	if strings.HasPrefix(string(reply), "NOREPL") {
+		advice = " (add nodes, or say --replicate n)"
+	}
+	return fmt.Errorf("%s is refused: %w%s", jobName(j), reply, advice)
 }
 
 // copies returns the REPLICATE value for a job, limited by --replicate.

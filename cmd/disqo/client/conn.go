@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -120,6 +121,21 @@ func (c *Conn) Reply() (any, error) {
 		return nil, err
 	}
 	return resp.Plain(v), nil
+}
+
+// Transaction reads the replies to MULTI, n commands and EXEC. It returns the result of each command as resp.ReadReply does, so some
+// may be a resp.ErrorReply. After an error, the connection can no longer be used.
+func (c *Conn) Transaction(n int) ([]any, error) {
+	for range 1 + n {
+		if _, err := c.Reply(); err != nil {
+			return nil, err
+		}
+	}
+	v, err := resp.ReadReply(c.r, replyLimits)
+	if results, _ := v.([]any); err == nil && len(results) == n {
+		return results, nil
+	}
+	return nil, cmp.Or(err, errorIn(v), fmt.Errorf("EXEC has not answered with %d results", n))
 }
 
 // errorIn returns the first error reply in v, which can be an array.

@@ -1,4 +1,4 @@
-// Package client connects to a broker. It is shared by the commands that talk to a running broker: top, import-disque
+// Package client connects to a broker. It is shared by the commands that talk to a running broker: top, the imports
 // and --healthcheck. It has their connection options, the connection, and helpers for reading and describing options.
 package client
 
