@@ -38,7 +38,7 @@ type Options struct {
 }
 
 // Parts are the possible measurements.
-var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "groups", "edits", "redis"}
+var Parts = []string{"throughput", "memory", "delivery", "recovery", "growth", "breadth", "groups", "edits", "redis", "beanstalk"}
 
 // Report has the results of Run. Compare only figures of the same report, because the speed of a machine changes over
 // time.
@@ -60,6 +60,7 @@ type Report struct {
 	Breadth    []Breadth    `json:"breadth,omitempty"`
 	Edits      []Edit       `json:"edits,omitempty"`
 	Redis      []Setup      `json:"redis,omitempty"`
+	Beanstalk  *Setup       `json:"beanstalk,omitempty"`
 }
 
 const (
@@ -173,6 +174,8 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 			r.Edits, err = m.edits(ctx)
 		case "redis":
 			r.Redis, err = m.againstRedis(ctx)
+		case "beanstalk":
+			r.Beanstalk, err = m.againstBeanstalkd(ctx)
 		}
 	}
 	return r, err

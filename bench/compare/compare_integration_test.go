@@ -115,6 +115,23 @@ func TestAgainstRedis(t *testing.T) {
 	require.Contains(t, r.String(), "LPUSH and BRPOP")
 }
 
+func TestAgainstBeanstalkd(t *testing.T) {
+	t.Parallel()
+	servertest.Need(t, "beanstalkd")
+	all, err := ParseSystems("disqo=" + servertest.Binary(t))
+	require.NoError(t, err)
+	o := Options{Systems: all, Parts: []string{"beanstalk"}, Dir: t.TempDir(), Runs: 1, Jobs: 100, Clients: 3}
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Equal(t, []string{"disqo", "beanstalkd"}, r.Beanstalk.Systems)
+	require.Len(t, r.Beanstalk.Throughput, 6, "three phases at two depths")
+	require.Positive(t, r.Beanstalk.Throughput[0].Cells[1].Ratio.Min)
+	require.Contains(t, r.String(), "reserve with delete")
+	o.Nodes = 3
+	_, err = Run(t.Context(), o)
+	require.ErrorContains(t, err, "starts one node")
+}
+
 // Lists are measured at the leader and through another node.
 func TestForwarded(t *testing.T) {
 	t.Parallel()

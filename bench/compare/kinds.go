@@ -51,6 +51,9 @@ var kinds = map[string]kind{
 	"nats": {protocol: "nats", program: "nats-server", cluster: &byRoutes, policy: everySecond, args: func(port int, dir, _ string) []string {
 		return []string{"--addr", host, "--port", strconv.Itoa(port), "--name", strconv.Itoa(port), "--jetstream", "--store_dir", dir}
 	}},
+	"disqo-beanstalk": {protocol: "beanstalkd", program: "disqo", args: func(port int, dir, policy string) []string {
+		return append(ample(0, dir, policy), "--beanstalk-port", strconv.Itoa(port))
+	}},
 	"beanstalkd": {protocol: "beanstalkd", program: "beanstalkd", args: func(port int, dir, policy string) []string {
 		args := []string{"-l", host, "-p", strconv.Itoa(port)}
 		switch policy {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Setup has the results of one fixed load in the part "redis".
+// Setup has the results of one fixed load in the part "redis" or "beanstalk".
 type Setup struct {
 	Nodes      int          `json:"nodes"`
 	Policy     string       `json:"policy"`

@@ -15,6 +15,10 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "\n%s\n", s.title())
 		r.throughput(&b, s.Systems, s.Throughput)
 	}
+	if s := r.Beanstalk; s != nil {
+		b.WriteString("\nbeanstalk-port: put, and reserve with delete\n")
+		r.throughput(&b, s.Systems, s.Throughput)
+	}
 	for i, m := range r.Memory {
 		if i == 0 {
 			fmt.Fprintf(&b, "\n%-12s %10s %30s\n", "memory", "jobs", "resident bytes a job")

@@ -140,14 +140,16 @@ func TestUpdateRatios(t *testing.T) {
 		{Nodes: 3, Policy: "everysec", Systems: []string{"disqo", "old"}, Throughput: report.Throughput[3:6]},
 		{Nodes: 1, Policy: "memory", Pops: true, Systems: []string{"disqo", "redis"}, Throughput: report.Throughput[:3]},
 	}
+	report.Beanstalk = &compare.Setup{Systems: []string{"disqo", "beanstalkd"}, Throughput: report.Throughput[:3]}
 	report.Throughput = nil
 	require.NoError(t, Update(path, Results(&report)))
 	require.Equal(t, other+beginRatios+`
 
-| setup | bytes | batch | old | Redis |
-|---|--:|--:|--:|--:|
-| everysec, 3 nodes | 128 | 16 | 1.50 / 1.50 / 1.50 | – |
-| memory, LPUSH and BRPOP | 128 | 1 | – | 1.50 / 1.50 / 1.50 |
+| setup | bytes | batch | old | Redis | beanstalkd |
+|---|--:|--:|--:|--:|--:|
+| everysec, 3 nodes | 128 | 16 | 1.50 / 1.50 / 1.50 | – | – |
+| memory, LPUSH and BRPOP | 128 | 1 | – | 1.50 / 1.50 / 1.50 | – |
+| memory, beanstalk-port | 128 | 1 | – | – | 1.50 / 1.50 / 1.50 |
 
 Measured on 2026-11-20 at commit abc: a machine.
 

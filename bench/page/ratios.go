@@ -4,24 +4,24 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 )
 
-// The data file has the part "redis" of package compare under these names.
+// The data file has the parts "redis" and "beanstalk" of package compare under these names.
 const (
 	redisPart     = "redis"
 	redisPopsPart = "redis-pops"
+	beanstalkPart = "beanstalk"
 )
 
-// ratioTable returns the part "redis" in Markdown: the rates of the first system as multiples of the others. It returns "" if
-// the results do not have that part.
+// ratioTable returns these parts in Markdown: the rates of the first system as multiples of the others. It returns "" if
+// the results have none of them.
 func ratioTable(results []Result) (string, error) {
 	var systems []string
 	var rows []row
 	var last Result
 	ratios := map[cell]float64{}
 	for _, r := range results {
-		if !strings.HasPrefix(r.Part, redisPart) || r.Metric != "ratio" {
+		if !slices.Contains([]string{redisPart, redisPopsPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
 			continue
 		}
 		ratio, err := strconv.ParseFloat(r.Median, 64)

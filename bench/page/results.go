@@ -112,6 +112,9 @@ func Results(report *compare.Report) (results []Result) {
 		}
 		addThroughput(r, s.Systems, s.Throughput)
 	}
+	if s := report.Beanstalk; s != nil {
+		addThroughput(about(beanstalkPart, "", ""), s.Systems, s.Throughput)
+	}
 	for _, m := range report.Memory {
 		add(about("memory", m.System, fmt.Sprint(m.Jobs, " jobs")), "resident_bytes_per_job", m.Bytes)
 	}

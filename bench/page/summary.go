@@ -29,8 +29,11 @@ func rowOf(r Result) row {
 	if r.Nodes != "1" {
 		at.setup += ", " + r.Nodes + " nodes"
 	}
-	if r.Part == redisPopsPart {
+	switch r.Part {
+	case redisPopsPart:
 		at.setup += ", LPUSH and BRPOP"
+	case beanstalkPart:
+		at.setup += ", beanstalk-port"
 	}
 	return at
 }
