@@ -16,6 +16,8 @@ x-node: &node
     - disqo
     - --sentinel-port
     - "26379"
+    - --beanstalk-port
+    - "11300"
     - --cluster-protected-mode
     - "no"
     - --cluster-secret
@@ -36,7 +38,8 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-# Each node has ports for clients, for HTTP and for Sentinel. They are published on this machine only, as there is no password.
+# Each node has ports for clients, HTTP, Sentinel and beanstalkd's protocol. They are published on this machine only,
+# as there is no password.
 services:
   disqo1:
     <<: *node
@@ -45,6 +48,7 @@ services:
       - "127.0.0.1:${DISQO_PORTS:-7711}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8711}:8711"
       - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26379}:26379"
+      - "127.0.0.1:${DISQO_BEANSTALK_PORTS:-11300}:11300"
     volumes: ["data1:/data"]
   disqo2:
     <<: *node
@@ -52,6 +56,7 @@ services:
       - "127.0.0.1:${DISQO_PORTS:-7712}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8712}:8711"
       - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26380}:26379"
+      - "127.0.0.1:${DISQO_BEANSTALK_PORTS:-11301}:11300"
     volumes: ["data2:/data"]
   disqo3:
     <<: *node
@@ -59,6 +64,7 @@ services:
       - "127.0.0.1:${DISQO_PORTS:-7713}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8713}:8711"
       - "127.0.0.1:${DISQO_SENTINEL_PORTS:-26381}:26379"
+      - "127.0.0.1:${DISQO_BEANSTALK_PORTS:-11302}:11300"
     volumes: ["data3:/data"]
 
 volumes:

@@ -20,6 +20,8 @@ services:
       - "yes"
       - --join
       - disqo
+      - --beanstalk-port
+      - "11300"
       - --cluster-secret
       - "${DISQO_CLUSTER_SECRET:?set it in .env, as the first lines of docker/docker-compose.yml say}"
     # Each container takes a free port of the range, on this machine only: there
@@ -27,6 +29,7 @@ services:
     ports:
       - "127.0.0.1:${DISQO_PORTS:-7711-7720}:7711"
       - "127.0.0.1:${DISQO_HTTP_PORTS:-8711-8720}:8711" # dashboard, metrics, gateway
+      - "127.0.0.1:${DISQO_BEANSTALK_PORTS:-11300-11309}:11300"
     # A node is healthy when it has loaded its jobs and joined the others. up --wait waits for that.
     healthcheck:
       test: ["CMD", "/disqo", "--readycheck", "/etc/disqo.conf"]

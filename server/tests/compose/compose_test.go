@@ -3,6 +3,7 @@
 package compose_test
 
 import (
+	"bufio"
 	"context"
 	"flag"
 	"fmt"
@@ -66,6 +67,7 @@ func TestCompose(t *testing.T) {
 	f.p.up()
 	t.Logf("3 nodes are connected after %.1fs", f.waitConnected(3, startTimeout).Seconds())
 	oneNodeToAnother(t, f)
+	checkBeanstalk(t, f)
 	if *withFaults {
 		checkFaults(t, f)
 	} else {
@@ -136,6 +138,27 @@ func oneNodeToAnother(t *testing.T, f *cluster) {
 	require.NoError(t, err)
 	require.Equal(t, []any{[]any{"news", id, "again"}}, got)
 	require.NoError(t, there.Do(ctx, "ACKJOB", id).Err())
+}
+
+// checkBeanstalk puts a job at one node, finds it at the second, and deletes it at the third.
+func checkBeanstalk(t *testing.T, f *cluster) {
+	ask := func(c container, request string) string {
+		nc, err := net.DialTimeout("tcp", c.tubes, startTimeout)
+		require.NoError(t, err)
+		defer func() { _ = nc.Close() }()
+		require.NoError(t, nc.SetDeadline(time.Now().Add(startTimeout)))
+		_, err = io.WriteString(nc, request+"\r\n")
+		require.NoError(t, err)
+		line, err := bufio.NewReader(nc).ReadString('\n')
+		require.NoError(t, err)
+		return strings.TrimSpace(line)
+	}
+	f.waitReady()
+	nodes := f.refresh()
+	number, inserted := strings.CutPrefix(ask(nodes[0], "put 0 0 60 5\r\nhello"), "INSERTED ")
+	require.True(t, inserted, number)
+	require.Equal(t, "FOUND "+number+" 5", ask(nodes[1], "peek-ready"))
+	require.Equal(t, "DELETED", ask(nodes[2], "delete "+number))
 }
 
 // checkHealth waits until Docker reports all nodes as healthy. It also checks the user, the log, the HTTP port and the time

@@ -30,7 +30,8 @@ const (
 	oldBuilder   = "DOCKER_BUILDKIT=0" // the old builder needs no plugin
 
 	// settings is a .env. Its ranges are wider than needed, because Docker uses the next port at each start.
-	settings = "DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS=21711-21760\nDISQO_HTTP_PORTS=22711-22760\nDISQO_SENTINEL_PORTS=23711-23760\n"
+	settings = "DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS=21711-21760\nDISQO_HTTP_PORTS=22711-22760\nDISQO_SENTINEL_PORTS=23711-23760\n" +
+		"DISQO_BEANSTALK_PORTS=24711-24760\n"
 )
 
 // project is a user's copy of the repository, with the containers that Compose creates there. Compose runs without
@@ -52,6 +53,7 @@ type container struct {
 	health   string
 	addr     string // for clients, or "" if no port is published
 	http     string // for HTTP, or ""
+	tubes    string // for clients of beanstalkd, or ""
 	ip       string // in the network of the project, or "" if it is disconnected
 }
 
@@ -211,7 +213,7 @@ func (p *project) containers() []container {
 		require.NoError(p.t, err)
 		c := container{id: f.ID, name: strings.TrimPrefix(f.Name, "/"), number: number, running: f.State.Running,
 			health: f.State.Health.Status, ip: f.NetworkSettings.Networks[p.network()].IPAddress}
-		for port, addr := range map[string]*string{"7711/tcp": &c.addr, "8711/tcp": &c.http} {
+		for port, addr := range map[string]*string{"7711/tcp": &c.addr, "8711/tcp": &c.http, "11300/tcp": &c.tubes} {
 			if ports := f.NetworkSettings.Ports[port]; len(ports) > 0 {
 				require.Equal(p.t, "127.0.0.1", ports[0].HostIP)
 				*addr = ports[0].HostIP + ":" + ports[0].HostPort

@@ -25,6 +25,7 @@ func TestFreshClone(t *testing.T) {
 	t.Logf("3 nodes are connected after %.1fs", f.waitConnected(3, startTimeout).Seconds())
 	checkPorts(t, f)
 	oneNodeToAnother(t, f)
+	checkBeanstalk(t, f)
 	checkDemonstration(t, f)
 	checkHealth(t, f)
 	checkHostName(t, f)
@@ -48,7 +49,7 @@ func TestFreshClone(t *testing.T) {
 	p.up()
 	k.check(t, f)
 	for _, c := range f.refresh() {
-		require.Regexp(t, `:217\d\d :227\d\d$`, strings.ReplaceAll(c.addr+" "+c.http, "127.0.0.1", ""))
+		require.Regexp(t, `:217\d\d :227\d\d :247\d\d$`, strings.ReplaceAll(c.addr+" "+c.http+" "+c.tubes, "127.0.0.1", ""))
 		require.Contains(t, p.docker("inspect", "-f", "{{.Args}}", c.id), "--cluster-secret of a test")
 	}
 
@@ -56,12 +57,13 @@ func TestFreshClone(t *testing.T) {
 	require.Empty(t, p.docker("volume", "ls", "-q", "--filter", p.label()))
 }
 
-// checkPorts checks that each node has its own two ports.
+// checkPorts checks that each node has its own ports.
 func checkPorts(t *testing.T, f *cluster) {
 	t.Helper()
 	for _, c := range f.refresh() {
 		require.Equal(t, fmt.Sprintf("127.0.0.1:771%d", c.number), c.addr)
 		require.Equal(t, fmt.Sprintf("127.0.0.1:871%d", c.number), c.http)
+		require.Equal(t, fmt.Sprintf("127.0.0.1:1130%d", c.number-1), c.tubes)
 	}
 }
 
