@@ -242,7 +242,7 @@ func (s *queueTable) stat(now int64, q *queue) QueueStat {
 	}
 	if q.jobs != nil {
 		st.Len = q.jobs.Len()
-		if h, ok := q.jobs.Oldest(); ok {
+		if h, ok := q.jobs.Oldest(); ok && !st.Sorted { // a member may be meant to wait
 			st.Oldest = s.slots.place(h)
 		}
 	}
@@ -292,7 +292,7 @@ func (s *queueTable) Peek(name []byte, from, n int, newest bool, yield func(*Job
 		if newest {
 			at = q.jobs.Len() - 1 - at
 		}
-		if !yield(s.jobView(q.jobs.ShownAt(at))) {
+		if h, _ := q.jobs.GetAt(at); !yield(s.jobView(h)) {
 			break
 		}
 	}

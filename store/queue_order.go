@@ -8,7 +8,8 @@ import (
 )
 
 // order has the queued jobs of a queue in order of delivery: by priority, then by place. Jobs with the default priority
-// have a line of their own, so that other priorities cost them nothing.
+// have a line of their own, so that other priorities cost them nothing. The members of a sorted set come before all lines;
+// PopMin, PopMax and Around are not for such a queue.
 type order struct {
 	s       *queueTable
 	usual   *line.Line // the default priority
@@ -16,6 +17,7 @@ type order struct {
 	late    *line.Line // higher numbers
 	special *line.Line // the jobs of urgent and late, oldest first
 	set     *SortedSet // nil until a job is a member
+	members int        // its length
 }
 
 func (s *queueTable) newQueueOrder() *order { return &order{s: s, usual: line.New(s.ahead)} }
@@ -47,40 +49,42 @@ func (o *order) lineOf(priority uint32) *line.Line {
 // Len returns the number of jobs.
 func (o *order) Len() int {
 	if o.special == nil {
-		return o.usual.Len()
+		return o.usual.Len() + o.members
 	}
-	return o.usual.Len() + o.special.Len()
+	return o.usual.Len() + o.special.Len() + o.members
 }
 
 // Load adds a job.
 func (o *order) Load(h uint32) {
+	if o.s.slots.annexes > 0 && o.s.slots.isMember(h) {
+		if h = o.loadMember(h); h == 0 {
+			return
+		}
+	}
 	p := o.s.priority(h)
 	o.lineOf(p).Load(h)
 	if p != wire.DefaultPriority {
 		o.special.Load(h)
 	}
-	if o.s.slots.annexes > 0 && o.s.slots.isMember(h) {
-		if o.set == nil {
-			o.set = o.s.newSet()
-		}
-		o.set.enter(h)
-	}
 }
 
 // Delete removes a job.
 func (o *order) Delete(h uint32) {
+	if o.set != nil && o.s.slots.isMember(h) && o.deleteMember(h) {
+		return
+	}
 	p := o.s.priority(h)
 	o.lineOf(p).Delete(h)
 	if p != wire.DefaultPriority {
 		o.special.Delete(h)
 	}
-	if o.set != nil && o.s.slots.isMember(h) {
-		o.set.leave(h)
-	}
 }
 
 // Min returns the job that is delivered next.
 func (o *order) Min() (uint32, bool) {
+	if o.members > 0 {
+		return o.GetAt(0)
+	}
 	if o.special == nil {
 		return o.usual.Min()
 	}
@@ -118,17 +122,11 @@ func (o *order) PopMax() (uint32, bool) {
 
 // GetAt returns the i-th job.
 func (o *order) GetAt(i int) (uint32, bool) {
-	jobs, at := o.lineAt(i)
-	return jobs.GetAt(at)
-}
-
-// ShownAt is GetAt in the order that clients expect.
-func (o *order) ShownAt(i int) uint32 {
-	if o.set.Len() == o.Len() {
-		return o.set.at(Lowest, i).h
+	if 0 <= i && i < o.members {
+		return o.set.at(Lowest, i).h, true
 	}
-	h, _ := o.GetAt(i)
-	return h
+	jobs, at := o.lineAt(i - o.members)
+	return jobs.GetAt(at)
 }
 
 // Around is line.Line.Around.
@@ -150,8 +148,11 @@ func (o *order) lineAt(i int) (*line.Line, int) {
 	return o.late, i - o.urgent.Len() - o.usual.Len()
 }
 
-// Oldest returns the job with the earliest place.
+// Oldest returns the job with the earliest place, or the first member.
 func (o *order) Oldest() (uint32, bool) {
+	if o.members > 0 {
+		return o.Min()
+	}
 	h, ok := o.usual.Min()
 	if o.special == nil {
 		return h, ok
@@ -166,6 +167,19 @@ func (o *order) Oldest() (uint32, bool) {
 
 // Scan calls yield with the jobs in order of delivery, until yield returns false.
 func (o *order) Scan(yield func(uint32) bool) {
+	more := true
+	if o.set != nil {
+		o.set.byScore.Scan(func(e setEntry) bool {
+			more = yield(e.h)
+			return more
+		})
+	}
+	if more {
+		o.scanLines(yield)
+	}
+}
+
+func (o *order) scanLines(yield func(uint32) bool) {
 	more := true
 	each := func(h uint32) bool {
 		more = yield(h)

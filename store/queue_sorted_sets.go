@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// A queue is a sorted set while members are queued in it. They are in its order like all jobs, and in two indexes besides. Another job
+// A queue is a sorted set while members are queued in it. Its order has them in two indexes instead of a line. Another job
 // can get there only by returning, or after a fault. It waits until the set is empty.
 //
 // A score never changes. If two jobs with the same member meet, the earlier one is superseded: it leaves the indexes at once, and
@@ -90,37 +90,49 @@ func (set *SortedSet) memberEntry(h uint32) setEntry {
 	return setEntry{float64(crc32.Checksum(set.memberOf(h), castagnoli)), h}
 }
 
-// enter is called when a member is queued.
-func (set *SortedSet) enter(h uint32) {
-	set.queued++
-	if twin, met := set.byMember.Set(set.memberEntry(h)); met {
-		s := set.table
-		if s.before(h, twin.h) {
-			set.byMember.Set(twin)
-			s.superseded = append(s.superseded, h)
-			return
-		}
-		set.byScore.Delete(set.scoreEntry(twin.h))
-		s.superseded = append(s.superseded, twin.h)
+// loadMember puts a member into the indexes. It returns the job that is superseded by that and belongs into a line, or 0.
+func (o *order) loadMember(h uint32) (superseded uint32) {
+	if o.set == nil {
+		o.set = o.s.newSet()
 	}
-	set.byScore.Set(set.scoreEntry(h))
+	set := o.set
+	set.queued++
+	switch twin, met := set.byMember.Set(set.memberEntry(h)); {
+	case !met:
+		set.byScore.Set(set.scoreEntry(h))
+		o.members++
+		return 0
+	case o.s.before(h, twin.h):
+		set.byMember.Set(twin)
+		superseded = h
+	default:
+		set.byScore.Delete(set.scoreEntry(twin.h))
+		set.byScore.Set(set.scoreEntry(h))
+		superseded = twin.h
+	}
+	o.s.superseded = append(o.s.superseded, superseded)
+	return superseded
 }
 
-// leave undoes enter.
-func (set *SortedSet) leave(h uint32) {
-	if set.queued--; set.queued == 0 {
-		set.table.revealJobs(set.table.queues[set.table.slots.get(h).queue])
+// deleteMember undoes loadMember. It returns false if the job is in a line.
+func (o *order) deleteMember(h uint32) bool {
+	set := o.set
+	if set.queued--; set.queued == 0 && o.Len() > 1 {
+		o.s.revealJobs(o.s.queues[o.s.slots.get(h).queue])
 	}
-	if e, found := set.byMember.Delete(set.memberEntry(h)); e.h == h {
+	e, found := set.byMember.Delete(set.memberEntry(h))
+	if e.h == h {
 		set.byScore.Delete(set.scoreEntry(h))
-	} else if found { // h was superseded
+		o.members--
+	} else if found {
 		set.byMember.Set(e)
 	}
+	return e.h == h
 }
 
-// revealJobs is called when a set has lost its last member. If other jobs have waited behind it, the next ticks serve their consumers.
+// revealJobs is called when a set loses its last member, and other jobs have waited behind it. The next ticks serve their consumers.
 func (s *queueTable) revealJobs(q *queue) {
-	if q.jobs.Len() > 0 && q.waiters.len > 0 {
+	if q.waiters.len > 0 {
 		q.unserved = true
 		s.beginRebuild(nil)
 	}

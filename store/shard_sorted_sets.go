@@ -112,6 +112,7 @@ func (s *Shard) addMember(now int64, q *queue, spec *Spec, m *Member, how Scorin
 			r.Waiting += s.joinAdders([]jobid.ID{s.slots.get(old).id}, spec.Adder) // the reply says that the member is there
 			return nil
 		}
+		s.lastCtime = max(s.lastCtime, s.slots.get(old).ctime) // an earlier leader may have had a clock that is ahead
 	}
 	if r.Skipped {
 		return nil

@@ -110,7 +110,7 @@ func (s *Shard) verifyDirectory() error {
 func (s *Shard) verifyOrders(q *queue, classes [numJobClasses]int) error {
 	listed, gone := 0, 0
 	if q.live {
-		if err := s.verifyOrder(q.jobs.Scan, s.beforeByPriority, func(j *slot) bool { return j.state == Queued && j.queue == q.num }); err != nil {
+		if err := s.verifyOrder(q.jobs.scanLines, s.beforeByPriority, func(j *slot) bool { return j.state == Queued && j.queue == q.num }); err != nil {
 			return err
 		}
 		if err := s.verifySet(q); err != nil {
@@ -196,7 +196,7 @@ func (s *Shard) verifySet(q *queue) error {
 			return s.badJob(h, "it is missing in its sorted set")
 		}
 	}
-	if members != set.queued || indexed != set.byScore.Len() || indexed != set.byMember.Len() {
+	if members != set.queued || indexed != q.jobs.members || indexed != set.byScore.Len() || indexed != set.byMember.Len() {
 		return badQueue(q, "its sorted set does not fit its %d queued members", members)
 	}
 	return nil

@@ -3,7 +3,7 @@ package store
 // recountUsage returns what jobTable.usage must be.
 func (s *Shard) recountUsage() (u Usage) {
 	for _, q := range s.names {
-		u.Queues += QueueBytes(len(q.name)) + q.timesBytes()
+		u.Queues += QueueBytes(len(q.name)) + q.timesBytes() + q.setBytes()
 	}
 	u.Queues += s.limiterBytes()
 	for _, o := range s.keys.All {
