@@ -67,6 +67,7 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 			s.noteMisplaced(q)
 		case !j.isElement() && !s.leaderHolds(h):
 		case j.state == Acked:
+			s.notePastElement(now, &j.id)
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}

@@ -1,8 +1,15 @@
 package store
 
-import "github.com/disqo/disqo/store/jobid"
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/disqo/disqo/store/jobid"
+)
 
 // A node remembers the elements that it has dropped lately, so that a repeated push does not add them again (shard_list_repeats.go).
+// A new leader may never have held them, so it gathers them from its followers.
 
 // A generation of pastElements ends when it has so many ids, or after so many milliseconds.
 const (
@@ -10,20 +17,67 @@ const (
 	pastElementsLast = 30_000
 )
 
+const (
+	gatheredPastMax = 8 * pastElementsMax // most followers name the same elements
+	pastElementSize = 9                   // bytes in a message: rank 8 | taken 1
+)
+
 // pastElements remembers the elements of forwarded pushes that the shard has dropped lately.
 type pastElements struct {
 	recent, older map[uint64]bool // by ID.Rank: whether a client has taken the element
 	turnedAt      int64           // when recent began, in milliseconds
 	since         int64           // when older began; no element that was dropped later is missing
+
+	gathered   map[uint64]bool // the same from followers
+	gatheredAt int64
 }
 
 func (p *pastElements) expire(now int64) {
 	if len(p.recent) >= pastElementsMax || now-p.turnedAt >= pastElementsLast {
-		*p = pastElements{older: p.recent, turnedAt: now, since: p.turnedAt}
+		p.recent, p.older = nil, p.recent
+		p.turnedAt, p.since = now, p.turnedAt
+	}
+	if p.gatheredAt < p.since { // such old attempts are in doubt anyway
+		p.gathered = nil
 	}
 }
 
-// notePastElement is called before a node of a cluster drops a job.
+// find reports whether a client has taken an element, and whether it is known at all.
+func (p *pastElements) find(rank uint64) (taken, found bool) {
+	for _, elements := range [...]map[uint64]bool{p.recent, p.older, p.gathered} {
+		wasTaken, has := elements[rank]
+		taken, found = taken || wasTaken, found || has
+	}
+	return taken, found
+}
+
+// PastElements encodes the elements that have ended here lately. Call it after Offer, which adds those that are not dropped yet.
+func (s *protocol) PastElements() (b []byte) {
+	for _, generation := range [...]map[uint64]bool{s.pastElements.recent, s.pastElements.older} {
+		for _, rank := range slices.Sorted(maps.Keys(generation)) {
+			var taken byte
+			if generation[rank] {
+				taken = 1
+			}
+			b = append(binary.LittleEndian.AppendUint64(b, rank), taken)
+		}
+	}
+	return b
+}
+
+// MergePastElements takes over the PastElements of a follower.
+func (s *protocol) MergePastElements(now int64, b []byte) {
+	p := &s.pastElements
+	if p.gatheredAt = now; p.gathered == nil || len(p.gathered) >= gatheredPastMax {
+		p.gathered = map[uint64]bool{}
+	}
+	for ; len(b) >= pastElementSize; b = b[pastElementSize:] {
+		rank := binary.LittleEndian.Uint64(b)
+		p.gathered[rank] = p.gathered[rank] || b[pastElementSize-1] != 0
+	}
+}
+
+// notePastElement is called before a node of a cluster drops a job, or tells the leader that it has ended.
 func (s *protocol) notePastElement(now int64, id *jobid.ID) {
 	if !id.MayBeSeeded() {
 		return

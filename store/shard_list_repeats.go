@@ -8,7 +8,7 @@ import (
 )
 
 // A follower repeats a push whose leader has failed before its reply. Both attempts make the same ids (jobid.Seed), so a node adds
-// only the elements that it neither has nor has had. The first leader becomes a holder of these. If it has added them too, it
+// only the elements that neither it nor a follower has had. The first leader becomes a holder of these. If it has added them too, it
 // hears of their end when it returns.
 
 // ErrInDoubt says that a node cannot tell whether another attempt at a push has added its elements.
@@ -29,10 +29,8 @@ func (s *Shard) wasPushed(id *jobid.ID, earlier Attempt) (pushed, sure bool) {
 		return false, true
 	}
 	p := &s.pastElements
-	for _, generation := range [...]map[uint64]bool{p.recent, p.older} {
-		if taken, found := generation[id.Rank()]; found {
-			return true, taken
-		}
+	if taken, found := p.find(id.Rank()); found {
+		return true, taken
 	}
 	if s.orphanAcks[*id] != nil {
 		return true, true

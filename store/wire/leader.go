@@ -96,6 +96,7 @@ const (
 	Named                        // the queues in Names have jobs here
 	Answered
 	Counted // Names has the change counts of each shard, for WATCH
+	Past    // Names has the elements that have lately ended in each shard; version 0.3 does not know this step
 	steps
 )
 

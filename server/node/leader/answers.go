@@ -217,6 +217,21 @@ func (l *Leader) offer(t *task) {
 	if len(m.IDs) > 0 {
 		l.sendGather(nodeset.Of(t.from), m, nil)
 	}
+	if t.pos < 0 {
+		l.sendPastElements(t)
+	}
+}
+
+// sendPastElements ends the offers of a shard. A leader of version 0.3 gets no repeated pushes, so it does not need them.
+func (l *Leader) sendPastElements(t *task) {
+	if t.question.Step == wire.AskMisplaced || l.peers.View().OldNodes.Has(t.from) {
+		return
+	}
+	m := &wire.Gather{Step: wire.Past, Names: make([][]byte, t.shard+1)}
+	l.shards.All()[t.shard].Read(func(s *store.Shard) { m.Names[t.shard] = s.PastElements() })
+	if len(m.Names[t.shard]) > 0 {
+		l.sendGather(nodeset.Of(t.from), m, nil)
+	}
 }
 
 func (l *Leader) hasWanted() bool {

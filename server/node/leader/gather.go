@@ -370,3 +370,14 @@ func (l *Leader) receiveChangeCounts(counts [][]byte) {
 		l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, _ int64, _ *store.Effects) { s.MergeChangeCounts(counts[i]) })
 	}
 }
+
+// receivePastElements notes the elements that have ended at a follower.
+//
+// Invariant: they come before the end of the follower's answer, so a new leader has them before it gets a repeated push.
+func (l *Leader) receivePastElements(byShard [][]byte) {
+	for i := range min(len(byShard), len(l.shards.All())) {
+		if len(byShard[i]) > 0 {
+			l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, now int64, _ *store.Effects) { s.MergePastElements(now, byShard[i]) })
+		}
+	}
+}

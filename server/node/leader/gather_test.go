@@ -29,18 +29,54 @@ func TestLeaderGathersEachElementOnce(t *testing.T) {
 	require.NoError(t, err)
 	c.Run(5 * time.Second)
 
-	spare := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Shards.Jobs() == 0 })]
-	for _, m := range c.Nodes {
-		if m != spare && m != leader {
-			m.Shards.SetMaxMemory(1) // so it is less fit to lead
-		}
-	}
-	c.Run(time.Second)
+	spare := preferSpare(c, leader)
 	leader.Stopped, leader.Refuses, c.Bytes = true, true, 0
 	c.Run(20 * time.Second)
 	require.True(t, spare.Leader.Leads())
 	require.Equal(t, elements, spare.Shards.Jobs())
 	require.Less(t, c.Bytes, elements*nodetest.LargeBody*11/10)
+}
+
+// preferSpare makes a node without jobs the successor of the leader, and returns it.
+func preferSpare(c *nodetest.Cluster, leader *nodetest.Node) *nodetest.Node {
+	spare := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Shards.Jobs() == 0 })]
+	for _, m := range c.Nodes {
+		if m != spare && m != leader {
+			m.AddAlone("ballast")
+			m.Shards.SetMaxMemory(1) // so it is less fit to lead
+		}
+	}
+	c.Run(time.Second)
+	return spare
+}
+
+// The element has ended before its push is repeated at a leader that has never held it.
+func TestNewLeaderKnowsPastElements(t *testing.T) {
+	t.Parallel()
+	for name, untilCrash := range map[string]time.Duration{"acknowledged": 0, "forgotten": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := nodetest.NewCluster(t, 4)
+			c.Run(10 * time.Second)
+			push := func(m *nodetest.Node, triedAt int64) {
+				p := &queueing.Push{Spec: store.Spec{Queue: []byte("q"), Side: store.Right, Retry: 300}, Bodies: [][]byte{{1}}}
+				p.Mark = &queueing.PushMark{TriedAt: triedAt}
+				_, _, err := m.Queues.Push(p, &shards.AOFPos{})
+				require.NoError(t, err)
+				c.Run(time.Second)
+			}
+			leader, began := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Leader.Leads() })], c.Now
+			push(leader, 0)
+			spare := preferSpare(c, leader)
+			require.Equal(t, 1, leader.Poll(50*time.Millisecond, true))
+			c.Run(untilCrash)
+			leader.Stopped, leader.Refuses = true, true
+			c.Run(3 * time.Second)
+			require.True(t, spare.Leader.Leads())
+			push(spare, began)
+			require.Zero(t, spare.Poll(time.Second, true))
+		})
+	}
 }
 
 // A follower that has come during a pass may have delivered an element. So the leader queues nothing before it has asked that one, too.

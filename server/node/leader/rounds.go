@@ -123,6 +123,8 @@ func (l *Leader) ReceiveGather(from uint16, payload []byte) error {
 		l.receiveOffer(from, &m)
 	case m.Step == wire.Counted:
 		l.receiveChangeCounts(m.Names)
+	case m.Step == wire.Past:
+		l.receivePastElements(m.Names)
 	case m.Step == wire.Named || m.Step == wire.Answered:
 		l.receiveAnswer(from, &m)
 	default:
