@@ -21,9 +21,11 @@ import (
 // If their queue has a limiter, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
 // job has no copies, so it moves to the leader, in the same way as from a node that leaves.
 
-// leaderHolds reports whether the leader needs a copy of a job in every state.
+// leaderHolds reports whether the leader needs a copy of a job that is not queued: for its limits, or for its agenda.
 func (s *protocol) leaderHolds(h uint32) bool {
-	return s.queues[s.slots.get(h).queue].limiter != nil || s.slots.history(h) != nil
+	j := s.slots.get(h)
+	mayWaitLong := j.state == Dead || j.flags&flagDelay != 0
+	return s.queues[j.queue].limiter != nil || s.slots.history(h) != nil || j.isElement() && mayWaitLong
 }
 
 // hasChanged reports whether the attributes of a job may differ from those that each copy has begun with.

@@ -120,3 +120,22 @@ func TestTimedPauseOutlastsItsWriterAndARestart(t *testing.T) {
 	m.pass(200)
 	require.Equal(t, PauseIn, b.s.PauseState(listName))
 }
+
+// An import adds such jobs with ADDJOB, so they are not tracked yet.
+func TestLeaderIsOfferedDelayedAndDeadElements(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	follower, ids := m.nodes[1], make([]jobid.ID, 2)
+	for i := range ids {
+		spec := m.spec("q", "b", 1, 1, 60)
+		spec.TTL, spec.Delay = Forever, 900
+		ids[i], _ = follower.add(spec)
+	}
+	follower.bury(ids[1])
+	require.Zero(t, follower.status(ids[1]).History.Delay)
+	follower.apply(func(s *Shard) {
+		_, offered := s.Offer(m.now, 0, 100, &wire.Gather{Step: wire.AskAll}, nil, &follower.fx)
+		require.Equal(t, ids, offered)
+	})
+}

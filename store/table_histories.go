@@ -55,9 +55,12 @@ func (s *jobTable) historyOf(h uint32) wire.History {
 	if history := s.slots.history(h); history != nil {
 		return *history
 	}
-	j, generation := s.slots.get(h), s.generation(h)
+	j, generation, delay := s.slots.get(h), s.generation(h), uint32(0)
+	if generation == 0 { // its death has ended the DELAY, which some clients would repeat when they give the job back
+		delay = s.delayOf(j)
+	}
 	return wire.History{
-		ChangedAt: max(1, j.ctime), Delay: s.delayOf(j), Deliveries: uint32(j.nacks) + uint32(j.redeliveries), Timeouts: uint32(j.redeliveries),
+		ChangedAt: max(1, j.ctime), Delay: delay, Deliveries: uint32(j.nacks) + uint32(j.redeliveries), Timeouts: uint32(j.redeliveries),
 		Nacks: uint32(j.nacks), Deaths: (generation + 1) / 2, Kicks: generation / 2,
 	}
 }
