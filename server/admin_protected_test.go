@@ -60,7 +60,7 @@ func TestProtectedMode(t *testing.T) {
 			if row.sentinel {
 				commands = s.sentinelCommands
 			}
-			go s.admit(remoteConn{ours, row.from}, commands)
+			go s.admitTo(commands)(remoteConn{ours, row.from})
 			if !row.denied {
 				_, err = io.WriteString(theirs, "QUIT\r\n")
 				require.NoError(t, err)
