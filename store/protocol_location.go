@@ -134,7 +134,11 @@ func (s *protocol) onLeased(now int64, from uint16, m *wire.Leased, fx *Effects)
 // the job, or a client has just caused it. So of two nodes that both have the job queued, exactly one gives way.
 func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	h := s.index.Find(&a.ID)
-	if h == 0 || a.Node == nodeset.Self {
+	if h == 0 {
+		return
+	}
+	if a.Node == nodeset.Self {
+		s.resumeBackOff(now, h, a, fx)
 		return
 	}
 	j := s.slots.get(h)
@@ -182,6 +186,24 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	if stranger && j.state == Active && s.slots.copies(h).waitsForAnswer() {
 		s.ask(now, h, nodeset.Of(a.Node), fx) // the answer seemed outdated, but that node was not asked
 	}
+}
+
+// resumeBackOff is called when a job is said to be at this node. If this node has lost the job during a back-off, and knows only the copy
+// that the sender has just returned, the back-off goes on here. The other holders expect that, so they would not answer a question.
+func (s *protocol) resumeBackOff(now int64, h uint32, a *announcement, fx *Effects) {
+	j, c, own := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
+	if !a.backingOff || !s.isStandby(h) || own == nil || own.flags&attrWaitsElsewhere == 0 {
+		return
+	}
+	if c.location != locationUnknown || c.node != a.from || c.number != a.Number {
+		return
+	}
+	s.reschedule(h, func() {
+		own.setBackOff(true, false, own.flags&attrRestsGroup != 0)
+		c.setOwn(locationLeased)
+		j.qtime, c.asked = min(now+a.Left, maxTime-1), askedNobody
+	})
+	s.journalLocation(h, fx)
 }
 
 func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
