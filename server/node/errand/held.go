@@ -5,6 +5,8 @@ import (
 
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -24,11 +26,34 @@ func (es *Errands) ReturnHeld(held []wire.Target, worker string) {
 	}
 }
 
-// ReturnToOwners returns held jobs of which this node has no copy. It tells all nodes, and waits for no answer. Only an owner obeys,
-// the token protects a later delivery, and a crash leaves a back-off alone.
+// ReturnToOwners returns held jobs of which this node has no copy, and waits for no answer. The node that has delivered them may be
+// gone, so it leaves them to the leader if it can; see returnForPeer.
 func (es *Errands) ReturnToOwners(held []wire.Target, worker string) {
+	v := es.peers.View()
+	if to := es.obeying(); v.Leader != nodeset.Self && to.Has(v.Leader) {
+		es.sendReturns(nodeset.Of(v.Leader), wire.Order{Command: crashOf(worker), TakeOver: true}, held)
+	} else {
+		es.sendReturns(to, wire.Order{Command: crashOf(worker)}, held)
+	}
+}
+
+// returnForPeer returns the held jobs of another node's client. For those without a copy here it tells all nodes. Only an owner obeys,
+// the token protects a later delivery, and a crash leaves a back-off alone.
+func (es *Errands) returnForPeer(held []wire.Target, worker string) {
+	unknown := slices.DeleteFunc(slices.Clone(held), func(t wire.Target) bool { return es.shards.Get(&t.ID, func(*store.Job) {}) })
+	es.ReturnHeld(held, worker)
+	es.sendReturns(es.obeying(), wire.Order{Command: crashOf(worker)}, unknown)
+}
+
+// obeying returns the peers that can run an order now.
+func (es *Errands) obeying() nodeset.Set {
+	return es.peers.Knowing(peers.Working(es.peers.View()), wire.KindCommand)
+}
+
+func (es *Errands) sendReturns(to nodeset.Set, order wire.Order, held []wire.Target) {
 	for batch := range slices.Chunk(held, returnsBatch) {
-		order := wire.Order{Command: crashOf(worker), Jobs: batch}
-		es.peers.Send(es.peers.Knowing(peers.Working(es.peers.View()), wire.KindCommand), wire.KindCommand, order.Append, nil)
+		part := order
+		part.Jobs = batch
+		es.peers.Send(to, wire.KindCommand, part.Append, nil)
 	}
 }

@@ -181,6 +181,10 @@ func (es *Errands) ReceiveCommand(from uint16, payload []byte) error {
 		es.rounds.deliver(from, receipts)
 		return nil
 	}
+	if order.Crashed && order.TakeOver { // nobody waits for an answer
+		es.returnForPeer(order.Jobs, order.Worker)
+		return nil
+	}
 	es.meetHolder(from, order.Jobs)
 	receipts = &wire.Receipts{Round: order.Round, Jobs: make([]wire.Receipt, 0, len(order.Jobs))}
 	var logged shards.AOFPos
