@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -25,7 +26,7 @@ func (s *slots) history(h uint32) *wire.History {
 // setHistory keeps a copy of a history, which may be nil, unless the job has a later one. It reports whether it did.
 func (s *jobTable) setHistory(h uint32, to *wire.History) bool {
 	switch known := s.slots.history(h); {
-	case to == nil, known != nil && known.ChangedAt >= to.ChangedAt:
+	case to == nil, known != nil && known.ChangedAt >= to.ChangedAt, known != nil && planted.Is(planted.StaleHistory):
 		return false
 	case known == nil:
 		s.addAttributes(h)

@@ -32,9 +32,10 @@ type clients struct {
 	acking     []*conn             // see awaitAcks
 	elements   []*element          // of the clients of lists
 	byBody     map[string]*element // these, and the jobs of queues with limits
-	limited    *limitedQueue       // the queue with limits that is in use; may be nil
-	directives []rules.Setting     // of all nodes
-	probeRuns  map[string]int      // how many jobs each schedule of a probe has added
+	tubeJobs   tubeJobs
+	limited    *limitedQueue   // the queue with limits that is in use; may be nil
+	directives []rules.Setting // of all nodes
+	probeRuns  map[string]int  // how many jobs each schedule of a probe has added
 }
 
 func (c *clients) init(s *sim) {
@@ -104,6 +105,8 @@ func (s *sim) doStep(step *Step) {
 			c.limited.use(p, step.Arg)
 		case opList:
 			c.useList(p, step)
+		case opTube:
+			c.useTubes(p, step.Arg)
 		case opRead:
 			c.read(p, step)
 		case opKick:

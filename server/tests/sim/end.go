@@ -122,6 +122,7 @@ func (s *sim) drain() {
 		}
 	}
 	s.removeElements(inbox, workingList)
+	s.removeElements(tubes...)
 	all, began := strings.Fields(string(bytes.Join(c.queues(), []byte(" ")))), s.now
 	for empty := s.now; s.now-empty < emptyTime; {
 		c.kickAll()

@@ -65,7 +65,7 @@ var proofs = map[string][]proof{
 	"Expiry":           {{"expiry", planted.StaleExpiry}},
 	"Moves":            {{"old queue", planted.HalfMove}, {"move keeps copies", planted.DroppedMove}},
 	"One list":         {{"one list", planted.NoYield}, {"handover", planted.NoYield}},
-	"Leader failover":  {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}},
+	"Leader failover":  {{"failover", planted.EagerLeader}, {"failover", planted.NoGather}, {tubeFailoverCheck, planted.StaleHistory}},
 	"Two leaders":      {{"one leader", planted.TwoLeaders}, {"leader stays", planted.Usurper}, {"merge", planted.TwoLeaders}, {"at leader", planted.KeptMisplaced}},
 	"Forwarding":       {{"pushed once", planted.RepeatedPush}, {"popped", planted.EarlyPopAck}, {"element lost", planted.EarlyPopAck}},
 	"Timeouts":         {{"timeout", planted.NoDeadline}},

@@ -45,7 +45,7 @@ func (l *link) dial(after int64) {
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
 			hello := l.links.options.Self()
-			hello.Session, hello.Boot = l.session, uint64(l.from.boot)
+			hello.Session = l.session
 			l.to.on(l.to.boot, func() {
 				l.to.links.options.Heard(hello, nil)
 				l.dialBack()

@@ -156,7 +156,9 @@ func (s *sim) checkElements() {
 	}
 }
 
-func ofListClient(v *store.Job) bool { return v.Queue == inbox || v.Queue == workingList }
+func ofListClient(v *store.Job) bool {
+	return v.Queue == inbox || v.Queue == workingList || slices.Contains(tubes, v.Queue)
+}
 
 // mayLose returns an excuse if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.
 func (s *sim) mayLose(e *element) excuse {

@@ -63,7 +63,9 @@ type twin struct {
 // runComparison runs only the comparison of a seed.
 func runComparison(o Options) *Result {
 	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History})
-	s.recoverPanics(s.compareWithOneNode)
+	if s.recoverPanics(s.compareWithOneNode); s.failure == nil {
+		s.recoverPanics(s.compareTubes)
+	}
 	s.result.Failure = s.failure
 	return &s.result
 }

@@ -315,7 +315,7 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	}
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
 	if l.up {
-		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), uint64(l.to.boot)
+		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), l.to.node.Self.StartID
 		st.Kinds, st.RTT = uint8(l.lastKind()), time.Duration(l.queueTime())*time.Millisecond
 		if l.to.alive {
 			st.MemoryUsed, st.MemoryMax = l.to.node.Shards.Used(), l.to.maxMemory

@@ -29,6 +29,7 @@ const (
 	opWait
 	opList
 	opLimited
+	opTube
 	opRestart
 	opFlush
 	opRewrite
@@ -63,7 +64,7 @@ const (
 
 var opNames = [numOps]string{
 	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "KICKJOB", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
-	"limited worker",
+	"limited worker", "tube client",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",

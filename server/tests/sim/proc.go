@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	errorreply "github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node"
@@ -16,6 +17,7 @@ import (
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/persistence"
 	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
@@ -30,6 +32,9 @@ type proc struct {
 	disk  *memfs.FS
 	node  *node.Node
 	links *links
+
+	commands *session.Commands
+	tubes    *beanstalk.Service
 
 	broker  *broker.Broker
 	conns   []*conn

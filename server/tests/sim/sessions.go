@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/command/schedules"
@@ -30,7 +31,6 @@ func (s *sim) sessionConfig() *config.Set {
 		cfg := config.Default()
 		cfg.ClusterNodeTimeout = nodeTimeout
 		s.config = config.New(cfg)
-		s.commands, _ = command.New(nil) // only a rename can fail
 	}
 	return s.config
 }
@@ -53,6 +53,8 @@ func (s *sim) addUser(name string, rules ...string) {
 // serveSessions is called when a process has its node.
 func (p *proc) serveSessions() {
 	p.broker, p.conns, p.guests = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+	p.commands, _ = command.New(nil) // only a rename can fail
+	p.tubes = beanstalk.New(p.commands)
 }
 
 // useBroker lets the broker take those callbacks of the node, too, that the checks use otherwise, as in a real process.
@@ -66,7 +68,7 @@ func (p *proc) acceptQuestion(q *ask.Question) bool {
 	answer := func(request []byte) []byte {
 		client := &broker.Client{}
 		client.OnWake(func() {}, nil)
-		return session.AnswerInquiry(p.broker, p.s.commands, client, request)
+		return session.AnswerInquiry(p.broker, p.commands, client, request)
 	}
 	p.in(0, func() { p.spawn(func() { q.Answer(answer) }) })
 	return true
@@ -141,7 +143,7 @@ type guest struct {
 
 func (p *proc) acceptGuest(stream *forward.Stream) (wake func()) {
 	g := &guest{routine: routine{p: p, life: p.boot}}
-	g.s = session.NewGuest(p.broker, p.s.commands, stream, g.wake)
+	g.s = session.NewGuest(p.broker, p.commands, stream, g.wake)
 	g.work = func() {
 		g.s.Work()
 		g.whenLogged(g.s.WaitLogged, g.answer, g.s.Due)
@@ -181,7 +183,7 @@ func (p *proc) connect() *conn {
 	c := &conn{routine: routine{p: p, life: p.boot}}
 	c.work = c.run
 	c.client.OnWake(c.wake, nil)
-	c.s.Init(p.broker, p.s.commands, &c.client, c.wake)
+	c.s.Init(p.broker, p.commands, &c.client, c.wake)
 	p.conns = append(p.conns, c)
 	return c
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -95,8 +94,7 @@ type sim struct {
 	clients clients
 	faults  faultInjector
 
-	commands   *session.Commands // of all sessions
-	config     *config.Set       // of all sessions
+	config     *config.Set // of all sessions
 	coroutines coroutines
 
 	byMajority   bool // cluster-require-majority is on
@@ -132,6 +130,7 @@ func newSim(o Options) *sim {
 	s.clients.init(s)
 	s.faults.init(s)
 	s.clients.planLimits()
+	s.planTubes()
 	s.result = Result{Seed: o.Seed, Nodes: o.Nodes, Steps: len(s.plan), Checks: Checks{}}
 	return s
 }
@@ -177,6 +176,10 @@ func (s *sim) run() {
 		s.compareWithOneNode()
 		return
 	}
+	if s.o.Check == tubeCheck || s.o.Check == tubeFailoverCheck {
+		s.compareTubes()
+		return
+	}
 	s.byMajority = s.profile.majority
 	for range s.o.Nodes {
 		s.addNode()
@@ -210,6 +213,7 @@ func (s *sim) run() {
 	s.checkQueued()
 	s.checkConnectionsEnd()
 	s.checkElements()
+	s.emptyTubes()
 	if q := s.clients.limited; q != nil {
 		q.finish()
 	}
