@@ -198,7 +198,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	others := s.others(h)
 	switch {
 	case others.Empty(), inPassing && why == byTimer:
-	case why <= byNack && othersMayExpectIt:
+	case why <= byNack && othersMayExpectIt, why == byClient && s.slots.history(h) != nil:
 		s.sendQueued(h, others, why != byTimer, fx)
 	case why == byTakeover, why == byMove && s.requeued(h):
 		s.sendQueued(h, others, false, fx)

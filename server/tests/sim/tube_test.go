@@ -53,3 +53,13 @@ func TestBackOffOutlastsTheDataOfItsOwner(t *testing.T) {
 		m.advance(m.cluster.now + 1000*second)
 	})
 }
+
+// The other holders hear at once that a delayed job was kicked.
+func TestKickJustBeforeFailover(t *testing.T) {
+	t.Parallel()
+	compareCase(t, func(m *tubeComparison, c *tubeTwin, leader *proc) {
+		m.compare(c, "put 0 1000 10 3\r\njob", "kick 1")
+		m.cluster.faults.kill(leader, minute)
+		m.advance(m.cluster.now + takeoverTime)
+	})
+}
