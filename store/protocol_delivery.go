@@ -153,7 +153,7 @@ type cause uint8
 const (
 	byTimer    cause = iota // the end of a delay or lease
 	byClient                // ENQUEUE
-	byFreeNack              // a consumer gave the job back, and that is no failure
+	byFreeNack              // a consumer gave the job back or ended its delay, and that is no failure
 	byNack                  // a consumer failed to do the job
 	byReturn                // the delivery did not reach its consumer; does not count as a delivery
 	byMove                  // another node gave the job to this one; does not count as a delivery
@@ -198,7 +198,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	others := s.others(h)
 	switch {
 	case others.Empty(), inPassing && why == byTimer:
-	case why <= byNack && othersMayExpectIt, why == byClient && s.slots.history(h) != nil:
+	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
 	case why == byTakeover, why == byMove && s.requeued(h):
 		s.sendQueued(h, others, false, fx)

@@ -258,8 +258,9 @@ func (s *Shard) Discard(now int64, id *jobid.ID, fx *Effects) bool {
 // ones, and at-most-once jobs that were delivered.
 func (s *Shard) Enqueue(now int64, id *jobid.ID, fx *Effects) bool {
 	h := s.index.Find(id)
-	if h != 0 && s.phaseOf(h) == Delayed {
+	if h != 0 && s.slots.history(h) != nil && s.phaseOf(h) == Delayed {
 		s.addToHistory(now, h, fx, countKick)
+		return s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
 	}
 	return h != 0 && s.enqueue(now, h, s.slots.get(h), byClient, fx)
 }

@@ -130,7 +130,7 @@ var rules = map[string]rule{
 	"server/tests/released":  {tests: []string{testServer, "server/resp", "bench", "client", "github.com/gomodule/redigo", goRedis}},
 	"server/tests/linear":    {tests: []string{testServer, "server/resp", "github.com/anishathalye/porcupine"}},
 	"server/tests/redis":     {tests: []string{testServer, "bench"}},
-	"server/tests/sim":       {ours: []string{"server/fault", "server/command/schedules", "server/acl", "server/broker", "server/catalog", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/verdict", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store", "store/jobid", "server/node/ask", "server/node/clock", "server/node/peers", "server/node/persistence", "server/node/queueing", "server/node/shards"}, never: []string{"net", "os/exec"}},
+	"server/tests/sim":       {ours: []string{"server/beanstalk", "server/fault", "server/command/schedules", "server/acl", "server/broker", "server/catalog", "server/command", "server/config", "server/forward", "server/resp", "server/rules", "server/session", "server/stats", "server/verdict", "server/schedule", "store/wire", "store/planted", "server/node", "replication", "aof", "aof/memfs", "store", "store/jobid", "server/node/ask", "server/node/clock", "server/node/peers", "server/node/persistence", "server/node/queueing", "server/node/shards"}, never: []string{"net", "os/exec"}},
 	testServer:               {ours: []string{"server", "server/config", "server/resp", testThreads}, others: []string{testify}},
 	testThreads:              {},
 	"server/tests/durable":   {tests: []string{"aof", testServer, "server", "bench/load", sys}},
