@@ -47,6 +47,8 @@ var kinds = map[string]kind{
 	"pops":       {protocol: "pops", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
 	"disqo-pops": {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
 	"forwarded":  {protocol: "pops", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: aFollower, args: ample},
+	"zset":       {protocol: "zset", program: "redis-server", count: []string{"ZCARD", queue}, cluster: &byReplicas, args: redis},
+	"disqo-zset": {protocol: "zset", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
 	"stream":     {protocol: "stream", program: "redis-server", count: []string{"XLEN", queue}, cluster: &byReplicas, args: redis},
 	"nats": {protocol: "nats", program: "nats-server", cluster: &byRoutes, policy: everySecond, args: func(port int, dir, _ string) []string {
 		return []string{"--addr", host, "--port", strconv.Itoa(port), "--name", strconv.Itoa(port), "--jetstream", "--store_dir", dir}

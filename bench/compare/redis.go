@@ -10,7 +10,8 @@ import (
 type Setup struct {
 	Nodes      int          `json:"nodes"`
 	Policy     string       `json:"policy"`
-	Pops       bool         `json:"pops"` // all systems get LPUSH and BRPOP
+	Pops       bool         `json:"pops"`   // all systems get LPUSH and BRPOP
+	Sorted     bool         `json:"sorted"` // all systems get ZADD and ZPOPMIN
 	Systems    []string     `json:"systems"`
 	Throughput []Throughput `json:"throughput"`
 }
@@ -26,6 +27,7 @@ var redisSetups = []struct {
 	{3, everySecond, 512, []int{1, 16}, "disqo", "redis:list,redis-wait:list-wait"},
 	{1, memory, 128, []int{1, 16}, "disqo", "redis:list"},
 	{1, memory, 128, []int{1}, "disqo-pops", "redis:pops"},
+	{1, memory, 128, []int{1, 16}, "disqo-zset", "redis:zset"},
 }
 
 // againstRedis measures the throughput of the given versions of Disqo, and of Redis, in each of redisSetups.
@@ -35,14 +37,18 @@ func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
 		if err != nil {
 			return setups, err
 		}
+		versions, sorted := m.o.Systems, kinds[s.disqo].protocol == "zset"
+		if sorted {
+			versions = versions[:1] // older ones have no sorted sets
+		}
 		fixed := *m
 		o := &fixed.o
-		o.Nodes, o.Policy, o.Sizes, o.Depths, o.Systems = s.nodes, s.policy, []int{s.size}, s.depths, slices.Concat(m.o.Systems, redis)
+		o.Nodes, o.Policy, o.Sizes, o.Depths, o.Systems = s.nodes, s.policy, []int{s.size}, s.depths, slices.Concat(versions, redis)
 		o.Jobs = max(1, o.Jobs/s.nodes) // so that the phases of all setups take about as long
-		for i := range m.o.Systems {
+		for i := range versions {
 			o.Systems[i].kind = kinds[s.disqo]
 		}
-		setup := Setup{Nodes: s.nodes, Policy: s.policy, Pops: kinds[s.disqo].protocol == "pops", Systems: names(o.Systems)}
+		setup := Setup{Nodes: s.nodes, Policy: s.policy, Pops: kinds[s.disqo].protocol == "pops", Sorted: sorted, Systems: names(o.Systems)}
 		m.progress("%s", setup.title())
 		if setup.Throughput, err = fixed.throughput(ctx); err != nil {
 			return setups, err
@@ -56,6 +62,9 @@ func (s *Setup) title() string {
 	title := fmt.Sprintf("nodes: %d, log: %s", s.Nodes, s.Policy)
 	if s.Pops {
 		title += ", LPUSH and BRPOP"
+	}
+	if s.Sorted {
+		title += ", ZADD and ZPOPMIN"
 	}
 	return title
 }

@@ -24,11 +24,12 @@ const (
 	Patterns
 	Groups
 	Clients
+	Members
 	dimensions
 )
 
 func (d Dimension) String() string {
-	return [...]string{"queues", "jobs", "patterns", "groups", "clients"}[d]
+	return [...]string{"queues", "jobs", "patterns", "groups", "clients", "members"}[d]
 }
 
 // Size has a number for each Dimension.
@@ -136,7 +137,7 @@ func Scale(ctx context.Context, o ScaleOptions) (ScaleReport, error) {
 // rows checks the options, and returns the rows that they select.
 func (o *ScaleOptions) rows() (r ScaleReport, err error) {
 	check := bounds.Of("scale").Int("nodes", o.Nodes, 1, 7)
-	for d, most := range (Size{Queues: 100_000, Jobs: 1_000_000, Patterns: 99, Groups: 100_000, Clients: 2000}) {
+	for d, most := range (Size{Queues: 100_000, Jobs: 1_000_000, Patterns: 99, Groups: 100_000, Clients: 2000, Members: 1_000_000}) {
 		check.Int(Dimension(d).String(), o.Size[d], 1, most)
 	}
 	only, err := regexp.Compile(o.Only)

@@ -20,6 +20,7 @@ type fixture struct {
 	admin, tenant *scripted
 	conns         []net.Conn
 	started       time.Time
+	middle        string // the rank and score of the member in the middle of the sorted set
 }
 
 const (
@@ -38,7 +39,7 @@ func newFixture(ctx context.Context, o *ScaleOptions, size Size) (*fixture, erro
 	if err != nil {
 		return nil, err
 	}
-	f := &fixture{broker: b, started: time.Now()}
+	f := &fixture{broker: b, started: time.Now(), middle: strconv.Itoa(size[Members] / 2)}
 	if err = f.fill(ctx, size); err == nil {
 		err = f.addClients(ctx, size)
 	}
@@ -70,6 +71,7 @@ func (f *fixture) fill(ctx context.Context, size Size) (err error) {
 		{"ADDJOB q:$n:mail x 0", size[Queues]},
 		{"ADDJOB backlog x 0", size[Jobs]},
 		{"RPUSH list x", size[Jobs]},
+		{"ZADD zset $n m$n", size[Members]},
 		{"ADDJOB fair x 0 GROUP g$n", size[Groups]},
 	} {
 		if err := f.admin.run(part.script, make([]string, part.times)); err != nil {
@@ -131,6 +133,9 @@ func (f *fixture) cost(ctx context.Context, p probe, sample time.Duration) (time
 		c = f.tenant
 	}
 	var costs [samples]time.Duration
+	for _, script := range []*string{&p.before, &p.timed, &p.after} {
+		*script = strings.ReplaceAll(*script, "$mid", f.middle)
+	}
 	times := 1
 	for i := range costs {
 		ids := make([]string, times)

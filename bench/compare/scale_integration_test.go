@@ -13,7 +13,7 @@ import (
 // No script gets an error reply. What grows too fast is a matter of speed, so it is not checked.
 func TestScaleRuns(t *testing.T) {
 	t.Parallel()
-	r, err := Scale(t.Context(), ScaleOptions{Server: servertest.Binary(t), Dir: t.TempDir(), Nodes: 1, Size: Size{1, 1, 1, 1, 1}})
+	r, err := Scale(t.Context(), ScaleOptions{Server: servertest.Binary(t), Dir: t.TempDir(), Nodes: 1, Size: Size{1, 1, 1, 1, 1, 1}})
 	require.NoError(t, err)
 	require.Len(t, r, len(probes))
 }

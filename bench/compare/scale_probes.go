@@ -1,7 +1,7 @@
 package compare
 
 // probe is something that Scale times. Its scripts are commands, separated by "; ". In them, $n is the number of the repetition,
-// and $id the job that an earlier script has added. Together they leave the fixture at its size.
+// and $id the job that an earlier script has added. $mid is half the number of members. Together they leave the fixture at its size.
 type probe struct {
 	before, timed, after string
 	tenant               bool        // the user has only the queues own:*
@@ -23,6 +23,11 @@ const (
 	leasedJob  = queuedJob + "; GETJOB FROM backlog"
 	delayedJob = "ADDJOB backlog x 0 DELAY 3600"
 	deleteJob  = "ACKJOB $id"
+
+	lowMember    = "ZADD zset -1 new$n"
+	middleMember = "ZADD zset $mid.5 new$n"
+	highMember   = "ZADD zset inf new$n"
+	deleteMember = "ZREM zset new$n"
 )
 
 var probes = []probe{
@@ -96,6 +101,31 @@ var probes = []probe{
 	{timed: "SCAN 0"},
 	{timed: "KEYS own:*"},
 	{timed: "SELECT 1; RPUSH a x; FLUSHDB; SELECT 0"},
+
+	// Sorted sets.
+	{timed: middleMember, after: deleteMember},
+	{before: lowMember, timed: "ZINCRBY zset $mid new$n", after: deleteMember},
+	{before: middleMember, timed: deleteMember},
+	{before: "ZADD zset $mid.$n1 new$n", timed: "ZREMRANGEBYSCORE zset $mid.$n1 $mid.$n1"},
+	{before: "ZADD zset $mid a$n", timed: "ZREMRANGEBYRANK zset $mid $mid"},
+	{before: lowMember, timed: "ZPOPMIN zset"},
+	{before: highMember, timed: "ZPOPMAX zset"},
+	{before: lowMember, timed: "ZMPOP 1 zset MIN"},
+	{before: lowMember, timed: "BZPOPMIN zset 1"},
+	{before: highMember, timed: "BZPOPMAX zset 1"},
+	{before: highMember, timed: "BZMPOP 1 1 zset MAX"},
+	{timed: "ZCARD zset"},
+	{timed: "ZCOUNT zset 1 $mid"},
+	{timed: "ZSCORE zset m$mid"},
+	{timed: "ZMSCORE zset m$mid m$n"},
+	{timed: "ZRANK zset m$mid"},
+	{timed: "ZREVRANK zset m$mid"},
+	{timed: "ZRANGE zset $mid $mid"},
+	{timed: "ZREVRANGE zset $mid $mid"},
+	{timed: "ZRANGEBYSCORE zset -inf inf LIMIT $mid 10"},
+	{timed: "ZREVRANGEBYSCORE zset $mid -inf LIMIT 0 10"},
+	{timed: "ZSCAN zset 2000000000"},
+	{timed: "QPEEK zset 10 CLUSTER"},
 
 	// Channels.
 	{timed: "PUBLISH other x"},

@@ -46,7 +46,7 @@ type confirming interface {
 
 // protocols has functions that return the protocol for connection i of a run.
 var protocols = map[string]func(o *Options, i int) protocol{
-	"disque": newDisque, "list": newList, "pops": newPops, "stream": newStream, "beanstalkd": newBeanstalk, "nats": newNATS,
+	"disque": newDisque, "list": newList, "pops": newPops, "zset": newSorted, "stream": newStream, "beanstalkd": newBeanstalk, "nats": newNATS,
 }
 
 // Protocols are the names of the protocols.

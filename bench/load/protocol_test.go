@@ -32,6 +32,10 @@ var replies = map[string]struct {
 		added: ":17\r\n", empty: "*-1\r\n", ids: "\x00\x00\x00\x00\x00\x00\x00\x01",
 		fetched: "*2\r\n$5\r\nbench\r\n$8\r\n\x00\x00\x00\x00\x00\x00\x00\x01\r\n", refused: "-OOM no memory\r\n",
 	},
+	"zset": {
+		added: ":1\r\n", empty: "*0\r\n", ids: "\x00\x00\x00\x00\x00\x00\x00\x01",
+		fetched: "*3\r\n$5\r\nbench\r\n$8\r\n\x00\x00\x00\x00\x00\x00\x00\x01\r\n$1\r\n7\r\n", refused: "-OOM no memory\r\n",
+	},
 	"stream": {
 		greeted: "+OK\r\n", added: "$3\r\n1-0\r\n", empty: "*-1\r\n", acked: ":2\r\n", ids: "1-0 1-1",
 		fetched: "*1\r\n*2\r\n$5\r\nbench\r\n*2\r\n*2\r\n$3\r\n1-0\r\n*2\r\n$1\r\nb\r\n$8\r\n\x00\x00\x00\x00\x00\x00\x00\x01\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nb\r\n$8\r\n\x00\x00\x00\x00\x00\x00\x00\x02\r\n",

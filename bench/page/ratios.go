@@ -8,9 +8,10 @@ import (
 
 // The data file has the parts "redis" and "beanstalk" of package compare under these names.
 const (
-	redisPart     = "redis"
-	redisPopsPart = "redis-pops"
-	beanstalkPart = "beanstalk"
+	redisPart       = "redis"
+	redisPopsPart   = "redis-pops"
+	redisSortedPart = "redis-zset"
+	beanstalkPart   = "beanstalk"
 )
 
 // ratioTable returns these parts in Markdown: the rates of the first system as multiples of the others. It returns "" if
@@ -21,7 +22,7 @@ func ratioTable(results []Result) (string, error) {
 	var last Result
 	ratios := map[cell]float64{}
 	for _, r := range results {
-		if !slices.Contains([]string{redisPart, redisPopsPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
+		if !slices.Contains([]string{redisPart, redisPopsPart, redisSortedPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
 			continue
 		}
 		ratio, err := strconv.ParseFloat(r.Median, 64)

@@ -14,7 +14,7 @@ import (
 type Result struct {
 	Began, Commit, Machine, Runs, Clients string // see compare.Report
 	Log, Nodes                            string // the policy of the log, and the size of the cluster
-	Part                                  string // one of compare.Parts, or redisPopsPart
+	Part                                  string // one of compare.Parts, redisPopsPart or redisSortedPart
 	Bytes, Depth                          string // size of a body, and jobs per request; only for throughput
 	Case                                  string // the phase of throughput, or the load of another part
 	System                                string
@@ -109,6 +109,8 @@ func Results(report *compare.Report) (results []Result) {
 		r.Part, r.Log, r.Nodes = redisPart, s.Policy, strconv.Itoa(s.Nodes)
 		if s.Pops {
 			r.Part = redisPopsPart
+		} else if s.Sorted {
+			r.Part = redisSortedPart
 		}
 		addThroughput(r, s.Systems, s.Throughput)
 	}

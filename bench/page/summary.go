@@ -32,6 +32,8 @@ func rowOf(r Result) row {
 	switch r.Part {
 	case redisPopsPart:
 		at.setup += ", LPUSH and BRPOP"
+	case redisSortedPart:
+		at.setup += ", ZADD and ZPOPMIN"
 	case beanstalkPart:
 		at.setup += ", beanstalk-port"
 	}

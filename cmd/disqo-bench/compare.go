@@ -22,16 +22,17 @@ scraped: disqo whose metrics are taken each second. pops are LPUSH and BRPOP,
 and list is a list with acknowledgements (LMOVE). In a cluster, disqo-pops uses
 the leader, and forwarded another node. Redis has a primary with replicas, and
 JetStream a stream with a replica on each node. What is not given a path is looked for in PATH.
-list-wait is list with WAIT 1 after each batch of jobs.
+list-wait is list with WAIT 1 after each batch of jobs. zset (of Redis) and disqo-zset
+are ZADD with scattered scores, and ZPOPMIN; the first pop of a batch is BZPOPMIN.
 
-The part redis compares with Redis in five fixed setups, so -as, -policy, -nodes,
+The part redis compares with Redis in seven fixed setups, so -as, -policy, -nodes,
 -sizes and -depths do not apply to it. With three nodes, it uses a third of -jobs.
 -against can add other versions of disqo: -parts redis -against old:disqo=path
 
 The part beanstalk compares disqo's beanstalk-port with the beanstalkd in PATH.
 For other parts or another binary: -as disqo-beanstalk -against beanstalkd=path`, stderr)
 	server := f.String("server", "./disqo", "disqo's binary")
-	kind := f.String("as", "disqo", "how disqo is used: disqo, disqo-pops, disqo-beanstalk")
+	kind := f.String("as", "disqo", "how disqo is used: disqo, disqo-pops, disqo-zset, disqo-beanstalk")
 	against := f.String("against", "", "systems to compare with, separated by commas: disque=/usr/bin/disque-server,list")
 	parts := f.String("parts", compare.Parts[0], "what to measure: "+strings.Join(compare.Parts, ", "))
 	f.StringVar(&o.Dir, "dir", "", "where to make a directory for the run; default the system's for temporary files")

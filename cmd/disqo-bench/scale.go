@@ -11,10 +11,12 @@ import (
 func measureScaling(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	var o compare.ScaleOptions
 	f := flags("scale", `Starts disqo, and times each command and the idle node at one size and at ten times the queues,
-jobs, patterns, groups and clients. If something gets slower, it raises one of these at a time to
-find the cause. It fails if a cost grows faster than the work.
+jobs, patterns, groups, clients and members. If something gets slower, it raises one of these at
+a time to find the cause. It fails if a cost grows faster than the work.
 
-Times are the CPU time of all nodes on Linux, and elapsed time elsewhere.`, stderr)
+Times are the CPU time of all nodes on Linux, and elapsed time elsewhere.
+
+Sorted sets with 100,000 and a million members: -only zset -members 100000`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "disqo's binary")
 	f.StringVar(&o.Dir, "dir", "", "where to make a directory for the run; default the system's for temporary files")
 	f.StringVar(&o.Only, "only", "", "a regular expression that selects rows of the report, such as 'INFO|idle'")
@@ -24,6 +26,7 @@ Times are the CPU time of all nodes on Linux, and elapsed time elsewhere.`, stde
 	f.IntVar(&o.Size[compare.Patterns], "patterns", 90, "globs with settings, and as many names with settings, schedules and subscriptions")
 	f.IntVar(&o.Size[compare.Groups], "groups", 2000, "of one FAIR queue")
 	f.IntVar(&o.Size[compare.Clients], "clients", 300, "consumers that wait")
+	f.IntVar(&o.Size[compare.Members], "members", 5000, "of one sorted set")
 	f.DurationVar(&o.Sample, "sample", 10*time.Millisecond, "for how long a command is repeated in one sample; the idle node gets 300 times that")
 	asJSON := f.Bool("json", false, "the report as JSON on standard output")
 	if err := parse(f, args); err != nil {
