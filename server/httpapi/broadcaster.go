@@ -256,6 +256,7 @@ func (b *broadcaster) refreshQueues(out *frame, queues []store.QueueStat, cluste
 			total, t.frame.Cluster = &totals, newClusterFrame(&totals)
 		}
 		t.frame.setWaitsFor(q, total)
+		t.frame.Sorted = q.Sorted || totals.Sorted > 0
 		if out.Sampled {
 			v := t.nextSample(t.frame.Queued, q.Retrying, total, b.isSettled())
 			t.record(out, v)

@@ -144,6 +144,7 @@ type queueFrame struct {
 	Done         float64 `json:"done"` // in the cluster: deliveries per second, see rateSamples
 	Failed       float64 `json:"failed"`
 	FailingSince int64   `json:"failingSince,omitempty"` // since when most of them fail, Unix milliseconds
+	Sorted       bool    `json:"sorted,omitempty"`       // it is a sorted set
 }
 
 func newNodeFrame(f *Stats) nodeFrame {

@@ -68,6 +68,11 @@ var metrics = []metric{
 			emit(oneIf(failing), s.labels[i])
 		}
 	}),
+	queueGauges("queue_sorted_set", "1 for a queue that is a sorted set. Its members count as queued jobs, and have no age.", nil, func(q *store.QueueStat, emit emit) {
+		if q.Sorted {
+			emit(1)
+		}
+	}),
 	queueHistograms("queue_waiting_seconds", "Time that jobs were queued before this node delivered them.", func(t *steadyTimes) *steadyHistogram { return &t.waiting }),
 	queueHistograms("queue_running_seconds", "Time from a delivery until its consumer finished the job or gave it back.", func(t *steadyTimes) *steadyHistogram { return &t.running }),
 	queueGauges("queue_blocked_consumers", "Consumers waiting for jobs of a queue.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Blocked)) }),

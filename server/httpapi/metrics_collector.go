@@ -210,6 +210,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for i := range s.queues {
 		q := &s.queues[i]
 		total := c.broker.Totals(q.Name)
+		q.Sorted = q.Sorted || total.Sorted > 0 // a follower has only copies
 		s.labels, s.failing = append(s.labels, label(q.Name)), append(s.failing, total.FailingSince(q.At) != 0)
 		if r := c.broker.Rules(q.Name); r != nil {
 			s.ruled = append(s.ruled, ruledQueue{r, q, s.labels[i], newQuotaUse(r, total)})

@@ -58,10 +58,13 @@ func (g gateway) describeQueues(r *http.Request, names []any, elsewhere bool) ([
 	return list, nil
 }
 
-// addTotals adds what QSTAT CLUSTER lacks to a queue: its expired jobs, and the use of its quotas.
+// addTotals adds what QSTAT CLUSTER lacks to a queue: its expired jobs, whether it is a sorted set, and the use of its quotas.
 func (g gateway) addTotals(queue, cluster map[string]any, name string) {
 	total := g.broker.Totals(name)
 	cluster["expired"] = total.Expired
+	if total.Sorted > 0 {
+		queue["sorted"] = true
+	}
 	if r := g.broker.Rules(name); r.HasQuota() {
 		queue["quota"] = newQuotaUse(r, total)
 	}

@@ -85,7 +85,7 @@ var routes = []route{
 			{"withtoken", "boolean", "with a token that says which delivery this is", nil}, {"withtries", "boolean", "with the number of failed deliveries", nil},
 			{"withkicks", "boolean", "with how often the job was put back after it had died", nil},
 			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil}},
-		nil, "", []int{200, 204, 400, 503}, gateway.get},
+		nil, "", []int{200, 204, 400, 409, 503}, gateway.get},
 	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding","failed"}],"nack":[id or {"id","delay","free","yield","group","reason","ttl","newBody","newBodyEncoding"}]}.`,
 		nil, nil, jsonType, []int{200, 400, 409, 413, 415, 503}, gateway.ack},
 	{http.MethodPost, "/v1/jobs:kick", "Queue dead jobs again" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.kickJobs},

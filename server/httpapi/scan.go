@@ -233,6 +233,9 @@ func (g gateway) peek(w http.ResponseWriter, r *http.Request) {
 			job := map[string]any{"id": jsonValue(list[1])}
 			putName(job, "queue", "queueKey", queue)
 			putBodyStart(job, raw)
+			if score := valueOf(list[3:], "score"); score != nil {
+				job["score"] = jsonValue(score)
+			}
 			jobs = append(jobs, job)
 		}
 	}

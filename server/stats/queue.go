@@ -20,11 +20,13 @@ type Queue struct {
 	Done, Failed         int64 // deliveries since the queue was created
 	DoneRate, FailedRate int64 // the same per second
 	Recent               Recent
+
+	Sorted int64 // above 0 if it is a sorted set
 }
 
 // numFields is how many numbers a Queue has in a message. Version 0.3 has only the first oldFields.
 const (
-	numFields = 24
+	numFields = 25
 	oldFields = 15
 )
 
@@ -40,6 +42,7 @@ func (q *Queue) fields() [numFields]*int64 {
 		&q.Queued, &q.Active, &q.Delayed, &q.Dead, &q.Consumers, &q.Oldest, &q.In, &q.Out, &q.InRate, &q.OutRate,
 		&q.Expired, &q.Copies, &q.CopyBytes, &q.Groups, &q.Obstacle,
 		&q.Retrying, &q.Done, &q.Failed, &q.DoneRate, &q.FailedRate, &q.Recent.Done, &q.Recent.Failed, &q.Recent.At, &q.Recent.FailingSince,
+		&q.Sorted,
 	}
 }
 
@@ -64,6 +67,9 @@ func queueOf(st *store.QueueStat) Queue {
 		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
 		Expired: int64(events[store.EventExpired]), Groups: int64(st.Groups), Obstacle: int64(st.Obstacle),
 		Retrying: int64(st.Retrying), Done: int64(events[store.EventDone]), Failed: int64(events[store.EventFailed]),
+	}
+	if st.Sorted {
+		q.Sorted = 1
 	}
 	if st.HasQuota {
 		q.Copies, q.CopyBytes = st.Held.Jobs, st.Held.Bytes

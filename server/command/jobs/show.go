@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
@@ -71,6 +72,9 @@ func fullFields(j *store.Job) []field {
 	if f := j.Failure; f != nil {
 		fields = append(fields, field{"failed-at", f.At}, field{"failed-by", bytesIf(f.Worker != "", []byte(f.Worker))},
 			field{"crashed", int64(reply.Bit(f.Crashed))}, field{"crashes", int64(j.Crashes())})
+	}
+	if a.Scored {
+		fields = append(fields, field{"score", resp.AppendDouble(nil, a.Score)})
 	}
 	return fields
 }

@@ -97,8 +97,14 @@ func PeekJobs(s *session.Session, args [][]byte) {
 	var replies [][]byte
 	space := min(int(how[0].Bytes), peekBytesOfOne.most)
 	s.Node.Shards.Peek(args[1], int(how[0].Count), how[0].Newest, func(j *store.Job) bool {
-		reply := inquiry.Written(s, func() { session.WriteJob(&s.Reply, s.ShownName(j.Queue), j, session.Extras{}) })
-		places, replies, space = append(places, j.Place()), append(replies, reply), space-len(reply)
+		reply := inquiry.Written(s, func() { writePeeked(s, j) })
+		place := j.Place()
+		if isMember(j) { // the leader has all members, so their order here is final
+			if place.Priority, place.Created = 0, int64(len(places)); how[0].Newest {
+				place.Created = -place.Created
+			}
+		}
+		places, replies, space = append(places, place), append(replies, reply), space-len(reply)
 		return space > 0
 	})
 	inquiry.ReplyRecords(s, places, replies...)

@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -74,6 +75,9 @@ func QPeek(s *session.Session, args [][]byte) {
 	size := 0
 	s.Node.Shards.Peek(args[1], count, newest, func(j *store.Job) bool {
 		size += len(j.Queue) + len(j.Body) + peekedJobExtra
+		if isMember(j) {
+			size += peekedScore
+		}
 		return from+size < limit
 	})
 	if err := s.ReserveReply(size); err != nil {
@@ -84,7 +88,7 @@ func QPeek(s *session.Session, args [][]byte) {
 	head := len(s.Reply.B) - from
 	got := 0
 	s.Node.Shards.Peek(args[1], count, newest, func(j *store.Job) bool {
-		session.WriteJob(&s.Reply, s.ShownName(j.Queue), j, session.Extras{})
+		writePeeked(s, j)
 		got++
 		return len(s.Reply.B) < limit
 	})
@@ -93,8 +97,25 @@ func QPeek(s *session.Session, args [][]byte) {
 	}
 }
 
-// peekedJobExtra is at most what a job has in the reply to QPEEK besides the name of its queue and its body.
-const peekedJobExtra = 80
+func isMember(j *store.Job) bool { return j.Attributes != nil && j.Attributes.Scored }
+
+// writePeeked writes a job as QPEEK shows it. A member of a sorted set also has its score.
+func writePeeked(s *session.Session, j *store.Job) {
+	from := len(s.Reply.B)
+	session.WriteJob(&s.Reply, s.ShownName(j.Queue), j, session.Extras{})
+	if isMember(j) {
+		s.ExtendArray(from, 2)
+		s.Reply.BulkString("score")
+		s.Reply.Bulk(resp.AppendDouble(nil, j.Attributes.Score))
+	}
+}
+
+// peekedJobExtra is at most what a job has in the reply to QPEEK besides the name of its queue and its body. A score adds
+// peekedScore.
+const (
+	peekedJobExtra = 80
+	peekedScore    = 42
+)
 
 // QSTAT queue [FULL|CLUSTER]
 func QStat(s *session.Session, args [][]byte) {

@@ -3,7 +3,7 @@ import { confirmDelete } from './bulk.js'
 import { badge, button, fill, h, keyed, refill, say, text } from './dom.js'
 import { crashBadge, lastFailure, stateOf } from './failure.js'
 import { count, queueKey, shortNode, span, time } from './format.js'
-import { stateBadge, workerName } from './jobrow.js'
+import { scoreText, stateBadge, workerName } from './jobrow.js'
 import { live, nodeName, now } from './live.js'
 import { searchLink } from './search.js'
 import { taskOf } from './task.js'
@@ -14,7 +14,7 @@ const seconds = (v) => `${count(v)} s`
 
 // The fields of SHOW, in the order in which they are shown: [label, format].
 const fields = {
-  queue: ['Queue'], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], unique: ['Key'], group: ['Group'],
+  queue: ['Queue'], score: ['Score', scoreText], state: ['State'], outcome: ['Outcome'], worker: ['Worker', workerName], node: ['Node', nodeName], unique: ['Key'], group: ['Group'],
   ctime: ['Added', (v) => time(v / 1e6)], diedAt: ['Died', time], endedAt: ['Ended', time], priority: ['Priority'], tries: ['Failed tries'],
   maxTries: ['Tries allowed', (v) => (v === 0 ? 'no limit' : count(v))], nacks: ['Nacks'], additionalDeliveries: ['Redeliveries'],
   retry: ['Retry', (v) => (v === 0 ? '0 s: at most once' : seconds(v))], ttl: ['TTL left', seconds], delay: ['Delay', seconds], keep: ['Keep', seconds],
@@ -22,9 +22,12 @@ const fields = {
   generation: ['Generation'], nextRequeueWithin: ['Requeued within', span], nextAwakeWithin: ['Next awake within', span],
 }
 
+// The fields that mean something for a member of a sorted set.
+const memberFields = ['queue', 'score', 'state', 'node', 'ctime', 'repl']
+
 function drawFacts(el, job) {
   const applies = (name) => (job[name] ?? '') !== '' && !(job.state === 'finished' && name === 'ttl')
-  keyed(el, Object.keys(fields).filter(applies), (name) => name, (name) => {
+  keyed(el, (job.score ? memberFields : Object.keys(fields)).filter(applies), (name) => name, (name) => {
     const value = name === 'queue' ? h('a', { href: `#/queue/${queueKey(job)}` }) : h('span')
     return { el: h('div', null, h('dt', null, fields[name][0]), h('dd', null, value)), value }
   }, (r, name) => {
@@ -58,7 +61,7 @@ function buttonsOf(job, reload) {
   const path = jobPath(job.id)
   const waits = job.state === 'queued' || job.state === 'delayed'
   const hasCopy = job.nodesDelivered?.includes(live.node.id) // NACK needs one
-  return [
+  const forJobs = [
     job.state === 'dead' && button('Retry', () => change(`${path}:kick?cluster=true`, 'Queued again.'), 'primary'),
     job.state === 'delayed' && button('Run now', () => change('/v1/jobs:run', 'Queued.', idsBody([job.id])), 'primary'),
     job.state === 'active' && hasCopy && button('Nack', () => change(`${path}:nack`, 'Given back.')),
@@ -70,6 +73,9 @@ function buttonsOf(job, reload) {
       const answer = await ask('Bury the job?', 'It is dead until somebody retries it.', 'Bury', { fields: [{ name: 'reason', label: job.reason ? 'Reason, if it shall replace the last one' : 'Reason', value: job.crashed ? 'kills its workers' : '' }] })
       if (answer) change(`${path}:bury?cluster=true${answer.reason && `&reason=${encodeURIComponent(answer.reason)}`}`, 'Buried.')
     }),
+  ]
+  return [
+    ...job.score ? [] : forJobs,
     button('Delete…', async () => {
       if (!await confirmDelete([job.state])) return
       if (await act('POST', '/v1/jobs:delete', changedMessage('Deleted.'), idsBody([job.id]))) location.hash = `#/queue/${queueKey(job)}`

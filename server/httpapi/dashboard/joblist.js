@@ -26,7 +26,7 @@ const orders = {
 //
 //   query     which jobs it lists; see jobQuery
 //   peek      if set, the path of the only page that it shows; query is still what "all matches" means
-//   state     of its jobs, which decides the columns and the order: a state, "next" or "any"
+//   state     of its jobs, which decides the columns and the order: a state, "next", "members" or "any"
 //   none      the text for an empty list
 //   wanted    a text to mark
 //   repeats   whether it reads the jobs again from time to time
@@ -161,6 +161,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   function describe(shown) {
     const { scan, found, sorted, latest } = pass
     if (shown === 0 || outcome === null) return ''
+    if (state === 'members') return `The first ${plural(shown, 'member')}, lowest score first`
     if (peek) return `The next ${plural(shown, 'job')}`
     if (!scan.done && latest) return `The latest ${count(shown)}`
     if (!scan.done) return outcome === 'done' ? `The first ${count(shown)} found` : `Stopped with ${count(found.size)} found`

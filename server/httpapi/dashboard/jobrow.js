@@ -18,6 +18,9 @@ export const workerName = (worker) => (worker.name ? `${worker.name} (${worker.a
 // dueAt returns when a delayed job is queued, or when the lease of an active one ends. readAt is when the job was read.
 export const dueAt = (job) => job.readAt + (job.nextRequeueWithin ?? job.nextAwakeWithin ?? 0)
 
+// scoreText returns a score in its shortest exact form: 0.1 for 0.10000000000000001.
+export const scoreText = (score) => (Number.isFinite(Number(score)) ? String(Number(score)) : score)
+
 const ago = (ms) => (ms > 0 ? `${span(now() - ms, 1)} ago` : '–')
 
 const resultMax = 200 // characters of a result in a row
@@ -29,7 +32,7 @@ const failure = (j) => [lastError(j), failedOn(j)]
 
 // details says, by state, what a user wants to know about a job: [a text, a remark].
 const details = {
-  queued: failure,
+  queued: (j) => (j.score ? [`score ${scoreText(j.score)}`] : failure(j)),
   retrying: failure,
   dead: failure,
   scheduled: (j) => [`queued in ${span(dueAt(j) - now())}`, lastError(j) && `after: ${lastError(j)}`],
@@ -56,6 +59,7 @@ const detail = (label) => column('detail', label, { class: 'wide' })
 // The columns of a list, by the state of its jobs. QPEEK, for "next", returns only IDs and bodies.
 const columnsByState = {
   next: [id, body],
+  members: [id, column('body', 'Member', { class: 'body' }), column('score', 'Score', { num: true })],
   active: [id, body, tries, age, detail('Worker')],
   queued: [id, body, priority, tries, age, detail('Last error')],
   retrying: [id, body, tries, column('failed', 'Failed', { num: true }), column('due', 'Next try', { num: true }), detail('Error')],
@@ -83,6 +87,7 @@ export function jobRow(columns, job, wanted) {
 
 const cellTexts = {
   priority: (j) => j.priority,
+  score: (j) => scoreText(j.score ?? '–'),
   tries: (j) => (j.maxTries > 0 ? `${j.tries} of ${j.maxTries}` : Math.max(j.tries, j.nacks)), // a plain job counts only its NACKs
   age: (j) => span(now() - j.ctime / 1e6),
   failed: (j) => ago(j.failedAt),

@@ -17,11 +17,11 @@ const idle = (key) => series(key, 'out').slice(-3).every((n) => n === 0)
 export const pauses = (pause) => ({ refuses: pause === 'in' || pause === 'all', holds: pause === 'out' || pause === 'all' })
 
 // hasNoConsumers reports whether nobody in the cluster seems to take jobs from the queue. Active jobs show that consumers are
-// busy.
+// busy. The members of a sorted set may be meant to wait.
 function hasNoConsumers(q) {
   const all = totals(q)
   const bindings = q.key.includes('_kombu.binding.') // those of Celery are jobs that stay queued
-  return q.listed !== false && !bindings && all.queued > 0 && all.consumers === 0 && all.out === 0 && all.active === 0 && idle(q.key)
+  return q.listed !== false && !bindings && !q.sorted && all.queued > 0 && all.consumers === 0 && all.out === 0 && all.active === 0 && idle(q.key)
 }
 
 // failingBadge says since when most deliveries of a queue fail.
@@ -38,7 +38,7 @@ function badgesOf(q) {
   const paused = holds || q.waitsFor === 'pause'
   const limited = q.waitsFor && q.waitsFor !== 'pause' && badge(obstacleName(q.waitsFor), q.waitsFor === 'breaker' ? 'bad' : 'busy')
   const unserved = !paused && !limited && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')
-  return [q.failingSince && failingBadge(q.failingSince), paused && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
+  return [q.sorted && badge('sorted set'), q.failingSince && failingBadge(q.failingSince), paused && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
 }
 
 // updateBadges replaces the badges of a queue if they have changed.

@@ -1,7 +1,7 @@
 import { addForm } from './addjob.js'
 import { get, mayAct, poll } from './api.js'
 import { charts } from './chart.js'
-import { h, say, text } from './dom.js'
+import { fill, h, say, text } from './dom.js'
 import { expiryWarning } from './expired.js'
 import { failingQueue } from './failing.js'
 import { count, decoded, sameKey, short } from './format.js'
@@ -76,7 +76,7 @@ const numbersOf = (q) => ({
 // eventOf converts an answer of /v1/queues to a queue of the events.
 function eventOf({ cluster: all, ...here }) {
   const rates = { in: all.inRate, out: all.outRate, done: all.doneRate, failed: all.failedRate }
-  return { ...numbersOf(here), ...rates, pause: here.pause, waitsFor: all.waitsFor !== 'none' && all.waitsFor, failingSince: all.failingSince, cluster: { ...numbersOf(all), ...rates } }
+  return { ...numbersOf(here), ...rates, sorted: here.sorted, pause: here.pause, waitsFor: all.waitsFor !== 'none' && all.waitsFor, failingSince: all.failingSince, cluster: { ...numbersOf(all), ...rates } }
 }
 
 const counters = [['jobsIn', 'in'], ['jobsOut', 'out'], ['delivered', 'delivered'], ['acked', 'acknowledged'], ['nacked', 'given back'], ['retries', 'retried'], ['died', 'died'],
@@ -92,9 +92,11 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const selected = tabs.find((t) => t.name === current.within) ?? current
   const isNext = current.name === 'next'
   const byReason = current.name === 'dead' ? reasons(k, reason, reload, leaving) : null
-  const list = current.name === 'groups' ? groupList(k, leaving) : jobList({
+  const peek = `${path}/jobs:peek?cluster=true&count=50`
+  const members = jobList({ query: { queue: k, state: 'queued' }, peek, state: 'members', none: 'The set is empty.', repeats: true, leaving })
+  const jobs = current.name === 'groups' ? groupList(k, leaving) : jobList({
     query: { queue: k, state: isNext ? 'queued' : current.name, reason },
-    peek: isNext && `${path}/jobs:peek?cluster=true&count=50`,
+    peek: isNext && peek,
     state: current.name, none: reason === undefined ? current.none : 'No job is dead for this reason.', repeats: true, onChange: () => byReason?.reload(), leaving,
   })
   const badges = h('span', { class: 'badges' })
@@ -111,6 +113,9 @@ export function queue([typed, wanted, , typedReason], leaving) {
   const form = addForm(k, reload)
   const expired = expiryWarning(k)
   const settings = queueSettings(k, title, render, leaving)
+  const panel = h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${selected.name}` }, hint, byReason?.el, jobs.el)
+  const section = h('section', { class: 'close' }, states.el, panel)
+  let list = jobs // members, while the queue is a sorted set
   let described = null // the last answer about the queue
   let unlisted = { key: k, ...emptyQueue }
 
@@ -137,6 +142,12 @@ export function queue([typed, wanted, , typedReason], leaving) {
     details(true)
   }
 
+  function showList(next) {
+    if (list === next) return
+    list = next
+    fill(section, list === members ? [h('h2', null, 'Members'), members.el] : [states.el, panel])
+  }
+
   function render() {
     const q = live.queues.get(k) ?? unlisted
     const all = totals(q)
@@ -147,8 +158,9 @@ export function queue([typed, wanted, , typedReason], leaving) {
     say(partial, partialTotals())
     say(here, live.node.cluster ? jobsHere(q) : '')
     updateBadges(badges, q)
-    actions.update(q.pause, all.dead)
-    form.el.hidden = !mayAct()
+    actions.update(q.pause, all.dead, Boolean(q.sorted))
+    showList(q.sorted && selected === tabs[0] ? members : jobs)
+    form.el.hidden = !mayAct() || Boolean(q.sorted)
     form.setDefaults(settings.options())
     expired.update()
     settings.update(q.waitsFor, described?.quota)
@@ -159,8 +171,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
   return {
     el: h('div', { class: 'queue' },
       h('div', { class: 'head' }, h('h1', null, title, ' ', badges), actions.el), partial, failing.el, expired.el, figures.el, settings.el, graphs.el,
-      h('section', { class: 'close' }, states.el, h('div', { role: 'tabpanel', id: 'panel', 'aria-labelledby': `tab-${selected.name}` }, hint, byReason?.el, list.el)),
-      form.el, here, events),
+      section, form.el, here, events),
     title,
     focus,
     update() {

@@ -56,10 +56,11 @@ export function queueActions(k, title, onChange) {
 
   return {
     el,
-    update(pause, deadJobs) {
+    update(pause, deadJobs, sorted) {
       dead = deadJobs
       el.hidden = !mayAct()
       retryDead.disabled = deleteDead.disabled = dead === 0
+      retryDead.hidden = deleteDead.hidden = sorted && dead === 0
       buttons(pause)
     },
   }
