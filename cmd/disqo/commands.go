@@ -28,7 +28,7 @@ func commands() []command {
 	return []command{
 		{name: "top", args: " [host:port] [options]", help: "show a broker on the terminal, live", run: showTop},
 		{name: "completion", args: " bash | zsh | fish", help: "print a completion script for a shell", run: completion},
-		{name: "import", args: " [options] beanstalk://host[:port]", help: "move the jobs of a running beanstalkd into a broker", run: moveJobs},
+		{name: "import", args: " [options] URL", help: "bring the queues of a running Redis or beanstalkd into a broker", run: moveJobs},
 		{name: "import-disque", args: " [options] file.aof ...", help: "put the jobs of append-only files of Disque into a broker", run: importDisque},
 		{name: "help", args: " [command | option | directive]", help: "explain a command, an option or a directive", run: help},
 		{name: "version", help: "print the version", run: printVersion},

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,37 +12,45 @@ import (
 	"github.com/disqo/disqo/cmd/disqo/client"
 )
 
-// The command import moves jobs, unlike import-disque, which copies them. The source itself records the progress: it has the jobs
+// From beanstalkd, import moves jobs, unlike import-disque, which copies them. The source itself records the progress: it has the jobs
 // that are left. This file has the command line, move_run.go the steps, and move_target.go what the broker is sent.
+// For Redis, see redis_copy.go.
 
 const (
 	moveUsage = `Usage: disqo import [options] beanstalk://host[:port]
+       disqo import [options] redis[s]://[user:password@]host[:port][/database]
 
-Moves the jobs of a running beanstalkd into a running broker. Stop its producers
-and workers first. The jobs keep tube, priority, TTR, order, burial and what is
-left of their delay, and never expire. They get new numbers and counters. A paused
-tube is paused in the broker too, until you resume it.
+Brings the queues of a running server into a running broker. Stop its producers
+and workers first. After an interruption, run the same command again.
 
-A job is deleted in the source only when the broker has it. After an interruption,
-run the same command again.
+From Redis, it copies lists and sorted sets with their order, database and expiry
+time, and names the other keys. It changes neither Redis nor a key that the broker
+had. Start the broker's workers afterwards: a key that they empty would be copied
+again. rediss:// is TLS. The password of Redis is safer in REDISCLI_AUTH.
+While a key is unfinished, the broker also has the list <key>.disqo-import.
+
+From beanstalkd, it moves the jobs: each is deleted there when the broker has it.
+The jobs keep tube, priority, TTR, order, burial and what is left of their delay,
+and never expire. They get new numbers and counters. A paused tube is paused in
+the broker too, until you resume it.
 
 `
 	moveCodes = `
-Exit codes: 0 done: the source is empty
+Exit codes: 0 done
             1 nothing was moved: wrong usage, no source, or no broker
-            2 jobs are left in the source: run the same command again
+            2 jobs or keys are left: run the same command again
 `
 )
-
-// sources has the function that connects to a source, for each scheme of a URL.
-var sources = map[string]func(context.Context, *url.URL) (source, error){"beanstalk": dialBeanstalkd}
 
 // moveOptions are the options and the argument of import.
 type moveOptions struct {
 	client.Options
 	from   *url.URL
+	redis  redisOptions
 	dryRun bool
 }
+
+func (o *moveOptions) fromRedis() bool { return o.from.Scheme == "redis" || o.from.Scheme == "rediss" }
 
 // moveJobs is the command import. It returns an exit code.
 func moveJobs(args []string, stdout, stderr io.Writer) int {
@@ -59,12 +67,16 @@ func moveJobs(args []string, stdout, stderr io.Writer) int {
 	}
 	ctx, stop := untilSignal()
 	defer stop()
-	m := &mover{moveOptions: o, stdout: stdout, stderr: stderr, meter: newMeter("import", stderr, time.Now)}
-	switch began, err := m.run(ctx); {
+	progress := newMeter("import", stderr, time.Now)
+	run, left := (&mover{moveOptions: o, stdout: stdout, stderr: stderr, meter: progress}).run, "The other jobs are still in the source."
+	if o.fromRedis() {
+		run, left = (&copier{moveOptions: o, stdout: stdout, stderr: stderr, meter: progress}).run, "Redis is unchanged."
+	}
+	switch began, err := run(ctx); {
 	case err == nil:
 		return importDone
 	case began:
-		fmt.Fprintf(stderr, "disqo: import stopped: %v\nThe other jobs are still in the source. To go on, run the same command again.\n", err)
+		fmt.Fprintf(stderr, "disqo: import stopped: %v\n%s To go on, run the same command again.\n", err, left)
 		return importStopped
 	default:
 		fmt.Fprintf(stderr, "disqo: import: nothing was moved: %v\n", err)
@@ -76,8 +88,12 @@ func moveJobs(args []string, stdout, stderr io.Writer) int {
 func moveFlags(o *moveOptions) *flag.FlagSet {
 	f := brokerFlags("import", &o.Options)
 	f.BoolVar(&o.dryRun, "dry-run", false, "only count the jobs of the source")
+	o.redis.flags(f)
 	return f
 }
+
+var errNoSource = errors.New("the source must be beanstalk://host[:port] or redis[s]://host[:port], with any password percent-encoded " +
+	"(for files of Disque, use disqo import-disque)")
 
 func parseMove(args []string) (*moveOptions, error) {
 	o := new(moveOptions)
@@ -86,10 +102,18 @@ func parseMove(args []string) (*moveOptions, error) {
 		return nil, err
 	}
 	if len(words) != 1 {
-		return nil, errors.New("name one source, such as beanstalk://127.0.0.1:11300")
+		return nil, errors.New("name one source, such as redis://127.0.0.1:6379 or beanstalk://127.0.0.1:11300")
 	}
-	if o.from, err = url.Parse(words[0]); err != nil || sources[o.from.Scheme] == nil || o.from.Hostname() == "" {
-		return nil, errors.New("the source must be beanstalk://host[:port] (for files of Disque, use disqo import-disque)")
+	if o.from, err = url.Parse(words[0]); err != nil || o.from.Hostname() == "" {
+		return nil, errNoSource
 	}
-	return o, o.Complete()
+	switch {
+	case o.fromRedis():
+		err = o.redis.complete(o.from)
+	case o.from.Scheme != "beanstalk":
+		err = errNoSource
+	case o.redis != redisOptions{}:
+		err = errors.New("--pattern and the --source options are only for Redis")
+	}
+	return o, cmp.Or(err, o.Complete())
 }

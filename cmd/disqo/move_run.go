@@ -28,7 +28,7 @@ type mover struct {
 
 // run moves all jobs. began reports whether it may have changed anything.
 func (m *mover) run(ctx context.Context) (began bool, err error) {
-	if m.source, err = sources[m.from.Scheme](ctx, m.from); err != nil {
+	if m.source, err = dialBeanstalkd(ctx, m.from); err != nil {
 		return false, err
 	}
 	defer m.source.close()
@@ -48,9 +48,7 @@ func (m *mover) run(ctx context.Context) (began bool, err error) {
 	if m.target.hasNode(m.source.serverID()) {
 		return false, errors.New("the source is the broker itself, or a node of its cluster")
 	}
-	if m.target.lacksAOF() {
-		fmt.Fprintf(m.stderr, "disqo: import: warning: %s keeps jobs only in memory; CONFIG SET appendonly yes writes them to disk\n", m.Addr)
-	}
+	m.target.warnWithoutAOF(m.stderr)
 	if err := m.copyPauses(queues); err != nil {
 		return true, err
 	}

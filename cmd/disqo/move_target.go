@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"math"
 	"strings"
 
@@ -38,7 +39,11 @@ func (b *broker) mentions(text string, command ...string) bool {
 // hasNode reports whether id is a part of the id of a node in the broker's cluster.
 func (b *broker) hasNode(id string) bool { return b.mentions(id, "HELLO") }
 
-func (b *broker) lacksAOF() bool { return b.mentions("aof_enabled:0", "INFO", "persistence") }
+func (b *broker) warnWithoutAOF(stderr io.Writer) {
+	if b.mentions("aof_enabled:0", "INFO", "persistence") {
+		fmt.Fprintf(stderr, "disqo: import: warning: %s keeps jobs only in memory; CONFIG SET appendonly yes writes them to disk\n", b.addr)
+	}
+}
 
 func (b *broker) pause(queue string) error {
 	_, err := b.ask("PAUSE", queue, "out", "bcast")

@@ -26,6 +26,8 @@ var replyLimits = resp.ReplyLimits{
 
 // Conn is a connection to a broker. Only one goroutine may use it.
 type Conn struct {
+	Limits resp.ReplyLimits // of a reply; a command that reads bodies may raise them
+
 	nc      net.Conn
 	r       *bufio.Reader
 	secure  bool
@@ -39,7 +41,7 @@ func Dial(ctx context.Context, o *Options) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{nc: nc, r: bufio.NewReader(nc), secure: o.TLS}
+	c := &Conn{Limits: replyLimits, nc: nc, r: bufio.NewReader(nc), secure: o.TLS}
 	if o.Password != "" {
 		auth := []string{"AUTH", o.User, o.Password}
 		if o.User == "" {
@@ -109,7 +111,7 @@ func (c *Conn) Send(commands []byte, deadline time.Time) error {
 // Reply reads the next reply and returns a string, int64, nil or []any. If the broker answered an error, Reply returns
 // it as a resp.ErrorReply. After any other error, the connection can no longer be used.
 func (c *Conn) Reply() (any, error) {
-	v, err := resp.ReadReply(c.r, replyLimits)
+	v, err := resp.ReadReply(c.r, c.Limits)
 	if err == io.EOF && !c.replied && !c.secure {
 		err = fmt.Errorf("%w; does the port speak TLS?", err)
 	}
@@ -131,7 +133,7 @@ func (c *Conn) Transaction(n int) ([]any, error) {
 			return nil, err
 		}
 	}
-	v, err := resp.ReadReply(c.r, replyLimits)
+	v, err := resp.ReadReply(c.r, c.Limits)
 	if results, _ := v.([]any); err == nil && len(results) == n {
 		return results, nil
 	}

@@ -23,7 +23,7 @@ func answering(t *testing.T, answer string) *Conn {
 		_, _ = io.WriteString(theirs, answer)
 		_ = theirs.Close()
 	}()
-	return &Conn{nc: ours, r: bufio.NewReader(ours)}
+	return &Conn{Limits: replyLimits, nc: ours, r: bufio.NewReader(ours)}
 }
 
 func withTimeout(t *testing.T) context.Context {

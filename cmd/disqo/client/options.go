@@ -56,12 +56,21 @@ func (o *Options) Complete() error {
 	if o.Password == "" {
 		o.Password = os.Getenv(passwordEnv)
 	}
+	if strings.Contains(o.Addr, "@") { // other errors would quote the password
+		return errors.New("the address of the broker is host:port; to log in, use --user and " + passwordEnv)
+	}
 	if _, _, err := net.SplitHostPort(o.Addr); err != nil {
 		return fmt.Errorf("the address of the broker is host:port: %w", err)
 	}
-	switch {
-	case o.User != "" && o.Password == "":
+	if o.User != "" && o.Password == "" {
 		return errors.New("--user goes with a password: set " + passwordEnv)
+	}
+	return o.CheckTLS()
+}
+
+// CheckTLS returns an error if the options for TLS contradict each other.
+func (o *Options) CheckTLS() error {
+	switch {
 	case !o.TLS && (o.CACert != "" || o.Cert != "" || o.Key != "" || o.SNI != "" || o.Insecure):
 		return errors.New("--cacert, --cert, --key, --sni and --insecure go with --tls")
 	case (o.Cert == "") != (o.Key == ""):

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/disqo/disqo/cmd/disqo/client"
+)
+
+// redisPasswordEnv is the variable that redis-cli reads too.
+const redisPasswordEnv = "REDISCLI_AUTH"
+
+// redisOptions say how import reaches a Redis, and what it copies.
+type redisOptions struct {
+	client.Options
+	pattern  string // of the keys; "" for all
+	database string // "" for all
+}
+
+func (o *redisOptions) flags(f *flag.FlagSet) {
+	f.StringVar(&o.pattern, "pattern", "", "copy only the keys of Redis that match this `glob`")
+	f.StringVar(&o.CACert, "source-cacert", "", "`file` as for --cacert, but for rediss://")
+	f.StringVar(&o.Cert, "source-cert", "", "`file` as for --cert, but for rediss://")
+	f.StringVar(&o.Key, "source-key", "", "`file` as for --key, but for rediss://")
+	f.StringVar(&o.SNI, "source-sni", "", "`name` as for --sni, but for rediss://")
+	f.BoolVar(&o.Insecure, "source-insecure", false, "as --insecure, but for rediss://")
+}
+
+// forSource rewrites an error of package client, which names the options for the broker.
+func forSource(err error) error {
+	return errors.New(strings.NewReplacer("--tls", "rediss://", "speak TLS?", "need rediss://?", "--", "--source-").Replace(err.Error()))
+}
+
+// complete adds what a URL says. No error quotes the URL: any part of a mistyped one may belong to the password.
+func (o *redisOptions) complete(u *url.URL) error {
+	o.Addr, o.TLS, o.database = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), u.Scheme == "rediss", strings.Trim(u.Path, "/")
+	if _, err := strconv.ParseUint(cmp.Or(o.database, "0"), 10, 31); err != nil || u.RawQuery+u.Fragment != "" {
+		return errors.New("only the number of a database may follow the port; percent-encode special characters in a password")
+	}
+	password, hasColon := u.User.Password()
+	o.User, o.Password = u.User.Username(), cmp.Or(password, os.Getenv(redisPasswordEnv))
+	if !hasColon && o.Password == "" { // as in redis-cli
+		o.User, o.Password = "", o.User
+	}
+	if o.User != "" && o.Password == "" {
+		return errors.New("the user of Redis needs a password: set " + redisPasswordEnv)
+	}
+	if err := o.CheckTLS(); err != nil {
+		return forSource(err)
+	}
+	return nil
+}
+
+// redisSource is the Redis that import copies. It gets only AUTH, SELECT and commands that read.
+type redisSource struct{ *keyConn }
+
+func dialRedis(ctx context.Context, o *redisOptions) (redisSource, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+	defer cancel()
+	conn, err := client.Dial(ctx, &o.Options)
+	if err == nil {
+		if _, err = conn.Ask(ctx, []string{"SCAN", "0", "COUNT", "1"}); err == nil {
+			return redisSource{newKeyConn("Redis", conn)}, nil
+		}
+		conn.Close()
+	}
+	switch code := errorCode(err); {
+	case code == "":
+		err = fmt.Errorf("%w; check the address, and use rediss:// only for TLS", forSource(err))
+	case conn == nil: // the reply may quote the password
+		err = fmt.Errorf("it refuses the user or the password, or needs none (%s)", code)
+	case code == "NOAUTH":
+		err = errors.New("it needs a password: set " + redisPasswordEnv + ", or use redis://user:password@host")
+	}
+	return redisSource{}, fmt.Errorf("the source %s: %w", o.Addr, err)
+}
+
+// databases returns the numbers of the databases that have keys. It tries each, because INFO needs more rights. partial reports that
+// the server is a node of a Redis Cluster.
+func (s redisSource) databases(ctx context.Context, only string) (numbers []int, partial bool, err error) {
+	if n, err := strconv.Atoi(only); err == nil {
+		return []int{n}, false, s.use(n)
+	}
+	for n := 0; ctx.Err() == nil; n++ {
+		switch err := s.use(n); {
+		case errorCode(err) == "ERR":
+			return numbers, strings.Contains(err.Error(), "cluster mode"), nil
+		case err != nil:
+			return nil, false, fmt.Errorf("%w; to copy only database 0, end the URL with /0", err)
+		}
+		keys, err := s.number("DBSIZE")
+		if err != nil {
+			return nil, false, err
+		}
+		if keys > 0 {
+			numbers = append(numbers, n)
+		}
+	}
+	return nil, false, errInterrupted
+}
+
+// The replies of PEXPIRETIME and PTTL that are no time.
+const (
+	noExpiry = -1
+	noKey    = -2
+)
+
+// expiry returns when a key expires, in Unix milliseconds, or noExpiry or noKey.
+func (s redisSource) expiry(name string) (int64, error) {
+	at, err := s.number("PEXPIRETIME", name)
+	if errorCode(err) != "" { // before Redis 7.0
+		if at, err = s.number("PTTL", name); at >= 0 {
+			at += time.Now().UnixMilli()
+		}
+	}
+	return at, err
+}
