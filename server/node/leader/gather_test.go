@@ -63,10 +63,10 @@ func TestNewLeaderKnowsPastElements(t *testing.T) {
 				p.Mark = &queueing.PushMark{TriedAt: triedAt}
 				_, _, err := m.Queues.Push(p, &shards.AOFPos{})
 				require.NoError(t, err)
-				c.Run(time.Second)
 			}
 			leader, began := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Leader.Leads() })], c.Now
 			push(leader, 0)
+			c.Run(time.Second)
 			spare := preferSpare(c, leader)
 			require.Equal(t, 1, leader.Poll(50*time.Millisecond, true))
 			c.Run(untilCrash)
