@@ -71,6 +71,33 @@ func BenchmarkListCycle(b *testing.B) {
 	}
 }
 
+// BenchmarkSortedSetCycle adds a member of 128 bytes to a set of 10,000, and pops the one with the lowest score.
+func BenchmarkSortedSetCycle(b *testing.B) {
+	s := newSession(b).another()
+	add, pop := words("ZADD set 0 member"), words("ZPOPMIN set")
+	add[2], add[3] = nil, make([]byte, 128)
+	run := func(args [][]byte) {
+		s.Execute(args)
+		s.Sent(len(s.Reply.B), session.BusyBytes)
+		s.Confirm(s.SentBytes())
+	}
+	var added int64
+	addNext := func() {
+		added++
+		add[2] = strconv.AppendInt(add[2][:0], added+added*7919%10000, 10)
+		add[3] = strconv.AppendInt(add[3][:0], added, 10)[:128]
+		run(add)
+	}
+	for range 10000 {
+		addNext()
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		addNext()
+		run(pop)
+	}
+}
+
 // BenchmarkParallelJobCycles does the same with one session for each processor (-cpu 1,2,4). The sessions have one
 // queue each, or share one queue, which is one lock.
 func BenchmarkParallelJobCycles(b *testing.B) {

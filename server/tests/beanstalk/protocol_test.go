@@ -3,6 +3,7 @@ package beanstalk
 import (
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,5 +117,21 @@ func TestTubesAreQueues(t *testing.T) {
 		c.insert(put(0, 0, hour, "from a tube"))
 		require.Contains(t, r.Do("GETJOB", "FROM", "default"), "from a tube")
 		require.Contains(t, r.Do("tube-stats", "false"), "unknown command")
+	})
+}
+
+// A kick is no delivery, also at a node that has only a copy.
+func TestKickOfACopy(t *testing.T) {
+	aloneAndForwarded(t, func(t *testing.T, a, b *servertest.Server) {
+		c, r := connect(t, a), b.Dial(t)
+		job := c.insert(put(0, hour, hour, "x"))
+		var id string
+		servertest.Until(t, "the copy is there", patience, func() bool {
+			id = regexp.MustCompile(`D-\S+`).FindString(r.Do("JSCAN", "BUSYLOOP"))
+			return id != ""
+		})
+		require.Equal(t, ":1\r\n", r.Do("ENQUEUE", id))
+		c.is("reserve", reserved(job))
+		c.shows("stats-job "+job, "reserves: 1", "timeouts: 0")
 	})
 }
