@@ -303,7 +303,7 @@ func TestRenameCommand(t *testing.T) {
 	id := c.Job("q", "x")
 	require.Equal(t, ":1\r\n", c.Do("QPEEK", "q"), "two commands may exchange their names")
 	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), c.Do("QLEN", "q", "1"))
-	require.Equal(t, ":109\r\n", c.Do("COMMAND", "COUNT"), "COMMAND does not list removed commands")
+	require.Equal(t, ":131\r\n", c.Do("COMMAND", "COUNT"), "COMMAND does not list removed commands")
 	require.NotContains(t, c.Do("COMMAND", "LIST"), bulk("shutdown"))
 	require.Equal(t, ok, c.Do("D3Bug", "FLUSHALL"))
 	require.Nil(t, decode(t, c.Do("SHOW", id)))

@@ -124,6 +124,14 @@ var attempts = map[string][]string{
 	"qset": {"QSET billing RATE 1 1", "QSET * RATE 1 1", "QSET mai? RATE 1 1"}, "qunset": {"QUNSET billing", "QUNSET b*"},
 	"qget": {"QGET -> *0", "QGET billing"}, "qgroups": {"QGROUPS billing"}, "qtimes": {"QTIMES billing", "QTIMES billing CLUSTER"},
 
+	"zadd": {"ZADD billing 1 x"}, "zincrby": {"ZINCRBY billing 1 x"}, "zscore": {"ZSCORE billing x"}, "zmscore": {"ZMSCORE billing x"},
+	"zrank": {"ZRANK billing x"}, "zrevrank": {"ZREVRANK billing x"}, "zcard": {"ZCARD billing"}, "zcount": {"ZCOUNT billing 0 1"},
+	"zrange": {"ZRANGE billing 0 1"}, "zrevrange": {"ZREVRANGE billing 0 1"}, "zrangebyscore": {"ZRANGEBYSCORE billing 0 1"},
+	"zrevrangebyscore": {"ZREVRANGEBYSCORE billing 1 0"}, "zscan": {"ZSCAN billing 0"}, "zrem": {"ZREM billing x"},
+	"zremrangebyrank": {"ZREMRANGEBYRANK billing 0 1"}, "zremrangebyscore": {"ZREMRANGEBYSCORE billing 0 1"}, "zpopmin": {"ZPOPMIN billing"},
+	"zpopmax": {"ZPOPMAX billing"}, "bzpopmin": {"BZPOPMIN mail billing 0.01"}, "bzpopmax": {"BZPOPMAX billing mail 0.01"},
+	"zmpop": {"ZMPOP 2 mail billing MIN"}, "bzmpop": {"BZMPOP 0.01 2 mail billing MIN"},
+
 	"lpush": {"LPUSH billing x"}, "rpush": {"RPUSH billing x"}, "lpushx": {"LPUSHX billing x"}, "rpushx": {"RPUSHX billing x"},
 	"lpop": {"LPOP billing"}, "rpop": {"RPOP billing 2"}, "blpop": {"BLPOP mail billing 1"}, "brpop": {"BRPOP billing mail 1"},
 	"lmpop": {"LMPOP 2 mail billing LEFT"}, "blmpop": {"BLMPOP 1 2 mail billing LEFT"},

@@ -251,5 +251,5 @@ func TestUnsupportedCommandIsLogged(t *testing.T) {
 		require.Contains(t, c.Do(name, "tasks", "id"), "-ERR unknown command")
 	}
 	require.Equal(t, 1, strings.Count(log.String(), "a command of Redis that Disqo does not have"))
-	require.Contains(t, log.String(), `command=HEXISTS instead="Disqo has lists and jobs only`)
+	require.Contains(t, log.String(), `command=HEXISTS instead="Disqo has lists, sorted sets and jobs only`)
 }

@@ -18,14 +18,14 @@ import (
 func TestMissingWritesOfRedisAreNoticed(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)
-	for _, name := range []string{"EVAL", "evalsha", "SCRIPT", "FCALL", "Set", "ZADD", "XADD", "HEXPIRE", "JSON.SET", "SPUBLISH"} {
+	for _, name := range []string{"EVAL", "evalsha", "SCRIPT", "FCALL", "Set", "ZUNIONSTORE", "XADD", "HEXPIRE", "JSON.SET", "SPUBLISH"} {
 		want := "-FAILED unknown command '" + name + "': ..."
 		servertest.Replied(t, want, c.Do(name, "k", "v"))
 		require.Equal(t, ok+queued, c.Do("MULTI")+c.Do("RPUSH", "q", "x"))
 		servertest.Replied(t, want, c.Do(name, "k", "v"))
 		servertest.Replied(t, "-EXECABORT...", c.Do("EXEC"))
 	}
-	for _, name := range []string{"GET", "ZCARD", "WAIT", "SAVE", "MODULE", "NOSUCH"} {
+	for _, name := range []string{"GET", "ZRANGEBYLEX", "WAIT", "SAVE", "MODULE", "NOSUCH"} {
 		servertest.Replied(t, "-ERR unknown command...", c.Do(name, "k"))
 	}
 }

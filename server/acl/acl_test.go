@@ -47,9 +47,10 @@ func TestRules(t *testing.T) {
 		{"+@consume -@consume", "off -@all"},
 		{"+@consume -getjob", "off -@all +ackjob +fastack +nack +working +bury +enqueue +dequeue " +
 			"+lpop +rpop +blpop +brpop +lmpop +blmpop +lmove +blmove +rpoplpush +brpoplpush +lrem +ltrim +del +unlink +lset +rename +renamenx +expire +pexpire +expireat +pexpireat +persist " +
+			"+zrem +zremrangebyrank +zremrangebyscore +zpopmin +zpopmax +bzpopmin +bzpopmax +zmpop +bzmpop " +
 			"+subscribe +unsubscribe +psubscribe +punsubscribe"},
 		{"+addjob", "off -@all +addjob"},
-		{"+addjob +lpush +rpush +lpushx +rpushx +linsert +publish", "off -@all +@produce"},
+		{"+addjob +lpush +rpush +lpushx +rpushx +linsert +zadd +zincrby +publish", "off -@all +@produce"},
 		{"+GETJOB +ackjob", "off -@all +getjob +ackjob"},
 		{"+cluster|info", "off -@all +cluster|info"},
 		{"+cluster", "off -@all +cluster|info +cluster|nodes +cluster|myid +cluster"},

@@ -42,7 +42,7 @@ func TestCodesOfMissingCommands(t *testing.T) {
 
 // phpWrites prints how each write ends: alone, in MULTI and in a pipeline.
 const phpWrites = `
-$writes = ['eval' => ['return 1'], 'zAdd' => ['k', 1, 'v'], 'set' => ['k', 'v'], 'rPush' => ['k', str_repeat('x', 2000)]];
+$writes = ['eval' => ['return 1'], 'zAdd' => ['k', 1, str_repeat('x', 2000)], 'set' => ['k', 'v'], 'rPush' => ['k', str_repeat('x', 2000)]];
 foreach ($writes as $method => $arguments) {
     foreach ([null, Redis::MULTI, Redis::PIPELINE] as $mode) {
         $redis = new Redis();
