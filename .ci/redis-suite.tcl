@@ -16,13 +16,17 @@ set ::test_server_fd {}
 
 # A test is left out if its text matches a pattern.
 set ::leftOut {
+    "several sorted sets, ranges by member or ZRANDMEMBER" {\mz(union|inter|diff|rangestore|lexcount|randmember)|bylex}
     "the replication stream" {attach_to_replication_stream|replicaof}
     "scripts" {\m(eval|script) [^$]}
     "DEBUG" {debug (reload|loadaof|sleep)|should lazy expire keys}
     "Redis' directives" {MULTI with config error}
     "Redis' files" {r (dump|restore|save|bgrewriteaof|\$cmd)\M|config set appendonly}
-    "other data types" {\mr (sadd|zadd|hset|xadd|xgroup|incr|getex|setbit)\M|WRONGTYPE|nolist|DEL \+ SET|keepttl|in 'set' command|setex z|"SET k1}
+    "other data types" {\mr (sadd|hset|xadd|xgroup|incr|getex|setbit)\M|nolist|keepttl|in 'set' command|setex z|"SET k1}
     "COPY, MOVE, RANDOMKEY, SORT or SWAPDB" {\mr (copy|move|randomkey|sort|swapdb)\M}
+}
+if {$unit ne "unit/type/zset"} {
+    dict append ::leftOut "other data types" {|WRONGTYPE|DEL \+ SET} ;# the list that stands in for a string is of the right type
 }
 
 proc send_data_packet {fd status data {elapsed 0}} {
@@ -45,6 +49,9 @@ proc test {name code args} {
             return [leave_out $reason $name]
         }
     }
+    if {$name eq "ZRANGE BYSCORE REV LIMIT"} {
+        r zadd z1{t} 1 a 2 b 3 c 4 d ;# a test of ZRANGESTORE would have left this set
+    }
     uplevel 1 [list run_test $name $code {*}$args]
 }
 
@@ -53,10 +60,10 @@ rename ::redis::__dispatch__raw__ ::redis::send
 proc ::redis::__dispatch__raw__ {id method arguments} {
     switch -glob -nocase -- "$method [lrange $arguments 0 1]" {
         "function flush" - "debug log *" - "debug quicklist-packed-threshold *" - "debug set-active-expire *" -
-        "config set list-*" - "config set save" {
+        "config set list-*" - "config set zset-*" - "config set save" {
             return OK
         }
-        "config get list-*" {
+        "config get list-*" - "config get zset-*" {
             return [list [lindex $arguments 1] 0]
         }
     }

@@ -1,6 +1,7 @@
 package arg
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"strconv"
@@ -20,7 +21,7 @@ func Float(b []byte) (x float64, inRange, ok bool) {
 		}
 	}
 	x, err := strconv.ParseFloat(text, 64)
-	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(x) || strings.Contains(text, "_") {
+	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(x) || bytes.ContainsAny(b, "_İ") { // ToLower turns İ into i
 		return 0, false, false
 	}
 	digits, _, _ := strings.Cut(text, exponent)

@@ -235,15 +235,18 @@ func LPos(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	var found []int
 	most := int64(s.ReplyLimit() / positionBytes)
 	withList(s, args, false, func() {
 		if surveyed := s.Surveyed(ReadOfLPos, args); surveyed != nil {
-			found = surveyed.Positions
+			replyPositions(s, surveyed.Positions, count, most)
 		} else {
-			found = positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest)
+			replyPositions(s, positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest), count, most)
 		}
 	})
+}
+
+// replyPositions writes the reply to LPOS, unless it has more than most positions.
+func replyPositions(s *session.Session, found []int, count, most int64) {
 	switch {
 	case int64(len(found)) > most:
 		s.RefuseList(reply.TooLarge(s, "use a smaller COUNT"))

@@ -1,6 +1,7 @@
 package sortedsets
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/disqo/disqo/server/command/reply"
@@ -28,11 +29,11 @@ func ZScan(s *session.Session, args [][]byte) {
 	}
 	filter, err := scan.ParseFilter(args[3:], false)
 	begin, found, left := len(s.Reply.B), 0, min(filter.Count, scanMax)
-	limit := begin + s.ReplyLimit()
+	limit, appendScore := begin+s.ReplyLimit(), resp.AppendDouble
 	write := func(member []byte, score float64) bool {
 		if left--; filter.Matches(string(member)) {
 			s.AddBody(member)
-			s.Reply.Bulk(resp.AppendDouble(nil, score))
+			s.Reply.Bulk(appendScore(nil, score))
 			found++
 		}
 		return left > 0 && s.ReplyTakesMore(limit, len(member))
@@ -43,7 +44,7 @@ func ZScan(s *session.Session, args [][]byte) {
 			cursor, err = 0, nil
 		case err != nil:
 		case isSmall(set):
-			cursor = 0
+			cursor, appendScore = 0, appendScoreOfSmall
 			set.Range(store.Lowest, 0, func(member []byte, score float64) bool {
 				write(member, score)
 				return true
@@ -61,6 +62,14 @@ func ZScan(s *session.Session, args [][]byte) {
 			head.Array(2 * found)
 		})
 	}
+}
+
+// appendScoreOfSmall prints even large integers, such as nanoseconds since 1970, in full. Redis does that only when it scans a small set.
+func appendScoreOfSmall(b []byte, score float64) []byte {
+	if score == math.Trunc(score) && math.Abs(score) <= 1<<62 {
+		return strconv.AppendInt(b, int64(score), 10)
+	}
+	return resp.AppendDouble(b, score)
 }
 
 func isSmall(set *store.SortedSet) (small bool) {

@@ -1,4 +1,4 @@
-// Package linear checks that the list commands and MULTI are linearizable: whatever several clients see, one Redis could
+// Package linear checks that lists, sorted sets and MULTI are linearizable: whatever several clients see, one Redis could
 // have answered by executing their commands one at a time. Each command, pipeline or transaction goes to a random node,
 // also while the leader is restarted.
 //

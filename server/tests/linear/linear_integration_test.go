@@ -4,4 +4,4 @@ package linear
 
 import "testing"
 
-func TestListsAreLinearizableLong(t *testing.T) { checkSetups(t, 4) }
+func TestCommandsAreLinearizableLong(t *testing.T) { checkSetups(t, 4) }

@@ -19,7 +19,7 @@ import (
 
 var (
 	runs = flag.Int("linear.runs", 1, "least number of histories for each setup")
-	seed = flag.Uint64("linear.seed", 1, "seed of the first history")
+	seed = flag.Uint64("linear.seed", 1, "seed of the first history; odd seeds mix sorted sets with the lists")
 	addr = flag.String("linear.addr", "", "address of a running server to check instead")
 )
 
@@ -30,7 +30,7 @@ const (
 	calls   = 300 // of each client in a history
 )
 
-func TestListsAreLinearizable(t *testing.T) { checkSetups(t, *runs) }
+func TestCommandsAreLinearizable(t *testing.T) { checkSetups(t, *runs) }
 
 // checkSetups checks at least so many histories on each setup.
 func checkSetups(t *testing.T, runs int) {
@@ -72,7 +72,7 @@ func record(t *testing.T, nodes *servertest.Nodes, seed uint64) []porcupine.Oper
 	var wg sync.WaitGroup
 	for i := range clients {
 		wg.Go(func() {
-			r := &recorder{workload: workload{rng: rand.New(rand.NewPCG(seed, uint64(i))), client: i}, began: began}
+			r := &recorder{workload: workload{rng: rand.New(rand.NewPCG(seed, uint64(i))), client: i, sets: seed%2 == 1}, began: began}
 			errs[i] = r.run(nodes)
 			histories[i] = r.history
 		})

@@ -143,6 +143,11 @@ const errNoKey = servertest.Failure("ERR no such key")
 
 // execute executes a command in one of the forms that workload makes, and returns its reply.
 func (l lists) execute(c []string) any {
+	if l.meetsWrongType(c) {
+		return errWrongType
+	} else if typeFor(c[0]) == "zset" {
+		return l.executeOnSet(c)
+	}
 	name, left := c[0], strings.HasPrefix(strings.TrimPrefix(c[0], "B"), "L")
 	switch name {
 	case "LPUSH", "RPUSH", "LPUSHX", "RPUSHX":
@@ -212,7 +217,7 @@ func (l lists) read(c []string) any {
 	case "EXISTS":
 		return int64(min(1, len(l[c[1]])) + min(1, len(l[c[2]])))
 	case "TYPE":
-		return []string{"none", "list"}[min(1, len(l[c[1]]))]
+		return l.typeOf(c[1])
 	case "DBSIZE":
 		return int64(len(l))
 	case "KEYS":

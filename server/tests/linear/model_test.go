@@ -75,6 +75,9 @@ func sameReply(c []string, want, got any) bool {
 		missing := func(name any) bool { return !slices.Contains(keys, name) }
 		return len(keys) == len(want.([]any)) && !slices.ContainsFunc(want.([]any), missing)
 	}
+	if typeFor(c[0]) == "zset" {
+		return slices.Equal(flat(want), flat(got))
+	}
 	return reflect.DeepEqual(want, got)
 }
 
@@ -163,6 +166,9 @@ func (db database) execute(c []string) (reply any, touched []string) {
 
 // rewrites reports whether a command counts as a change of its first list even if that has the same elements afterwards.
 func rewrites(c []string, reply any) bool {
+	if changed, ok := reply.(int64); ok {
+		return c[0] == "ZADD" && changed > 0
+	}
 	_, succeeded := reply.(string)
 	return succeeded && slices.Contains([]string{"LTRIM", "LSET", "LMOVE", "BLMOVE"}, c[0])
 }

@@ -10,6 +10,9 @@ import (
 // names are in different shards.
 var names = []string{"a", "b", "c"}
 
+// timeout is that of blocking commands, in seconds.
+const timeout = "0.002"
+
 // call is one command, or the commands between MULTI and EXEC.
 type call struct {
 	client   int
@@ -25,6 +28,7 @@ type workload struct {
 	client int
 	calls  int
 	pushed int
+	sets   bool // it also uses sorted sets
 }
 
 // visit returns what the client sends to one node before it picks another: a pipeline, which is mostly a single call, or
@@ -93,7 +97,9 @@ func (w *workload) command() []string {
 	list, other := names[order[0]], names[order[1]]
 	side := func() string { return w.of("LEFT", "RIGHT") }
 	count := w.of("1", "2", "5", "400")
-	const timeout = "0.002"
+	if w.sets && w.rng.IntN(5) < 2 {
+		return w.setCommand(list, other, count)
+	}
 	switch w.rng.IntN(29) {
 	case 0, 1, 2, 3, 4:
 		return append([]string{w.of("LPUSH", "RPUSH", "LPUSH", "RPUSH", "LPUSHX", "RPUSHX"), list}, w.elements()...)
@@ -143,4 +149,37 @@ func (w *workload) command() []string {
 		}
 	}
 	return []string{"LRANGE", list, "0", "-1"}
+}
+
+// setCommand returns a command for a sorted set. Clients compete for a few members.
+func (w *workload) setCommand(set, other, count string) []string {
+	member := w.of("x", "x", "y", "z")
+	score := func() string { return strconv.Itoa(w.rng.IntN(6)) }
+	switch w.rng.IntN(16) {
+	case 0, 1, 2, 3:
+		c := []string{"ZADD", set, "CH", w.of("CH", "CH", "NX", "XX", "GT", "LT"), score(), member}
+		for _, e := range w.elements() {
+			c = append(c, score(), e)
+		}
+		return c
+	case 4, 5:
+		return []string{"ZINCRBY", set, score(), member}
+	case 6, 7:
+		return []string{"ZREM", set, member, w.of("x", "y")}
+	case 8:
+		return []string{w.of("ZREMRANGEBYSCORE", "ZREMRANGEBYRANK"), set, "0", score()}
+	case 9:
+		return []string{w.of("ZPOPMIN", "ZPOPMAX"), set, count}
+	case 10:
+		return []string{w.of("BZPOPMIN", "BZPOPMAX"), set, other, timeout}
+	case 11:
+		return append(strings.Fields(w.of("ZMPOP", "BZMPOP "+timeout)), "2", set, other, w.of("MIN", "MAX"), "COUNT", count)
+	case 12:
+		return []string{w.of("ZSCORE", "ZRANK"), set, member}
+	case 13:
+		return []string{"ZCARD", set}
+	case 14:
+		return []string{"ZRANGEBYSCORE", set, "-inf", score(), "WITHSCORES"}
+	}
+	return []string{"ZRANGE", set, "0", "-1", "WITHSCORES"}
 }

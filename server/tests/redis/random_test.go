@@ -65,6 +65,8 @@ func (p *program) some(list []string) (out []string) {
 // next adds a command, or a few that belong together.
 func (p *program) next() {
 	switch n := p.rng.IntN(100); {
+	case n < int(p.seed%3)*30: // a third of the programs use only lists
+		p.setCommand()
 	case n < 70:
 		p.listCommand()
 	case n < 90:
@@ -113,7 +115,7 @@ func (p *program) listCommand() {
 	case n < 75:
 		p.add("RPOPLPUSH", list, p.of(lists))
 	case n < 78:
-		p.popMany()
+		p.popMany("LMPOP", sides)
 	case n < 86:
 		p.add("LINSERT", list, p.of([]string{"BEFORE", "AFTER", "before", "After"}), p.of(elements), p.of(elements))
 	case n < 92:
@@ -129,15 +131,15 @@ func (p *program) listCommand() {
 	}
 }
 
-func (p *program) popMany() {
+func (p *program) popMany(name string, sides []string) {
 	names := p.some(lists)
 	count := strconv.Itoa(len(names))
 	if p.rng.IntN(20) == 0 {
 		count = p.number()
 	}
-	words := append([]string{"LMPOP", count}, names...)
+	words := append([]string{name, count}, names...)
 	if p.rng.IntN(4) == 0 {
-		words = append([]string{"BLMPOP", "0.001", count}, names...)
+		words = append([]string{"B" + name, "0.001", count}, names...)
 	}
 	words = append(words, p.of(sides))
 	for range p.rng.IntN(2) {
@@ -158,7 +160,7 @@ func (p *program) keyCommand() {
 		if pattern := p.of([]string{"*", "a*", "?", "mail", "[ab]", "[^a]", "m[a-c]*l", "\\a"}); p.rng.IntN(2) == 0 {
 			p.add("KEYS", pattern)
 		} else {
-			p.add("SCAN", "0", "COUNT", "1000", "MATCH", pattern, "TYPE", p.of([]string{"list", "list", "hash"}))
+			p.add("SCAN", "0", "COUNT", "1000", "MATCH", pattern, "TYPE", p.of([]string{"list", "LIST", "zset", "hash"}))
 		}
 	case n < 30:
 		p.add("DBSIZE")

@@ -189,7 +189,7 @@ const smallest = "-9223372036854775808"
 
 func isHuge(word string) bool {
 	x, _ := strconv.ParseFloat(word, 64)
-	return x > 1e16
+	return x > 9e15
 }
 
 // normal returns a reply without the intended differences.

@@ -39,6 +39,18 @@ var scenes = []scene{
 	{"BLPOP q 0; BLPOP q 0", "CLIENT UNBLOCK FIRST; RPUSH q a b; CLIENT UNBLOCK FIRST"},
 	{"BLMOVE q r LEFT LEFT 0", "CLIENT UNBLOCK FIRST x; CLIENT UNBLOCK FIRST TIMEOUT; RPUSH q a"},
 	{"BLMPOP 0 1 q LEFT", "CLIENT UNBLOCK FIRST ERROR; RPUSH q a"},
+
+	{"BZPOPMIN q 0; BZPOPMAX q 0; BZPOPMIN q 0", "ZADD q 3 c 1 a 4 d 2 b 0.5 c; ZRANGE q 0 -1"},
+	{"BZMPOP 0 2 r q MAX COUNT 2; BZMPOP 0 1 q MIN COUNT 9", "ZADD q 1 a 2 b 3 c 4 d; EXISTS q"},
+	{"BZPOPMIN q r 0", "MULTI; ZADD r 1 a; ZINCRBY r 2 a; ZADD q 1 b; ZCARD r; EXEC"},
+	{"BZPOPMIN q 0", "MULTI; ZADD q 1 a; DEL q; RPUSH q b; EXEC; LPOP q; ZINCRBY q 1 c"},
+	{"BZPOPMIN q 0; BZPOPMAX q 0", "ZADD r 2 b 3 c 1 a; RENAME r q"},
+	{"BLPOP q 0; BZPOPMIN q 0; BLPOP q 0; BZPOPMIN q 0", "ZADD q 1 a 2 b 3 c; RPUSH q x; ZREM q c; RPUSH q x y"},
+	{"BZPOPMIN q 0; BLMOVE q r LEFT LEFT 0; BZPOPMAX r 0", "RPUSH q a; ZADD q 1 b 2 c; RENAME q r"},
+	{"BLMOVE q r LEFT LEFT 0; BZPOPMIN q 0", "ZADD q 1 a; RPUSH q b"},
+	{"BLMOVE q r LEFT LEFT 0; BLPOP q 0", "ZADD r 1 a; RPUSH q b c"},
+	{"BLPOP q r 0", "ZADD q 1 a; RPUSH r b"},
+	{"BZPOPMIN q 0", "CLIENT UNBLOCK FIRST; ZADD q 1 a"},
 }
 
 // Clients that wait are served in the same order and with the same elements, before the next command of the producer.
