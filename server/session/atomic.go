@@ -104,13 +104,20 @@ type listSpan struct {
 	denyOOM     bool // a command is refused when memory is full
 	growth      queueing.Growth
 	targets     [][]byte              // the full names of the lists that get elements
-	sets        [][]byte              // those of them that get members
+	sets        []setTarget           // those of them that get members
+	mayRemove   bool                  // a command so far may remove members
 	loads       map[string]store.Load // what those with settings get
 	largest     int                   // the size of the largest reply so far
 
 	err       error // why no list command is executed
 	postponed []postponed
 	onlyLists bool // all further commands about jobs are postponed
+}
+
+// setTarget is a sorted set that a command of a transaction adds to.
+type setTarget struct {
+	name    []byte
+	members [][]byte // those that need no room in a quota if the set has them when the transaction begins
 }
 
 // runsInHold reports whether a command between two list commands is executed in its place. These commands use queues, so
@@ -146,6 +153,9 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 	}
 	for i, args := range t.commands() {
 		cmd := s.find(args[0])
+		if cmd.Flags&catalog.Write != 0 && !cmd.Lists.Pushes() {
+			span.mayRemove = true
+		}
 		if cmd.Lists == route.NoLists {
 			usesQueuesInSpan := span.first >= 0 && cmd.Name != "select" && runsInHold(cmd)
 			wide = wide || usesQueuesInSpan
@@ -170,7 +180,7 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		case route.PushesToList:
 			s.Node.Queues.AddGrowth(&span.growth, args[1], args[2:])
 		case route.AddsMembers:
-			span.sets = append(span.sets, keyspace.FullName(database, args[1]))
+			span.addSet(keyspace.FullName(database, args[1]), cmd.Members(args))
 			s.Node.Queues.AddMemberGrowth(&span.growth, args[1], cmd.Members(args))
 		case route.EditsList:
 			s.Node.Queues.AddGrowth(&span.growth, args[1], args[len(args)-1:])
@@ -193,7 +203,7 @@ func (span *listSpan) addTarget(n *node.Node, list []byte, cmd *Command, args []
 		for _, body := range args[2:] {
 			load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(body))})
 		}
-	case cmd.Lists == route.AddsMembers: // an earlier command may remove those that the set has now
+	case cmd.Lists == route.AddsMembers:
 		for _, member := range cmd.Members(args) {
 			load = load.Plus(store.Load{Jobs: 1, Bytes: int64(len(member))})
 		}
@@ -208,6 +218,25 @@ func (span *listSpan) addTarget(n *node.Node, list []byte, cmd *Command, args []
 	span.loads[string(list)] = load
 }
 
+// addSet notes that a command adds members.
+func (span *listSpan) addSet(name []byte, members [][]byte) {
+	if _, counted := span.loads[string(name)]; !counted || span.mayRemove {
+		members = nil
+	}
+	span.sets = append(span.sets, setTarget{name, slices.Clone(members)}) // the next command reuses the slice
+}
+
+// discountKnown takes the members that only get a new score out of the loads. It needs the hold.
+func (span *listSpan) discountKnown(n *node.Node, t setTarget) {
+	for _, member := range t.members {
+		_ = n.Shards.ReadSet(t.name, func(set *store.SortedSet) { // the command itself reports a wrong type
+			if _, known := set.Score(member); known {
+				span.loads[string(t.name)] = span.loads[string(t.name)].Plus(store.Load{Jobs: -1, Bytes: -int64(len(member))})
+			}
+		})
+	}
+}
+
 // hasMemoryFor reports whether the list commands of a transaction may run. As in Redis, this is decided once for all.
 func (s *Session) hasMemoryFor(span *listSpan) bool {
 	if span.denyOOM && s.memoryFull() {
@@ -220,13 +249,16 @@ func (s *Session) hasMemoryFor(span *listSpan) bool {
 // element from one list and pushes it to another one must not lose it.
 func (s *Session) beginListSpan(span *listSpan) {
 	span.err = s.beginHold(span.lists, span.writes, span.growth)
+	for i := 0; i < len(span.sets) && span.err == nil; i++ {
+		span.discountKnown(s.Node, span.sets[i])
+	}
 	for i := 0; i < len(span.targets) && span.err == nil; i++ {
 		if span.err = arg.CheckQueueName(span.targets[i], s.Config.Get()); span.err == nil {
 			span.err = s.Node.Queues.PreparePush(span.targets[i], span.growth != queueing.Growth{}, span.loads[string(span.targets[i])])
 		}
 	}
 	for i := 0; i < len(span.sets) && span.err == nil; i++ {
-		span.err = s.Node.Queues.PrepareMembers(span.sets[i])
+		span.err = s.Node.Queues.PrepareMembers(span.sets[i].name)
 	}
 }
 

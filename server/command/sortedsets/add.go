@@ -1,6 +1,8 @@
 package sortedsets
 
 import (
+	"cmp"
+
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
@@ -84,19 +86,19 @@ func add(s *session.Session, set []byte, a adding) {
 		return
 	}
 	cfg, members := s.Config.Get(), make([]store.Member, 0, 1) // one fits on the stack
-	tooLarge := arg.CheckQueueName(set, cfg)
+	refused := cmp.Or(arg.CheckQueueName(set, cfg), checkFramework(set, a.pairs[1]))
 	for i := 0; i < len(a.pairs); i += 2 {
 		score, inRange, _ := arg.Float(a.pairs[i])
 		if !inRange {
 			s.Fail(errNotFloat)
 			return
 		}
-		if members = append(members, store.Member{Name: a.pairs[i+1], Score: score}); tooLarge == nil {
-			tooLarge = newjob.CheckSize(a.pairs[i+1], cfg)
+		if members = append(members, store.Member{Name: a.pairs[i+1], Score: score}); refused == nil {
+			refused = newjob.CheckSize(a.pairs[i+1], cfg)
 		}
 	}
-	if tooLarge != nil {
-		s.RefuseList(tooLarge)
+	if refused != nil {
+		s.RefuseList(refused)
 		return
 	}
 	p := queueing.Push{Bodies: a.names(), Mark: s.PushMark()}
