@@ -40,7 +40,7 @@ func (c argv) lag() int64 {
 		return peerPurgeTime
 	case c.is("PAUSE"), c.is("SCHEDULE"), c.is("UNSCHEDULE"), c.is("FASTACK"), c.has("ASYNC"):
 		return spreadTime
-	case strings.HasSuffix(c[0], "POP"): // also at a single node, the job ends only when the reply has arrived
+	case strings.HasSuffix(c[0], "POP"), strings.Contains(c[0], "ZPOP"): // also at a single node, the job ends only when the reply has arrived
 		return receiptTime + spreadTime
 	}
 	return 0
@@ -65,6 +65,7 @@ var (
 	limitedQueues = []string{"a:limited", "b:limited"}
 	listQueues    = []string{"a:list", "b:list"}
 	allQueues     = slices.Concat(plainQueues, limitedQueues, listQueues)
+	setQueues     = []string{"a:set", "b:set"} // not among those, because a single job would keep all members out
 )
 
 const (
@@ -114,14 +115,25 @@ var generators = map[string]generator{
 	"llen": {3, "$queue", inMulti}, "lrange": {4, "$queue 0|1 -1|2", inMulti}, "lindex": {1, "$queue 0|1|-1", inMulti},
 	"lpos": {1, "$queue $value RANK,-1? COUNT,0? MAXLEN,3?", inMulti}, "lrem": {2, "$list 0|1|-1 $value", inMulti},
 	"ltrim": {1, "$list 0|1 -2|3", inMulti}, "linsert": {1, "$list BEFORE|AFTER $value $new", inMulti}, "lset": {1, "$list 0|-1 $new", inMulti},
-	"del": {1, "$list $list?", inMulti}, "unlink": {1, "$list", inMulti}, "exists": {1, "$queue $queue", inMulti}, "type": {1, "$queue", inMulti},
-	"rename": {1, "$list $list", inMulti}, "renamenx": {1, "$list $list", inMulti},
+	"del": {1, "$list $list|$set?", inMulti}, "unlink": {1, "$list|$set", inMulti},
+	"exists": {1, "$queue $queue|$set", inMulti}, "type": {1, "$queue|$set", inMulti},
+	"rename": {2, "$list,$list|$set,$set", inMulti}, "renamenx": {1, "$list $list", inMulti},
 	"keys": {1, "*|a:*", anywhere}, "scan": {1, "0 COUNT 1000 MATCH,a:*?", anywhere}, "dbsize": {1, "", inMulti},
-	"expire": {1, "$list $seconds NX|XX?", inMulti}, "pexpire": {1, "$list $ms|0", inMulti}, "persist": {1, "$list", inMulti},
+	"expire": {1, "$list $seconds NX|XX?", inMulti}, "pexpire": {2, "$list|$set $ms|0", inMulti}, "persist": {1, "$list", inMulti},
 	"expireat": {1, "$list 1|4000000000", inMulti}, "pexpireat": {1, "$list 1|4000000000000", inMulti},
-	"ttl": {1, "$list", inMulti}, "pttl": {1, "$list", inMulti}, "expiretime": {1, "$list", inMulti}, "pexpiretime": {1, "$list", inMulti},
+	"ttl": {1, "$list", inMulti}, "pttl": {1, "$list|$set", inMulti}, "expiretime": {1, "$list", inMulti}, "pexpiretime": {1, "$list", inMulti},
 	"flushdb": {1, "", inMulti}, "flushall": {1, "", inMulti},
-	"watch": {4, "$list $list?", anywhere}, "unwatch": {1, "", anywhere}, "select": {3, "0|0|1", anywhere},
+	"watch": {4, "$list $list|$set?", anywhere}, "unwatch": {1, "", anywhere}, "select": {3, "0|0|1", anywhere},
+
+	"zadd": {16, "$set NX|XX|GT|LT|INCR? CH? $score $member $score,$member?", inMulti}, "zincrby": {4, "$set $score $member", inMulti},
+	"zpopmin": {1, "$set 2?", inMulti}, "zpopmax": {1, "$set 2?", inMulti}, "zmpop": {1, "2 $set $set MIN|MAX COUNT,2?", inMulti},
+	"bzpopmin": {1, "$set $set? 0.02", inMulti}, "bzpopmax": {1, "$set $set? 0.02", inMulti}, "bzmpop": {1, "0.02 1 $set MIN|MAX", inMulti},
+	"zcard": {1, "$set", inMulti}, "zcount": {1, "$set -inf|(0 $score", inMulti}, "zscan": {1, "$set 0 MATCH,*1? COUNT,2?", inMulti},
+	"zscore": {1, "$set $member", inMulti}, "zmscore": {1, "$set $member $member", inMulti},
+	"zrank": {1, "$set $member", inMulti}, "zrevrank": {1, "$set $member", inMulti},
+	"zrange": {3, "$set 0,-1|0,1,REV|0,inf,BYSCORE,LIMIT,1,2 WITHSCORES?", inMulti}, "zrevrange": {1, "$set 0|1 -1|2 WITHSCORES?", inMulti},
+	"zrangebyscore": {1, "$set -inf $score WITHSCORES? LIMIT,0,2?", inMulti}, "zrevrangebyscore": {1, "$set inf $score WITHSCORES?", inMulti},
+	"zrem": {2, "$set $member $member?", inMulti}, "zremrangebyrank": {1, "$set 0|1 1", inMulti}, "zremrangebyscore": {1, "$set 0 $score", inMulti},
 }
 
 // longReason has a trace that attributes have no space for.
@@ -243,6 +255,14 @@ func (m *comparison) expand(c *twin, name, word string) []string {
 			word = m.oneOf(allQueues...)
 		}
 		m.wereLists[word] = true
+	case "$set":
+		if word = m.oneOf(setQueues...); m.rng.IntN(12) == 0 {
+			return m.expand(c, name, "$list")
+		}
+	case "$score":
+		word = m.oneOf("-2.5", "0", "1", "1", "7", "1700000000000", "inf")
+	case "$member":
+		word = fmt.Sprint("m", m.rng.IntN(6))
 	case "$body", "$new":
 		m.words++
 		word = fmt.Sprint("j", m.words)
@@ -322,6 +342,7 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		}
 		return cmd.with("BUSYLOOP").with("CLUSTER")
 	case "GETJOB":
+		cmd = m.withSetFirst(c, cmd)
 		if !cmd.has("TIMEOUT") && !cmd.has("NOHANG") {
 			return slices.Insert(cmd, 1, "NOHANG")
 		}
@@ -339,6 +360,10 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		m.avoidOpenTurns(c, cmd[1:])
 	case "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH":
 		m.avoidOpenTurns(c, cmd[1:2])
+	case "ZADD", "ZINCRBY": // of a new set, too, the leader has only the queued jobs
+		if name := string(c.fullName(cmd[1])); name != alwaysLimited && m.hasUnqueuedJobs(name) {
+			cmd[1] = setQueues[0]
+		}
 	case "NACK":
 		if cmd.has("BODY") || cmd.has("YIELD") { // the parts of a command reach their owners in any order
 			cmd = cmd.withOneJob()
@@ -352,6 +377,22 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		return m.fitSettings(c, cmd)
 	}
 	return cmd
+}
+
+// withSetFirst drops the queues that a GETJOB names before a sorted set. It reaches the set only if its own node has no jobs of those.
+func (m *comparison) withSetFirst(c *twin, get argv) argv {
+	first := slices.Index(get, "FROM") + 1
+	set := slices.IndexFunc(get[first:], func(queue string) bool { return m.one.procs[0].node.Shards.IsSortedSet(c.fullName(queue)) })
+	return slices.Delete(get, first, first+max(0, set))
+}
+
+// hasUnqueuedJobs reports whether a queue has leased, delayed or dead jobs.
+func (m *comparison) hasUnqueuedJobs(queue string) (has bool) {
+	m.one.procs[0].node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
+		has = has || j.Queue == queue && j.State != store.Queued && j.State != store.Acked
+		return !has
+	})
+	return has
 }
 
 // avoidOpenTurns replaces those sources of a pop in which several groups may wait for their turn. Groups whose timers have ended
