@@ -107,6 +107,8 @@ func (s *sim) doStep(step *Step) {
 			c.useList(p, step)
 		case opTube:
 			c.useTubes(p, step.Arg)
+		case opSet:
+			c.useSet(p, step.Arg)
 		case opRead:
 			c.read(p, step)
 		case opKick:

@@ -84,6 +84,9 @@
 //	model.go      compares a cluster without faults with a single node
 //	model_commands.go draws its commands from the catalog
 //	model_replies.go  removes from replies what may differ
+//	set_clients.go   programs that use a sorted set during the faults
+//	set_model.go     the sorted set of the list probes
+//	set_probes.go    new scores during a crash or a partition, and ZADD beside version 0.3
 //	tube_conn.go     a connection that speaks the protocol of beanstalkd
 //	tube_clients.go  draws its requests, and sends them during the faults
 //	tube_model.go    compares their replies with those of a single node, also after the loss of the leader

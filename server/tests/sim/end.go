@@ -121,7 +121,7 @@ func (s *sim) drain() {
 			c.command(p, wire.OpAck, j.named())
 		}
 	}
-	s.removeElements(inbox, workingList)
+	s.removeElements(inbox, workingList, taskSet)
 	s.removeElements(tubes...)
 	all, began := strings.Fields(string(bytes.Join(c.queues(), []byte(" ")))), s.now
 	for empty := s.now; s.now-empty < emptyTime; {

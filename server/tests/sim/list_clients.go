@@ -27,22 +27,27 @@ type element struct {
 	next     []*element // that an EXEC may have put in its place
 }
 
-// useList connects a program to a node.
-func (c *clients) useList(p *proc, step *Step) {
-	cn, a := p.connect(), step.Arg
+// converse returns a function that sends a command, and handles its reply unless that is an error. The client hangs up after the last reply.
+func (c *conn) converse() func(command string, handle func(reply string)) {
 	var handlers []func(reply string)
-	send := func(command string, handle func(reply string)) {
-		handlers = append(handlers, handle)
-		cn.send(command)
-	}
-	cn.onReply = func(reply string) {
+	c.onReply = func(reply string) {
 		if !isError(reply) {
 			handlers[0](reply)
 		}
 		if handlers = handlers[1:]; len(handlers) == 0 {
-			cn.hangUp()
+			c.hangUp()
 		}
 	}
+	return func(command string, handle func(reply string)) {
+		handlers = append(handlers, handle)
+		c.send(command)
+	}
+}
+
+// useList connects a program to a node.
+func (c *clients) useList(p *proc, step *Step) {
+	cn, a := p.connect(), step.Arg
+	send := cn.converse()
 	for range mix(a, 1) % 4 {
 		body, e := c.newElement()
 		send("LPUSH "+inbox+" "+body, func(string) { e.holders = c.s.holdersOf(body) })
@@ -157,7 +162,7 @@ func (s *sim) checkElements() {
 }
 
 func ofListClient(v *store.Job) bool {
-	return v.Queue == inbox || v.Queue == workingList || slices.Contains(tubes, v.Queue)
+	return v.Queue == inbox || v.Queue == workingList || v.Queue == taskSet || slices.Contains(tubes, v.Queue)
 }
 
 // mayLose returns an excuse if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.

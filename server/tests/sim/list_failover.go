@@ -53,8 +53,8 @@ func (l *listProbe) loseFollower() {
 
 // haveCopies reports whether at least two nodes have each element.
 func (l *listProbe) haveCopies() bool {
-	for i := range l.lists {
-		if slices.ContainsFunc(l.lists[i].elements, func(e string) bool { return len(l.s.holdersOf(e)) < 2 }) {
+	for _, elements := range [][]string{l.lists[0].elements, l.lists[1].elements, l.lists[2].elements, l.ranked()} {
+		if slices.ContainsFunc(elements, func(e string) bool { return len(l.s.holdersOf(e)) < 2 }) {
 			l.s.advance(l.s.now + second) // the search is slow
 			return false
 		}

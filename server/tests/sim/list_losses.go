@@ -48,14 +48,30 @@ func (l *listProbe) drawReplacement(old []string) (commands, next []string) {
 	return commands, next
 }
 
-// replaceAndCrash kills the leader while it replaces elements. Its followers may have just run out of memory.
+// replaceAndCrash kills the leader while it replaces elements.
 func (l *listProbe) replaceAndCrash() {
 	s := l.s
-	leader := s.checkOneLeader(s.procs, 0)
 	l.check, l.avoid = "replaced", nil
 	old := l.pushCopied(oldList, 6)
 	l.expect(exchange{"LPOP " + newList, "nil"})
 	commands, next := l.drawReplacement(old)
+	l.crashDuring(commands, func(popped []string) {
+		p := l.drawNode()
+		has := slices.Concat(popped, wordsIn(l.ask(p, "LRANGE "+oldList+" 0 -1")), wordsIn(l.ask(p, "LRANGE "+newList+" 0 -1")))
+		for i := range old {
+			if s.violates("replaced", nil, !slices.Contains(has, old[i]) && !slices.Contains(has, next[i])) {
+				s.fail("replaced", nil, "the leader is killed during %q, and no list has %s or %s", commands, old[i], next[i])
+			}
+		}
+	})
+	l.deleteAtAllHolders(oldList, newList)
+}
+
+// crashDuring kills the leader while it runs commands. Its followers may have just run out of memory. check runs before that node is
+// back, and gets the words of the replies.
+func (l *listProbe) crashDuring(commands []string, check func(received []string)) {
+	s := l.s
+	leader := s.checkOneLeader(s.procs, 0)
 	c := l.drawNode().connect()
 	if l.rng.IntN(2) == 0 {
 		for _, p := range s.procs {
@@ -67,7 +83,7 @@ func (l *listProbe) replaceAndCrash() {
 	}
 	c.send(commands...)
 	s.advance(s.now + l.rng.Int64N(80))
-	began, popped := s.now, wordsIn(strings.Join(c.replies, " "))
+	began, received := s.now, wordsIn(strings.Join(c.replies, " "))
 	s.faults.kill(leader, awayTime)
 	c.hangUp()
 	for _, p := range s.procs {
@@ -75,17 +91,10 @@ func (l *listProbe) replaceAndCrash() {
 	}
 	l.avoid = leader
 	s.advance(s.now + takeoverTime)
-	p := l.drawNode()
-	has := slices.Concat(popped, wordsIn(l.ask(p, "LRANGE "+oldList+" 0 -1")), wordsIn(l.ask(p, "LRANGE "+newList+" 0 -1")))
-	for i := range old {
-		if s.violates("replaced", nil, !slices.Contains(has, old[i]) && !slices.Contains(has, next[i])) {
-			s.fail("replaced", nil, "node %d is killed during %q, and no list has %s or %s", leader.num, commands, old[i], next[i])
-		}
-	}
+	check(received)
 	s.advance(began + awayTime)
 	s.waitForLinks()
 	l.avoid = nil
-	l.deleteAtAllHolders(oldList, newList)
 }
 
 // deleteAtAllHolders deletes lists when each node has offered its elements to the leader.

@@ -11,7 +11,8 @@ import (
 type listModel struct {
 	rng      *rand.Rand
 	lists    [3]modelList
-	elements int // so far
+	scores   map[string]int // of rankedSet
+	elements int            // so far
 }
 
 type modelList struct {
@@ -24,7 +25,7 @@ type modelList struct {
 type exchange struct{ command, reply string }
 
 func newListModel(seed uint64) *listModel {
-	return &listModel{rng: rand.New(rand.NewPCG(seed, 4)), lists: [3]modelList{{name: "red"}, {name: "green"}, {name: "blue"}}}
+	return &listModel{rng: rand.New(rand.NewPCG(seed, 4)), scores: map[string]int{}, lists: [3]modelList{{name: "red"}, {name: "green"}, {name: "blue"}}}
 }
 
 func (m *listModel) newElement() string {
@@ -84,7 +85,7 @@ func (m *listModel) readAll() (all []exchange) {
 	for i := range m.lists {
 		all = append(all, m.lists[i].read())
 	}
-	return all
+	return append(all, m.readSet())
 }
 
 // drawPipeline draws some commands, of which some may be a transaction.
@@ -119,7 +120,9 @@ func (m *listModel) drawPush(l *modelList, count int) exchange {
 // drawCommand draws a command that does not wait.
 func (m *listModel) drawCommand() exchange {
 	l, side := m.drawList(), m.drawSide()
-	switch kind := m.rng.IntN(16); {
+	switch kind := m.rng.IntN(22); {
+	case kind >= 16:
+		return m.drawSetCommand()
 	case kind < 4:
 		return m.drawPush(l, 1+m.rng.IntN(3))
 	case kind == 4:

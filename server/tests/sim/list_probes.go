@@ -37,8 +37,9 @@ func (s *sim) probeLists() {
 	l.expireAfter(l.restartLeader)
 	l.expireAfter(l.failOver)
 	l.check, l.avoid = "one list", nil
-	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete())
+	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete(), l.deleteSet())
 	l.tryToLose()
+	l.probeSets()
 	for _, p := range s.procs {
 		if c := l.conns[p]; c != nil {
 			c.hangUp()

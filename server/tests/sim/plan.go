@@ -30,6 +30,7 @@ const (
 	opList
 	opLimited
 	opTube
+	opSet
 	opRestart
 	opFlush
 	opRewrite
@@ -64,7 +65,7 @@ const (
 
 var opNames = [numOps]string{
 	"ADDJOB", "GETJOB", "PAUSE", "ENQUEUE", "DEQUEUE", "DELJOB", "read", "BURY", "KICK", "KICKJOB", "PROMOTE", "QPURGE", "LMOVE", "WAITJOB", "list client",
-	"limited worker", "tube client",
+	"limited worker", "tube client", "set client",
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
@@ -244,6 +245,9 @@ func makePlan(r *rand.Rand, w *profile, nodes int, long int64) (plan []Step) {
 	}
 	if r.IntN(2) == 0 {
 		every(30, opLimited, 1)
+	}
+	if r.IntN(2) == 0 {
+		every(15, opSet, 1)
 	}
 	slices.SortStableFunc(plan, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return plan
