@@ -43,11 +43,11 @@ func (s *protocol) crash(now int64, h uint32, worker string, fx *Effects) bool {
 		return false
 	}
 	s.countJobEvent(j, EventFailed)
-	f, limit := wire.Failure{Worker: worker, Crashed: true, Crashes: saturate(s.crashes(h))}, s.queues[j.queue].rules().crashLimit()
+	f := wire.Failure{Worker: worker, Crashed: true, Crashes: saturate(s.crashes(h))}
 	s.spreadFailure(now, h, f, fx)
 	a := s.slots.attributes(h)
 	switch {
-	case f.Crashes >= limit && limit > 0 && a.generation < lastGeneration:
+	case s.hasCrashedTooOften(h) && a.generation < lastGeneration:
 		s.setReason(h, a, fmt.Appendf(nil, "lost its worker %d times", f.Crashes))
 		s.die(now, h, fx)
 	case f.Crashes > crashesAtOnce && s.historyOf(h).Consumer == 0: // consumers with a name see the deliveries, and decide for themselves
@@ -98,4 +98,10 @@ func (s *protocol) onLastFailure(from uint16, m *wire.LastFailure, fx *Effects) 
 	case c != nil && c.handedOverTo(c.node):
 		s.sendFailure(h, nodeset.Of(c.node).Without(from), false, fx)
 	}
+}
+
+// hasCrashedTooOften reports whether a job has reached the MAXCRASHES of its queue.
+func (s *protocol) hasCrashedTooOften(h uint32) bool {
+	limit := s.queues[s.slots.get(h).queue].rules().crashLimit()
+	return limit > 0 && s.crashes(h) >= limit
 }

@@ -213,7 +213,8 @@ func (s *protocol) noteReportedFailure(now int64, r *report) {
 	if h == 0 || generationOf(r.attributes) < s.generation(h) {
 		return
 	}
-	if j := s.slots.get(h); r.counts.Nacks > j.nacks || r.counts.Redeliveries > j.redeliveries {
+	died := isDead(generationOf(r.attributes)) && !s.hasCrashedTooOften(h) // BURY raises no count, and the breaker ignores crashes
+	if j := s.slots.get(h); died || r.counts.Nacks > j.nacks || r.counts.Redeliveries > j.redeliveries {
 		s.noteOutcome(now, h, false)
 	}
 }

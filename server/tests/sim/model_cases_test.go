@@ -45,6 +45,15 @@ var modelCases = map[string]string{
 		L ADDJOB q k 0
 		A WORKING #j
 		A GETJOB NOHANG FROM q`,
+	"the breaker counts BURY at a follower": `
+		A ADDJOB q j 0
+		A GETJOB FROM q
+		wait 1s
+		L QSET q BREAKER 1 100
+		A BURY #j
+		A ADDJOB q k 0
+		wait 1s
+		B GETJOB NOHANG FROM q`,
 	"the breaker counts a failure at a follower": `
 		A ADDJOB q j 0
 		A GETJOB FROM q
