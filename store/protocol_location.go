@@ -314,7 +314,7 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	until := min(now+left, maxTime-4*askOneBefore)
 	stale := !force && !s.isNewer(h, a)
 	senderHasJob := a.firstHand() && (a.kind == locationLeased || a.Node == c.node)
-	if stale && senderHasJob && j.retry > 0 && c.node != nodeset.Self {
+	if stale && senderHasJob && j.retry > 0 && c.node != nodeset.Self && !s.isOverruled(c, a) {
 		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
 		s.reschedule(h, func() {
 			j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter())
@@ -360,6 +360,12 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	if notBefore == 0 {
 		s.markIfOwnerGone(now, h)
 	}
+}
+
+// isOverruled reports whether a client has moved a job to another node since what an announcement says, and that node answers. The
+// sender will give way to it, and tell nobody.
+func (s *protocol) isOverruled(c *copies, a *announcement) bool {
+	return c.location != locationUnknown && c.node != a.Node && followsClient(c.number, a.Number) && s.answers(c.node)
 }
 
 // noteBackOff notes whether a job backs off at another node. Then no consumer has it, so it takes no slot. Call it within reschedule.

@@ -343,3 +343,24 @@ func TestHoldersThatWaitedTakeTurns(t *testing.T) {
 	}
 	require.Equal(t, 1, delivered)
 }
+
+// A client has ended a back-off while its node was down. That node announces it after its start, which must not delay a later takeover.
+func TestHolderIgnoresALeaseThatAClientHasEnded(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, old, owner := m.addWithMaxTries(0, 5, 50), m.nodes[0], m.nodes[1]
+	require.Len(t, old.fetch("q", 1), 1)
+	require.True(t, old.nack(id, nil))
+	m.pass(100)
+	log := logSnapshot(old)
+	m.kill(0)
+	owner.apply(func(s *Shard) { require.True(t, s.Enqueue(m.now, &id, &owner.fx)) })
+	m.pass(100)
+	restartFromLog(old, Trust{Complete: true, Peers: true}, log...)
+	m.connect(0)
+	old.apply(func(s *Shard) { s.announce(m.now, s.others(s.index.Find(&id)), s.index.Find(&id), &old.fx) })
+	m.pass(100)
+	m.kill(0, 1)
+	m.pass(3000)
+	require.Equal(t, "queued", m.states(id)[2])
+}
