@@ -116,15 +116,16 @@ func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Ef
 	s.setSent(h, s.sent(h).Or(to))
 	s.sendMovedAfter(h, to, fx)
 	s.sendExpiryAfter(now, h, to, fx)
-	s.sendBackOffAfter(now, h, to, fx)
+	s.sendLeaseAfter(now, h, to, fx)
 	s.sendFailure(h, to, false, fx)
 }
 
-// sendBackOffAfter is called after a copy was sent. A copy says only that its job backs off, and an announcement says how long.
-func (s *protocol) sendBackOffAfter(now int64, h uint32, to nodeset.Set, fx *Effects) {
+// sendLeaseAfter is called after a copy was sent. Only an announcement says how long a job backs off, and whether its
+// delivery has yet to count as a try.
+func (s *protocol) sendLeaseAfter(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	switch {
-	case a == nil || a.flags&attrsOfBackOff == 0:
+	case a == nil || a.flags&(attrsOfBackOff|attrDelivered) == 0:
 	case c.leased(s.slots.get(h), now):
 		s.sendLeased(now, h, to, false, fx)
 	case c.location == locationLeased && c.node != nodeset.Self && c.until > now:

@@ -148,9 +148,13 @@ func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 func (s *protocol) followDelivery(h uint32, m *announcement) {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	current := m.firstHand() || m.Number == c.number
-	if a == nil || m.Node != c.node || !current {
-		return
+	if a != nil && m.Node == c.node && current {
+		a.noteDelivery(m)
 	}
+}
+
+// noteDelivery takes over from an announcement whether a delivery has yet to count.
+func (a *attributes) noteDelivery(m *announcement) {
 	if a.flags &^= attrDelivered; m.uncounted && m.Attributes != nil && m.Attributes.Tries == a.tries {
 		a.flags |= attrDelivered
 	}

@@ -138,7 +138,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		return
 	}
 	if a.Node == nodeset.Self {
-		s.resumeBackOff(now, h, a, fx)
+		s.recallOwnLease(now, h, a, fx)
 		return
 	}
 	j := s.slots.get(h)
@@ -188,14 +188,14 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	}
 }
 
-// resumeBackOff is called when a job is said to be at this node. If this node has lost the job during a back-off, and knows only the copy
-// that the sender has just returned, the back-off goes on here. The other holders expect that, so they would not answer a question.
-func (s *protocol) resumeBackOff(now int64, h uint32, a *announcement, fx *Effects) {
+// recallOwnLease is called when a job is said to be at this node, which may have lost it and know only the copy that the sender has just
+// returned. Then a delivery has yet to count here too, and a back-off goes on. The other holders expect that, so they would not answer a question.
+func (s *protocol) recallOwnLease(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c, own := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
-	if !a.backingOff || !s.isStandby(h) || own == nil || own.flags&attrWaitsElsewhere == 0 {
+	if !s.isStandby(h) || own == nil || c.location != locationUnknown || c.node != a.from || c.number != a.Number {
 		return
 	}
-	if c.location != locationUnknown || c.node != a.from || c.number != a.Number {
+	if own.noteDelivery(a); !a.backingOff || own.flags&attrWaitsElsewhere == 0 {
 		return
 	}
 	s.reschedule(h, func() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -251,4 +252,22 @@ func TestHolderRecordsThatALeaseHasEndedInAPause(t *testing.T) {
 	h := holder.s.index.Find(&id)
 	holder.s.waitForPause(h, holder.s.slots.get(h), &fx)
 	require.Len(t, fx.Journal.Ends, 1)
+}
+
+// A node that gets its copy during a lease may be the one that counts it. It may also have made that delivery, and lost the job since.
+func TestNewHolderCountsALease(t *testing.T) {
+	t.Parallel()
+	for _, emptied := range []int{0, 2} {
+		m := newMesh(t, 3)
+		id := m.addWithMaxTries(0, 2, 0)
+		require.Len(t, m.nodes[0].fetch("q", 1), 1)
+		m.pass(500)
+		m.nodes[emptied].apply(func(s *Shard) { s.forget(s.index.Find(&id)) })
+		giver := m.nodes[1]
+		giver.apply(func(s *Shard) { s.sendCopy(m.now, s.index.Find(&id), nodeset.Of(giver.numberOf(emptied)), &giver.fx) })
+		m.pass(10)
+		m.kill(1, 2-emptied)
+		m.pass(10_000)
+		require.EqualValues(t, 1, m.attributes(id, emptied).Tries, "node %d", emptied)
+	}
 }
