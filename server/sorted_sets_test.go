@@ -47,6 +47,7 @@ func TestSortedSetsAreQueues(t *testing.T) {
 		},
 		"rate":    {"QSET s RATE 1 3600; ZPOPMIN s 2 -> [a 1]", "ZPOPMIN s -> []", "ZREM s b -> 1"},
 		"ordered": {"QSET s ORDERED; ZADD s 3 c -> FAILED the queue is ORDERED...", "ZPOPMIN s -> [a 1]"},
+		"renamed": {"QSET o ORDERED; RENAME s o -> FAILED the queue is ORDERED...", "ZCARD s -> 2"},
 		"full node": {
 			"CONFIG SET maxmemory 1; ZADD s 3 c -> OOM...", "MULTI; ZREM s a; LPUSH l a; EXEC -> EXECABORT...", "ZPOPMIN s -> [a 1]", "ZREM s b -> 1",
 		},

@@ -65,6 +65,9 @@ func (qs *Queues) Rename(from, to []byte) error {
 		qs = qs.replacing()
 	}
 	err := qs.PreparePush(to, false, qs.growthByRename(to, shifts))
+	if err == nil && qs.shards.IsSortedSet(from) {
+		err = qs.PrepareMembers(to)
+	}
 	if err == nil {
 		err = qs.reserveShifts(to, shifts, replaced*qs.removalSize(to))
 	}
