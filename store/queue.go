@@ -1,8 +1,7 @@
 package store
 
 import (
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -78,12 +77,12 @@ type queue struct {
 	hasQueued  bool // the directory counts it as a list of its database
 	hasAsked   bool // RequestForWaiters has nothing to do for it; such queues are last in queueTable.waited
 	pause      Pause
-	deadHere   int32                 // dead jobs that this node counts for the cluster; see countsDead
-	retrying   int32                 // delayed jobs that have failed before
-	times      *Times                // nil until a job is delivered
-	jobs       *order                // queued jobs in order of delivery
-	list       list                  // the queue as a list; see queue_lists.go
-	dead       *btree.BTreeG[uint32] // dead jobs, oldest first; nil until there is one
+	deadHere   int32           // dead jobs that this node counts for the cluster; see countsDead
+	retrying   int32           // delayed jobs that have failed before
+	times      *Times          // nil until a job is delivered
+	jobs       *order          // queued jobs in order of delivery
+	list       list            // the queue as a list; see queue_lists.go
+	dead       tree.Of[uint32] // dead jobs, oldest first; nil until there is one
 	waiters    waitList
 	ctime      int64  // when it became live
 	atime      int64  // when a job was last queued or delivered

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -13,7 +12,7 @@ import (
 // the number of leased ones. It includes the copies of this node, so a new leader need not own these jobs first. It is derived from the
 // jobs, and a shard keeps it only after a command has needed it.
 type agenda struct {
-	order   *btree.BTreeG[appointment] // without the leased jobs
+	order   tree.Of[appointment] // without the leased jobs
 	byJob   map[uint32]appointment
 	counts  map[section]int
 	builtTo int64 // the position where BuildAgenda goes on; -1: it is done
@@ -116,7 +115,7 @@ func (s *queueTable) leaveAgenda(h uint32) {
 // BuildAgenda adds up to n further jobs to the agenda, and reports whether it is complete. First and Inventory need that.
 func (s *queueTable) BuildAgenda(n int) (complete bool) {
 	if s.agenda == nil {
-		order := btree.NewBTreeGOptions(appointment.before, btree.Options{NoLocks: true})
+		order := tree.New(appointment.before)
 		s.agenda = &agenda{order: order, byJob: map[uint32]appointment{}, counts: map[section]int{}}
 	}
 	if s.agenda.builtTo >= 0 {

@@ -6,16 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/keyspace"
 )
 
 // directory lets commands find and count some queues without visiting the others.
 type directory struct {
-	byName     *btree.BTreeG[*queue]
-	byPosition *btree.BTreeG[positioned]
+	byName     tree.Of[*queue]
+	byPosition tree.Of[positioned]
 	// unsorted has the newest queues, which are not in the trees yet. A node that only holds copies may create and drop a queue
 	// for each job, and should not pay for the trees then.
 	unsorted []*queue
@@ -53,10 +52,9 @@ func (a positioned) before(b positioned) bool {
 }
 
 func newDirectory() directory {
-	options := btree.Options{NoLocks: true}
 	return directory{
-		byName:     btree.NewBTreeGOptions(func(a, b *queue) bool { return a.name < b.name }, options),
-		byPosition: btree.NewBTreeGOptions(positioned.before, options),
+		byName:     tree.New(func(a, b *queue) bool { return a.name < b.name }),
+		byPosition: tree.New(positioned.before),
 		otherLists: map[int]int{},
 	}
 }

@@ -4,8 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/record"
 )
 
@@ -26,9 +25,9 @@ type expiry struct {
 
 // expiries has the lists of a shard that expire.
 type expiries struct {
-	lists *btree.BTreeG[*queue] // the next one first; nil until there is one
-	next  int64                 // its time; 0: there is none
-	held  []*queue              // their time has come, and the leader may still gather elements of them
+	lists tree.Of[*queue] // the next one first; nil until there is one
+	next  int64           // its time; 0: there is none
+	held  []*queue        // their time has come, and the leader may still gather elements of them
 
 	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
@@ -41,7 +40,7 @@ func expiresBefore(a, b *queue) bool {
 // set changes the time of a list that has an expiry.
 func (x *expiries) set(q *queue, at int64) {
 	if x.lists == nil {
-		x.lists = btree.NewBTreeGOptions(expiresBefore, btree.Options{NoLocks: true})
+		x.lists = tree.New(expiresBefore)
 	}
 	e := q.list.expiry
 	x.lists.Delete(q)

@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"sort"
 
-	"github.com/tidwall/btree"
+	"github.com/disqo/disqo/store/internal/tree"
 )
 
 // A queue is a sorted set while members are queued in it. Its order has them in two indexes instead of a line. Another job
@@ -17,8 +17,8 @@ import (
 // SortedSet has the indexes of a queue. A nil set is empty. It is valid until the next change of its shard.
 type SortedSet struct {
 	table    *queueTable
-	byScore  *btree.BTreeG[setEntry]
-	byMember *btree.BTreeG[setEntry]
+	byScore  tree.Of[setEntry]
+	byMember tree.Of[setEntry]
 	queued   int    // members, also superseded ones
 	sought   []byte // the member of the entry without a job
 }
@@ -33,14 +33,14 @@ type setEntry struct {
 const setCost = 400
 
 func (s *queueTable) newSet() *SortedSet {
-	set, options := &SortedSet{table: s}, btree.Options{NoLocks: true}
+	set := &SortedSet{table: s}
 	before := func(a, b setEntry) bool {
 		if a.key != b.key {
 			return a.key < b.key
 		}
 		return a.h != b.h && bytes.Compare(set.memberOf(a.h), set.memberOf(b.h)) < 0
 	}
-	set.byScore, set.byMember = btree.NewBTreeGOptions(before, options), btree.NewBTreeGOptions(before, options)
+	set.byScore, set.byMember = tree.New(before), tree.New(before)
 	s.account(&s.usage.Queues, setCost)
 	return set
 }

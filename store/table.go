@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/tidwall/btree"
-
 	"github.com/disqo/disqo/store/finished"
 	"github.com/disqo/disqo/store/internal/arena"
 	"github.com/disqo/disqo/store/internal/index"
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
@@ -24,8 +23,8 @@ type jobTable struct {
 	index           *index.Index
 	arena           arena.Arena
 	wheel           wheel
-	evictable       *btree.BTreeG[uint32] // jobs that will never be delivered again, oldest first
-	clusterAhead    int64                 // see SetClusterAhead
+	evictable       tree.Of[uint32] // jobs that will never be delivered again, oldest first
+	clusterAhead    int64           // see SetClusterAhead
 	lastCtime       int64
 	lastChange      int64 // of any history by this node
 	newest          int64 // the latest creation time of jobs that came from other nodes
@@ -52,9 +51,9 @@ type jobTable struct {
 
 	clock recordedClock
 
-	settings    settings.Table                 // what is valid for all nodes
-	rewritten   settings.Cursor                // how far Rewrite is with it
-	timedPauses *btree.BTreeG[*settings.Queue] // its pauses that end by themselves, the next one first; nil: there are none
+	settings    settings.Table           // what is valid for all nodes
+	rewritten   settings.Cursor          // how far Rewrite is with it
+	timedPauses tree.Of[*settings.Queue] // its pauses that end by themselves, the next one first; nil: there are none
 
 	tokens map[jobid.ID]jobToken // of jobs that were delivered with one
 	keys   *unique.Table         // of jobs that were added with one
@@ -211,6 +210,6 @@ func (s *jobTable) before(a, b uint32) bool {
 	return bytes.Compare(x.id[:], y.id[:]) < 0
 }
 
-func (s *jobTable) newOrder() *btree.BTreeG[uint32] {
-	return btree.NewBTreeGOptions(s.before, btree.Options{NoLocks: true})
+func (s *jobTable) newOrder() tree.Of[uint32] {
+	return tree.New(s.before)
 }

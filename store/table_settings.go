@@ -3,8 +3,7 @@ package store
 import (
 	"cmp"
 
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/settings"
 )
@@ -35,7 +34,7 @@ func (s *jobTable) putEntry(e settings.Entry) *settings.Row {
 	s.account(s.usage.entryPart(e), e.Cost())
 	if q, ok := e.(*settings.Queue); ok && q.PausedFor != 0 {
 		if s.timedPauses == nil {
-			s.timedPauses = btree.NewBTreeGOptions(endsBefore, btree.Options{NoLocks: true})
+			s.timedPauses = tree.New(endsBefore)
 		}
 		s.timedPauses.Set(q)
 	}

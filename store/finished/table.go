@@ -5,10 +5,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/tidwall/btree"
-
 	"github.com/disqo/disqo/store/internal/index"
 	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -18,20 +17,20 @@ type Table struct {
 	all     []*Job // nil: the place is free
 	free    []uint32
 	byID    *index.Index
-	byEnd   *btree.BTreeG[*Job]
-	byUntil *btree.BTreeG[*Job]
+	byEnd   tree.Of[*Job]
+	byUntil tree.Of[*Job]
 	holes   memory.Holes
 }
 
 // NewTable returns an empty table.
 func NewTable() *Table {
-	orderBy := func(time func(*Job) int64) *btree.BTreeG[*Job] {
-		return btree.NewBTreeGOptions(func(a, b *Job) bool {
+	orderBy := func(time func(*Job) int64) tree.Of[*Job] {
+		return tree.New(func(a, b *Job) bool {
 			if c := cmp.Compare(time(a), time(b)); c != 0 {
 				return c < 0
 			}
 			return jobid.Compare(a.ID, b.ID) < 0
-		}, btree.Options{NoLocks: true})
+		})
 	}
 	t := &Table{
 		byEnd:   orderBy(func(f *Job) int64 { return f.End.At }),

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"maps"
 
-	"github.com/tidwall/btree"
-
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 )
 
@@ -13,9 +12,9 @@ import (
 type Table struct {
 	byID    map[jobid.ID]*Key
 	byName  map[Name]*Key
-	records Key                 // a ring of all, from the one with the oldest record in the AOF to the newest
-	over    *btree.BTreeG[*Key] // those that are over and stay taken, by the end of their time
-	kept    *btree.BTreeG[*Key] // the same, by queue and id
+	records Key           // a ring of all, from the one with the oldest record in the AOF to the newest
+	over    tree.Of[*Key] // those that are over and stay taken, by the end of their time
+	kept    tree.Of[*Key] // the same, by queue and id
 }
 
 // NewTable returns an empty table.
@@ -23,18 +22,18 @@ func NewTable() *Table {
 	byID := func(a, b *Key) bool { return jobid.Compare(a.ID, b.ID) < 0 }
 	k := &Table{
 		byID: map[jobid.ID]*Key{}, byName: map[Name]*Key{},
-		over: btree.NewBTreeGOptions(func(a, b *Key) bool {
+		over: tree.New(func(a, b *Key) bool {
 			if c := cmp.Compare(a.Until, b.Until); c != 0 {
 				return c < 0
 			}
 			return byID(a, b)
-		}, btree.Options{NoLocks: true}),
-		kept: btree.NewBTreeGOptions(func(a, b *Key) bool {
+		}),
+		kept: tree.New(func(a, b *Key) bool {
 			if a.Queue != b.Queue {
 				return a.Queue < b.Queue
 			}
 			return byID(a, b)
-		}, btree.Options{NoLocks: true}),
+		}),
 	}
 	k.records.older, k.records.newer = &k.records, &k.records
 	return k
