@@ -142,6 +142,12 @@ func (n *Node) SetPeers(list []peers.Peer) {
 	n.Peers.Set(list)
 }
 
+// Flush removes all jobs and queues from this node, which stays in its cluster.
+func (n *Node) Flush(logged *shards.AOFPos) error {
+	defer n.Leader.NoteFlush()
+	return n.Queues.Flush(logged)
+}
+
 // Reset removes all peers, jobs and queues, and gives the node another id unless id is "".
 func (n *Node) Reset(id string, logged *shards.AOFPos) error {
 	n.resetMu.Lock()

@@ -21,7 +21,7 @@ func Debug(s *session.Session, args [][]byte) {
 	case sub == "flushall" && s.User().Tenant():
 		s.Reply.Error(s.RefuseLimited("debug|flushall"))
 	case sub == "flushall":
-		if err := s.Node.Queues.Flush(&s.Logged); err != nil {
+		if err := s.Node.Flush(&s.Logged); err != nil {
 			s.Fail(err)
 			return
 		}

@@ -327,6 +327,18 @@ func (l *Leader) NoteIncomplete() {
 	}
 }
 
+// NoteFlush is called when the node has dropped all its jobs. If it leads, it must gather those that its followers still hold. It does not
+// begin at once, because they may be flushed next.
+func (l *Leader) NoteFlush() {
+	l.NoteIncomplete()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range l.members {
+		m.gathered = false
+	}
+	l.gather.retryAt = l.clock.Now() + gatherRetry
+}
+
 // claimStep queues some elements, and ends the pass after the last. It reports false if the AOF has no space.
 func (l *Leader) claimStep(ps *pass) bool {
 	if ps.shard == len(l.shards.All()) {

@@ -151,3 +151,21 @@ func TestSuccessorDoesNotWaitForAnAbsentNode(t *testing.T) {
 	c.Run(4 * time.Second)
 	require.Zero(t, next.Leader.VacantSince())
 }
+
+// No timer brings a dead job back to the leader, where clients look for it.
+func TestFlushedLeaderGathersAgain(t *testing.T) {
+	t.Parallel()
+	c, leader, _ := nodetest.ElectedCluster(t)
+	require.NoError(t, nodetest.Push(leader.Node, "q", 1, 1))
+	c.Run(time.Second)
+	buried, err := nodetest.BuryHere(leader.Node, &leader.Fetch("q", 1)[0], "why")
+	require.NoError(t, err)
+	require.True(t, buried)
+	c.Run(time.Minute)
+
+	require.NoError(t, leader.Flush(&shards.AOFPos{}))
+	c.Run(time.Second)
+	require.Zero(t, leader.Shards.Jobs(), "there is time to flush the other nodes")
+	c.Run(6 * time.Second)
+	require.Equal(t, 1, leader.Shards.Jobs())
+}

@@ -270,7 +270,7 @@ func (n *faultInjector) doCommand(p *proc, step *Step) {
 	switch step.Op {
 	case opFlush:
 		held := n.loseData(p)
-		if err := p.node.Queues.Flush(&pos); err == nil || len(held) > 0 {
+		if err := p.node.Flush(&pos); err == nil || len(held) > 0 {
 			for _, j := range held {
 				j.flushed = true
 				s.clients.countLoss(p, j)
