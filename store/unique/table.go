@@ -124,7 +124,7 @@ func (k *Table) Remove(o *Key) {
 }
 
 // HasKept reports whether some key stays taken although its job is over.
-func (k *Table) HasKept() bool { return k.over.Len() > 0 }
+func (k *Table) HasKept() bool { return len(k.byID) > 0 && k.over.Len() > 0 }
 
 // NextToExpire returns the kept key whose time ends first, or nil.
 func (k *Table) NextToExpire() *Key {
