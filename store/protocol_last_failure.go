@@ -93,8 +93,8 @@ func (s *protocol) onLastFailure(from uint16, m *wire.LastFailure, fx *Effects) 
 	s.setFailure(h, f)
 	s.journalFailure(h, fx)
 	switch c := s.slots.copies(h); {
-	case s.handedOver(h):
-		s.sendFailure(h, s.others(h).Without(from), true, fx)
+	case s.handedOver(h): // also back to the sender, which keeps no copy of an at-most-once job
+		s.sendFailure(h, s.others(h), true, fx)
 	case c != nil && c.handedOverTo(c.node):
 		s.sendFailure(h, nodeset.Of(c.node).Without(from), false, fx)
 	}

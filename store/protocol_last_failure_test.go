@@ -126,3 +126,19 @@ func TestTraceFollowsAJobThatMovesOn(t *testing.T) {
 		requireTraced(t, third.testShard, id)
 	}
 }
+
+// An at-most-once job goes back before its failure has come. Its first node has forgotten both by then.
+func TestTraceFollowsAJobThatGoesBack(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	first, second := m.nodes[0], m.nodes[1]
+	id, _ := second.add(m.spec("q", "b", 1, 1, 0))
+	require.Empty(t, first.fetch("q", 1))
+	second.apply(func(s *Shard) {
+		s.handOver(m.now, s.index.Find(&id), second.numberOf(0), &second.fx)
+		s.onLastFailure(second.numberOf(0), &wire.LastFailure{ID: id, Failure: wire.Failure{At: m.now, Crashes: 1}}, &second.fx)
+	})
+	m.pass(5)
+	j := first.get(id)
+	require.EqualValues(t, 1, j.Crashes())
+}
