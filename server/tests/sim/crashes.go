@@ -127,6 +127,9 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 	var held []*job
 	if !p.logged {
 		p.emptiedAt = s.now
+		if p.node.Peers.Size() == 1 { // FORGET has left it no node to hand anything to
+			p.faults.note(dataLoss, s.now+newsTime)
+		}
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
 			if j := s.clients.byID[v.ID]; j != nil {
 				j.faults.note(dataLoss, s.now+newsTime)
