@@ -306,10 +306,10 @@ func (s *Session) tryRequest(r *request) bool {
 		s.requests.until += s.leaderWait() - jobsGrace
 	}
 	switch over := now >= s.requests.until || s.stopped; {
-	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && sick == nil && s.givesUpOnLeader(over):
-		s.runRequest(r)
 	case sick != nil:
 		s.failRequest(sickError(sick))
+	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && s.givesUpOnLeader(over):
+		s.runRequest(r)
 	case s.leaderLacks(r):
 		s.failRequest(fault.Text(store.ErrOldNode))
 	case over, r.mayHavePushed() && s.Node.Leader.IsOutdated():

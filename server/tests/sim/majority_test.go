@@ -77,3 +77,25 @@ func TestRegainedMajorityLasts(t *testing.T) {
 		s.endCoroutines()
 	}
 }
+
+// A node loses all its peers while a push waits for the leader. It has no majority then, so it must not serve the list itself.
+func TestWaitingPushFailsAtARemovedNode(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
+	defer s.endCoroutines()
+	s.byMajority, s.wholeBrokers = true, true
+	for range s.o.Nodes {
+		s.addNode()
+	}
+	s.gossip()
+	s.advance(recoveryTime)
+	leader, p := s.drawRoles()
+	s.faults.freeze(leader, minute)
+	s.advance(s.now + 2*second)
+	c := p.begin("RPUSH list element")
+	s.advance(s.now + 10)
+	p.node.SetPeers(nil)
+	require.True(t, s.waitUntil(second, func() bool { return len(c.replies) == 1 }))
+	require.Contains(t, c.replies[0], "-LEAVING")
+	require.Zero(t, p.node.Shards.Jobs())
+}
