@@ -41,13 +41,15 @@ type proc struct {
 	guests  []*guest
 	blocked []*coroutine // sessions that wait for other nodes
 
-	faults          faultLog
-	boot            int   // how often it was started; it identifies a run of the process
-	alive           bool  // it runs, or is frozen
-	frozen          bool  // it is suspended, and will continue
-	since           int64 // when alive or frozen last changed
-	emptiedAt       int64 // when it last stopped in good order without a log
-	unservedAt      int64 // when it was last seen without a leader, with a new one, or gathering the lists
+	faults    faultLog
+	boot      int   // how often it was started; it identifies a run of the process
+	alive     bool  // it runs, or is frozen
+	frozen    bool  // it is suspended, and will continue
+	since     int64 // when alive or frozen last changed
+	emptiedAt int64 // when it last stopped in good order without a log
+
+	recentAcks      [2]int64 // jobs that its clients have acknowledged in this period of watchMemory, and in the one before
+	unservedAt      int64    // when it was last seen without a leader, with a new one, or gathering the lists
 	leaderEpoch     uint64
 	logFailed       bool // its log has failed, so it is about to end
 	leaving         bool

@@ -205,6 +205,7 @@ func (c *conn) send(commands ...string) {
 // sendWords sends one command, whose words may have any bytes.
 func (c *conn) sendWords(words ...string) {
 	c.p.s.writeAll("a client sends %q to node %d", words, c.p.num)
+	c.p.noteAcks(words)
 	c.input = append(c.input, words)
 	c.wake()
 }

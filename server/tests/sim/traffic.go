@@ -124,8 +124,16 @@ func (l *link) checkReceiverLives(id jobid.ID) {
 // What a node may use besides the bodies of its jobs, in bytes.
 const (
 	memoryPerJob  = 512
-	memoryPerNode = 32 << 10 // queues, and acknowledgements of unknown jobs
+	memoryPerAck  = 200      // if the job is unknown, until the other nodes have answered
+	memoryPerNode = 32 << 10 // queues, and older acknowledgements of unknown jobs
 )
+
+// noteAcks is called with each command of a client.
+func (p *proc) noteAcks(words []string) {
+	if words[0] == "ACKJOB" {
+		p.recentAcks[0] += int64(len(words) - 1)
+	}
+}
 
 // watchMemory checks every few seconds, also during faults, that the memory of each node is in proportion to its jobs.
 func (s *sim) watchMemory() {
@@ -135,7 +143,8 @@ func (s *sim) watchMemory() {
 		}
 		parts := p.node.Shards.MemoryParts()
 		runs := parts.Schedules // each may have a job that still claims its key, which is no larger and which no scan shows
-		most := memoryPerNode + parts.Settings + parts.Schedules + runs + parts.Keys
+		most := memoryPerNode + parts.Settings + parts.Schedules + runs + parts.Keys + memoryPerAck*(p.recentAcks[0]+p.recentAcks[1])
+		p.recentAcks = [2]int64{0, p.recentAcks[0]}
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			most += memoryPerJob + int64(len(v.Body))*5/4
 			return true
