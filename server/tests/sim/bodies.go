@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -12,8 +13,10 @@ import (
 
 // newBody is a body that a node has given a job.
 type newBody struct {
-	text string
-	at   int64
+	text   string
+	at     int64
+	id     jobid.ID // that the NACK has named
+	behind bool     // a separated node had moved the job by then, and given it another id
 }
 
 // drawRevision draws the options BODY and TTL of a NACK for one job. Each body is new, and begins with the number of the job.
@@ -30,10 +33,10 @@ func (c *clients) drawRevision(j *job) (words []string) {
 
 // beginRevision notes the body and the TTL of a command, because the node may deliver the job at once. The caller must call finish
 // with the outcome.
-func (o observer) beginRevision(j *job, c wire.Command) (finish func(changed bool)) {
+func (o observer) beginRevision(j *job, id jobid.ID, c wire.Command) (finish func(changed bool)) {
 	bodies, ttl := j.newBodies, j.renewedTTL
 	if c.Body != nil {
-		j.newBodies = append(bodies, newBody{string(c.Body), o.s.now})
+		j.newBodies = append(bodies, newBody{string(c.Body), o.s.now, id, j.movedAt > 0 && id != j.movedTo})
 		o.writeHistory(j, "with the body %.20s", c.Body)
 	}
 	if c.TTL > 0 {
@@ -57,6 +60,9 @@ func (c *clients) checkBody(j *job, d *delivery, body string) {
 		return
 	}
 	s, latest := c.s, j.newBodies[len(j.newBodies)-1]
+	if latest.behind && d.id != latest.id { // like an acknowledgement, a NACK concerns only its id and later ones
+		return
+	}
 	// Without a fault, the body arrives before the job, so even news on its way is no excuse.
 	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
 	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.faultAtHolder(j, oldVersion, s.now), s.mayMissMove(j)) {

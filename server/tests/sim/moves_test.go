@@ -2,10 +2,12 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A reply that arrives late does not say where its job is now.
@@ -16,4 +18,17 @@ func TestDeliveryFromBeforeAMove(t *testing.T) {
 	require.Equal(t, "new", j.queue)
 	j.noteReceived(&delivery{id: jobid.ID{1}, queue: "old", sentAt: 30})
 	require.Equal(t, "old", j.queue)
+}
+
+// A node that has missed a move can give only the old id a new body.
+func TestNackBehindAMove(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Time: time.Millisecond})
+	old, moved := jobid.ID{1}, jobid.ID{2}
+	j := &job{movedAt: 1, movedTo: moved, number: 1}
+	o := observer{clients: &s.clients}
+	o.beginRevision(j, old, wire.Command{Body: []byte("a")})
+	o.beginRevision(j, moved, wire.Command{Body: []byte("b")})
+	require.True(t, j.newBodies[0].behind)
+	require.False(t, j.newBodies[1].behind)
 }

@@ -127,7 +127,7 @@ func (o observer) Runs(c wire.Command, t wire.Target, live bool) (done func(valu
 		j.holder(o.p).passedAt = o.s.now
 		checkStale = o.expectRefusal(o.p, j, &delivery{id: t.ID, token: t.Token})
 	}
-	finishRevision := o.beginRevision(j, c)
+	finishRevision := o.beginRevision(j, t.ID, c)
 	return func(value uint32) {
 		finish(value > 0)
 		finishRevision(value > 0)
