@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"testing"
 )
 
 // names are in different shards.
@@ -83,7 +84,7 @@ func (w *workload) element() string {
 // elements returns a few elements, or seldom more than a broker handles in one step.
 func (w *workload) elements() (out []string) {
 	n := 1 + w.rng.IntN(3)
-	if w.rng.IntN(25) == 0 {
+	if w.rng.IntN(25) == 0 && !testing.Short() { // with the race detector and invariants, these take longer than a pop waits
 		n = 300
 	}
 	for range n {
