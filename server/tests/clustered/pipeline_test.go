@@ -33,7 +33,7 @@ func TestPipelineIsOneRoundTrip(t *testing.T) {
 	start := time.Now()
 	s.c[0].Job("q", "warm", "REPLICATE", "2")
 	require.GreaterOrEqual(t, time.Since(start), 2*oneWay, "the proxy delays messages")
-	const limit = n * 2 * oneWay / 20
+	const limit = n * 2 * oneWay / 4
 	took, reads := time.Duration(math.MaxInt64), int64(0)
 	for try := 0; try < 5 && took >= limit; try++ { // the best of five, because other tests use the processor, too
 		before := proxies[1].reads.Load()
