@@ -31,12 +31,15 @@ type majority struct {
 	voters   quorum.Voters
 	text     string // of voters
 	resets   int    // calls of forgetVoters
+	granted  int64  // when the backing ends that the node had before it adopted these voters, ms
 }
 
 // vote says when a peer backs this node, in milliseconds.
 type vote struct {
 	backsFrom, backsUntil int64
 }
+
+func (v vote) backs(now int64) bool { return v.backsFrom != 0 && now >= v.backsFrom }
 
 // LacksMajority reports whether the majority rule forbids the node to work now.
 func (p *Peers) LacksMajority() bool {
@@ -104,22 +107,33 @@ func (p *Peers) setVoters(voters quorum.Voters) {
 func (p *Peers) forgetVoters() {
 	p.setVoters(quorum.Voters{})
 	p.majority.resets++
+	p.majority.granted = 0
 	p.readiness.expectsPeers = false
 }
 
 // learnVoters adopts the latest voters that a peer has. Until there are any, all members count.
-func (p *Peers) learnVoters(members []*member) {
+//
+// A peer that returns from a partition may bring a step that only its own side has heard of. That must not stop the side that works. So a
+// node that is backed learns only from its backers, of which one knows each completed step. It also keeps the backing that it has, as it
+// would if it were cut off now.
+func (p *Peers) learnVoters(now int64, members []*member) {
 	mj := &p.majority
 	if !mj.required {
 		p.setVoters(quorum.Voters{})
 		return
 	}
+	until := mj.until.Load()
+	backed := mj.voters.Version > 0 && now < until && until != clock.Never
 	seen := []string{mj.text} // most peers have the same
 	for _, m := range members {
-		if status := m.status; status != nil && !slices.Contains(seen, status.Voters) {
-			seen = append(seen, status.Voters)
-			if voters, err := quorum.Parse(status.Voters); err == nil && voters.Replaces(mj.voters) {
-				p.setVoters(voters)
+		counts := !backed || m.backs(now)
+		if m.status == nil || !counts || slices.Contains(seen, m.status.Voters) {
+			continue
+		}
+		seen = append(seen, m.status.Voters)
+		if voters, err := quorum.Parse(m.status.Voters); err == nil && voters.Replaces(mj.voters) {
+			if p.setVoters(voters); backed {
+				mj.granted = until
 			}
 		}
 	}
@@ -155,7 +169,7 @@ func (p *Peers) countVotes(now int64, members []*member) (minority bool) {
 		mj.until.Store(0)
 		return false
 	}
-	until := p.backedUntil(members)
+	until := max(p.backedUntil(members), mj.granted)
 	if len(members) == 0 && p.readiness.expectsPeers && mj.voters.Version == 0 { // it must not found a second cluster
 		until = 1
 	}
@@ -176,7 +190,7 @@ func (m *member) renewVote(now int64, self *nodeset.ID) {
 		m.vote = vote{}
 	case m.backsFrom == 0:
 		m.backsFrom = now + verdict.QuietAfter
-	case now >= m.backsFrom:
+	case m.backs(now):
 		m.backsUntil = m.link.Pong - m.link.RTT.Milliseconds() + BackingLasts
 	}
 }

@@ -80,7 +80,7 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 			clear(m.reported)
 		}
 	}
-	p.learnVoters(members)
+	p.learnVoters(now, members)
 	p.judgePeers(now, members)
 	v := &store.View{Complete: p.Self.complete.Load(), Leaving: p.Self.Leaving(), Ending: p.Self.Ending(), ByMajority: mj.required, Zones: p.zones}
 	d := &Draft{View: v, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text, peers: p, members: members, resets: mj.resets}

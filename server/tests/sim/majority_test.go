@@ -78,6 +78,32 @@ func TestRegainedMajorityLasts(t *testing.T) {
 	}
 }
 
+// The leader is cut off just as it adds voters. When it returns with that step, the side that has worked meanwhile must go on.
+func TestLateVotersKeepTheMajority(t *testing.T) {
+	t.Parallel()
+	for lasts := int64(2200); lasts < 3400; lasts += 100 {
+		s := newSim(Options{Seed: uint64(lasts), Nodes: 3, Time: time.Millisecond})
+		s.byMajority, s.profile.loss, s.profile.misdelivered = true, 0, 0
+		for range s.o.Nodes {
+			s.addNode()
+		}
+		s.gossip()
+		s.advance(recoveryTime)
+		leader := s.leaderOf(s.procs[0])
+		working := without(s.procs, leader)
+		cut := []*proc{leader, s.addNode(), s.addNode()}
+		require.True(t, s.waitUntil(minute, func() bool { return leader.voters != working[0].voters }))
+		s.net.separate(cut, working)
+		s.advance(s.now + lasts)
+		if s.faults.heal(); working[0].works() && working[1].works() {
+			stops := func() bool { return !working[0].works() || !working[1].works() }
+			require.False(t, s.waitUntil(recoveryTime, stops), "after a partition of %d ms", lasts)
+		}
+		require.True(t, s.waitUntil(recoveryTime, func() bool { return working[0].node.Peers.Voters() == len(s.procs) }))
+		s.endCoroutines()
+	}
+}
+
 // A node loses all its peers while a push waits for the leader. It has no majority then, so it must not serve the list itself.
 func TestWaitingPushFailsAtARemovedNode(t *testing.T) {
 	t.Parallel()
