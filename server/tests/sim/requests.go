@@ -266,13 +266,13 @@ func (j *job) requestFor(c wire.Command, id jobid.ID, token int64) (found *reque
 	return found
 }
 
-// mayBe reports whether a command may be that of this request. A node returns held jobs by a free NACK with a delay, which
-// a client has sent only if its options are the same.
+// mayBe reports whether a command may be that of this request. A node returns held jobs as crashed, or by a free NACK with a
+// delay, which a client has sent only if its options are the same.
 func (r *request) mayBe(c wire.Command) bool {
 	if c.Op == wire.OpNack && c.Free && c.Delay >= 0 && len(c.Text) == 0 && c.Body == nil && c.TTL == 0 && !c.Yield {
 		return slices.Equal(r.options, []string{"DELAY", strconv.FormatInt(c.Delay, 10), "FREE"})
 	}
-	return r.op == c.Op
+	return r.op == c.Op && !c.Crashed
 }
 
 func (c *clients) noteDeletion(j *job) {

@@ -38,6 +38,7 @@ func TestHeldReturnIsNoRequest(t *testing.T) {
 	held := wire.Command{Op: wire.OpNack, Free: true}
 	require.False(t, plain.mayBe(held))
 	require.False(t, free.mayBe(held))
+	require.False(t, plain.mayBe(wire.Command{Op: wire.OpNack, Free: true, Delay: -1, Crashed: true}))
 	require.True(t, plain.mayBe(wire.Command{Op: wire.OpNack, Delay: -1}))
 	require.True(t, free.mayBe(wire.Command{Op: wire.OpNack, Free: true, Delay: 3}))
 }
