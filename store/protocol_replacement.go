@@ -60,9 +60,28 @@ func (s *protocol) reviewAddition(id *jobid.ID, fx *Effects) {
 	if len(s.replacements.awaited) == 0 || s.claims.byID[*id] != nil {
 		return
 	}
-	if h := s.index.Find(id); h == 0 || s.isSafe(h) {
-		s.noteSafe(id, fx)
+	h := s.index.Find(id)
+	if h != 0 && !s.isSafe(h) {
+		return
 	}
+	var strict []*replacement.Replacement
+	if waiting := s.replacements.awaited[*id]; waiting != nil && h != 0 && s.awaitsMoreCopies(h) {
+		s.replacements.awaited[*id] = slices.DeleteFunc(waiting, func(r *replacement.Replacement) bool {
+			if r.AllCopies {
+				strict = append(strict, r)
+			}
+			return r.AllCopies
+		})
+	}
+	if s.noteSafe(id, fx); strict != nil {
+		s.addAwaited(id, strict...)
+	}
+}
+
+// awaitsMoreCopies reports whether a live job has fewer copies than it wants and the cluster can hold.
+func (s *protocol) awaitsMoreCopies(h uint32) bool {
+	j := s.slots.get(h)
+	return j.state != Acked && s.slots.copies(h) != nil && s.confirmed(h).Len() < min(int(j.repl), s.view.Known.Len()+1)
 }
 
 // noteCopied is called when another node has confirmed a copy. A job that was replaced meanwhile is safe, too: that node keeps

@@ -16,7 +16,7 @@ import (
 // finished. So it never has the job in both queues, or in none.
 //
 // A holder that does not answer is no holder of the new id, or each further move would leave another old id waiting for it. It
-// keeps the id that it has until the job has its copies elsewhere: to that holder, the move is a Replacement. If it
+// keeps the id that it has until the job has all its copies: to that holder, the move is a Replacement. If it
 // is sent one of these copies, it gets MOVED too; see protocol_moves.go.
 
 // MoveJob moves a job from one shard to another, or within one. It reports whether there was such a job, and calls look
@@ -99,6 +99,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 	to.awaitCopies(&m.Moved, fx.Replacement, fx)
 	if !job.Holders.In(to.holders(newH)) {
 		r := replacement.New()
+		r.AllCopies = true // only the node that added the job knows its SYNC
 		from.withhold(&old.id, r, fx)
 		if to.awaitCopies(&m.Moved, r, fx); r.Close() {
 			fx.Safe = append(fx.Safe, r)

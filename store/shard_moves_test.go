@@ -111,6 +111,25 @@ func TestHolderThatMissedMovesKeepsItsCopy(t *testing.T) {
 	require.Equal(t, map[string]int{"c": 2}, m.where())
 }
 
+// A job that has waited for three copies keeps three, although one holder misses its moves.
+func TestMissedMovesKeepAllCopies(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	a := m.nodes[0]
+	a.add(m.spec("a", "body", 3, 3, 300))
+	m.pass(5)
+	m.partition([]int{0, 1}, []int{2})
+	m.nodes[2].silent = true
+	require.True(t, a.move("a", "b") && a.move("b", "c"))
+	m.pass(800)
+	m.heal()
+	for range 5000 {
+		m.pass(1)
+		require.GreaterOrEqual(t, m.where()["a"]+m.where()["b"]+m.where()["c"], 3)
+	}
+	require.Equal(t, map[string]int{"c": 3}, m.where())
+}
+
 // The same, if the holder hears of the second move first, and takes no copy for the last queue.
 func TestHolderThatMissedMovesAndRefusesACopyKeepsItsOwn(t *testing.T) {
 	t.Parallel()

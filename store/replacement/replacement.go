@@ -11,6 +11,8 @@ import (
 
 // Replacement belongs to one goroutine until Close. NoteSafe and Closed may be called from any.
 type Replacement struct {
+	AllCopies bool // an addition is safe only with REPLICATE copies; set it before Await
+
 	removed []jobid.ID   // only the owner appends, until Close
 	unsafe  atomic.Int64 // additions that lack copies, and one more until Close
 	closed  atomic.Bool
