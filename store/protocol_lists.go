@@ -36,10 +36,12 @@ func (s *protocol) placePush(now int64, q *queue, j *slot, side Side, fx *Effect
 // takes. It is 0 for GETJOB, which takes from the same end as the consumers of the list.
 func (s *protocol) takeNext(now int64, q *queue, side Side, fx *Effects) (h uint32) {
 	if side.OfSet() {
-		if h = q.jobs.set.at(side, 0).h; q.limiter != nil {
+		if h = q.jobs.set.at(side, 0); q.limiter != nil {
 			s.countDelivery(now, q.limiter, h, fx)
 		}
-		q.jobs.Delete(h)
+		if q.jobs.Delete(h); side == Lowest {
+			q.jobs.set.expectPops()
+		}
 		return h
 	}
 	switch last := s.takesLast(q, side, fx); {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/disqo/disqo/store/internal/line"
+	"github.com/disqo/disqo/store/internal/ranked"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -123,7 +124,7 @@ func (o *order) PopMax() (uint32, bool) {
 // GetAt returns the i-th job.
 func (o *order) GetAt(i int) (uint32, bool) {
 	if 0 <= i && i < o.members {
-		return o.set.at(Lowest, i).h, true
+		return o.set.at(Lowest, i), true
 	}
 	jobs, at := o.lineAt(i - o.members)
 	return jobs.GetAt(at)
@@ -169,8 +170,8 @@ func (o *order) Oldest() (uint32, bool) {
 func (o *order) Scan(yield func(uint32) bool) {
 	more := true
 	if o.set != nil {
-		o.set.byScore.Scan(func(e setEntry) bool {
-			more = yield(e.h)
+		o.set.byScore.Walk(0, 1, func(e ranked.Entry) bool {
+			more = yield(e.Job)
 			return more
 		})
 	}

@@ -3,9 +3,9 @@ package store
 import (
 	"bytes"
 	"hash/crc32"
-	"sort"
 
-	"github.com/disqo/disqo/store/internal/tree"
+	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/internal/ranked"
 )
 
 // A queue is a sorted set while members are queued in it. Its order has them in two indexes instead of a line. Another job
@@ -17,16 +17,10 @@ import (
 // SortedSet has the indexes of a queue. A nil set is empty. It is valid until the next change of its shard.
 type SortedSet struct {
 	table    *queueTable
-	byScore  tree.Of[setEntry]
-	byMember tree.Of[setEntry]
-	queued   int    // members, also superseded ones
-	sought   []byte // the member of the entry without a job
-}
-
-// setEntry is the place of a member in an index. Entries are ordered by their keys, and then by their members.
-type setEntry struct {
-	key float64 // the score, or the hash of the member
-	h   uint32
+	byScore  ranked.Tree // then by member
+	byMember ranked.Tree // first by its hash
+	queued   int         // members, also superseded ones
+	sought   []byte      // the member of the entry without a job
 }
 
 // setCost is what Used counts for an empty SortedSet, in bytes.
@@ -34,13 +28,8 @@ const setCost = 400
 
 func (s *queueTable) newSet() *SortedSet {
 	set := &SortedSet{table: s}
-	before := func(a, b setEntry) bool {
-		if a.key != b.key {
-			return a.key < b.key
-		}
-		return a.h != b.h && bytes.Compare(set.memberOf(a.h), set.memberOf(b.h)) < 0
-	}
-	set.byScore, set.byMember = tree.New(before), tree.New(before)
+	compare := func(a, b uint32) int { return bytes.Compare(set.memberOf(a), set.memberOf(b)) }
+	set.byScore, set.byMember = ranked.New(compare), ranked.New(compare)
 	s.account(&s.usage.Queues, setCost)
 	return set
 }
@@ -78,16 +67,16 @@ func (set *SortedSet) memberOf(h uint32) []byte {
 	return set.table.bodyOf(set.table.slots.get(h))
 }
 
-func (set *SortedSet) scoreEntry(h uint32) setEntry {
+func (set *SortedSet) scoreEntry(h uint32) ranked.Entry {
 	score, _ := set.table.slots.score(h)
-	return setEntry{score, h}
+	return ranked.Entry{Key: score, Job: h}
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // memberEntry uses a hash that is the same at all nodes, because it is the cursor of Scan.
-func (set *SortedSet) memberEntry(h uint32) setEntry {
-	return setEntry{float64(crc32.Checksum(set.memberOf(h), castagnoli)), h}
+func (set *SortedSet) memberEntry(h uint32) ranked.Entry {
+	return ranked.Entry{Key: float64(crc32.Checksum(set.memberOf(h), castagnoli)), Job: h}
 }
 
 // loadMember puts a member into the indexes. It returns the job that is superseded by that and belongs into a line, or 0.
@@ -102,13 +91,13 @@ func (o *order) loadMember(h uint32) (superseded uint32) {
 		set.byScore.Set(set.scoreEntry(h))
 		o.members++
 		return 0
-	case o.s.before(h, twin.h):
+	case o.s.before(h, twin.Job):
 		set.byMember.Set(twin)
 		superseded = h
 	default:
-		set.byScore.Delete(set.scoreEntry(twin.h))
+		set.byScore.Delete(set.scoreEntry(twin.Job))
 		set.byScore.Set(set.scoreEntry(h))
-		superseded = twin.h
+		superseded = twin.Job
 	}
 	o.s.superseded = append(o.s.superseded, superseded)
 	return superseded
@@ -121,13 +110,13 @@ func (o *order) deleteMember(h uint32) bool {
 		o.s.revealJobs(o.s.queues[o.s.slots.get(h).queue])
 	}
 	e, found := set.byMember.Delete(set.memberEntry(h))
-	if e.h == h {
+	if e.Job == h {
 		set.byScore.Delete(set.scoreEntry(h))
 		o.members--
 	} else if found {
 		set.byMember.Set(e)
 	}
-	return e.h == h
+	return e.Job == h
 }
 
 // revealJobs is called when a set loses its last member, and other jobs have waited behind it. The next ticks serve their consumers.
@@ -147,18 +136,34 @@ func (set *SortedSet) find(member []byte) uint32 {
 		return 0
 	}
 	set.sought = member
-	e, _ := set.byMember.Get(set.memberEntry(0))
+	e := set.byMember.Get(set.memberEntry(0))
 	set.sought = nil
-	return e.h
+	return e.Job
 }
 
-// at returns the entry with a rank, which counts from Lowest or Highest.
-func (set *SortedSet) at(from Side, rank int) setEntry {
+// at returns the job with a rank, which counts from Lowest or Highest.
+func (set *SortedSet) at(from Side, rank int) uint32 {
 	if from == Highest {
 		rank = set.Len() - 1 - rank
 	}
-	e, _ := set.byScore.GetAt(rank)
-	return e
+	return set.byScore.At(rank).Job
+}
+
+// expectPops loads what the next pops of the lowest members need into the processor's cache. Unlike the elements of a list, they lie all
+// over the memory. A slot comes one pop earlier than the places that it names.
+func (set *SortedSet) expectPops() {
+	next, s := set.byScore.First(), set.table
+	if len(next) < 2 {
+		return
+	}
+	s.slots.expectMember(next[1].Job)
+	j := s.slots.get(next[0].Job)
+	s.wheel.expectStop(j)
+	s.index.Expect(&j.id)
+	if body := s.bodyOf(j); len(body) > 0 {
+		memory.Prefetch(&body[0])
+		memory.Prefetch(&body[len(body)-1])
+	}
 }
 
 // SortedSet returns a sorted set, or ErrWrongType.
@@ -197,47 +202,47 @@ func (set *SortedSet) Rank(member []byte) (rank int, ok bool) {
 	if h == 0 {
 		return 0, false
 	}
-	own := set.scoreEntry(h)
-	return set.count(func(e setEntry) bool { return set.byScore.Less(e, own) }), true
+	return set.byScore.Rank(set.scoreEntry(h)), true
 }
 
 // Below returns how many members have a lower score than this one.
 func (set *SortedSet) Below(score float64) int {
-	return set.count(func(e setEntry) bool { return e.key < score })
+	return set.count(func(other float64) bool { return other < score })
 }
 
 // UpTo returns how many members have at most this score.
 func (set *SortedSet) UpTo(score float64) int {
-	return set.count(func(e setEntry) bool { return e.key <= score })
+	return set.count(func(other float64) bool { return other <= score })
 }
 
-// count returns the number of the first entries, for which early is true. The tree finds an entry by its rank, but not the rank of an entry.
-func (set *SortedSet) count(early func(setEntry) bool) int {
-	if set.Len() == 0 || !early(set.at(Lowest, 0)) { // as when a delay queue has nothing due
+// count returns the number of the first members, for whose scores early is true.
+func (set *SortedSet) count(early func(score float64) bool) int {
+	if set == nil {
 		return 0
 	}
-	return sort.Search(set.Len(), func(i int) bool { return !early(set.at(Lowest, i)) })
+	return set.byScore.Count(early)
 }
 
 // Range calls yield with the members from a rank on, which must exist, until yield returns false.
 func (set *SortedSet) Range(from Side, rank int, yield func(member []byte, score float64) bool) {
-	walk := set.byScore.Ascend
+	step := 1
 	if from == Highest {
-		walk = set.byScore.Descend
+		rank, step = set.Len()-1-rank, -1
 	}
-	walk(set.at(from, rank), func(e setEntry) bool { return yield(set.memberOf(e.h), e.key) })
+	set.byScore.Walk(rank, step, func(e ranked.Entry) bool { return yield(set.memberOf(e.Job), e.Key) })
 }
 
 // Scan calls yield with the members from a cursor on, until soon after yield has returned false. It returns the next cursor, or 0 at
 // the end. A member keeps its place when its score changes.
 func (set *SortedSet) Scan(cursor uint64, yield func(member []byte, score float64) bool) (next uint64) {
 	more, last := true, 0.0
-	set.byMember.Ascend(setEntry{key: float64(cursor)}, func(e setEntry) bool {
-		if !more && e.key != last {
-			next = uint64(e.key)
+	from := set.byMember.Count(func(hash float64) bool { return hash < float64(cursor) })
+	set.byMember.Walk(from, 1, func(e ranked.Entry) bool {
+		if !more && e.Key != last {
+			next = uint64(e.Key)
 			return false
 		}
-		more, last = yield(set.memberOf(e.h), set.scoreEntry(e.h).key) && more, e.key
+		more, last = yield(set.memberOf(e.Job), set.scoreEntry(e.Job).Key) && more, e.Key
 		return true
 	})
 	return next

@@ -77,7 +77,7 @@ func (s *Shard) undoPush(now int64, added []Spec, fx *Effects) {
 func (s *Shard) Remove(now int64, name []byte, side Side, at, total int, fx *Effects) {
 	q := s.lookup(name)
 	if side.OfSet() {
-		s.removeJob(now, q, q.jobs.set.at(side, at).h, total, fx)
+		s.removeJob(now, q, q.jobs.set.at(side, at), total, fx)
 		return
 	}
 	h, _ := q.jobs.GetAt(q.inOrder(side, at))

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/disqo/disqo/store/record"
+import (
+	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/record"
+)
 
 // A member of a sorted set is an element whose attributes have a score; see queue_sorted_sets.go.
 
@@ -24,6 +27,16 @@ func (s *slots) score(h uint32) (score float64, ok bool) {
 func (s *slots) isMember(h uint32) bool {
 	_, is := s.score(h)
 	return is
+}
+
+// expectMember says that a member will be needed soon.
+func (s *slots) expectMember(h uint32) {
+	sl, i := s.slabs[(h-1)/slabSlots], (h-1)%slabSlots
+	memory.Prefetch(&sl.slot[i].id)
+	memory.Prefetch(&sl.slot[i].flags)
+	memory.Prefetch(&sl.attributes[i].flags)
+	memory.Prefetch(&sl.scores.of[i])
+	memory.Prefetch(&sl.scores.has[i])
 }
 
 // setScore makes a job a member, unless it is one. It must not be in the order of its queue.

@@ -1,6 +1,10 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/disqo/disqo/store/internal/memory"
+)
 
 // wheel has the timers of the jobs: a hierarchical timing wheel (Varghese and Lauck, SOSP 1987) with eight levels of 64
 // buckets. At the lowest level a bucket is one millisecond. The slots themselves are linked, so starting and stopping a
@@ -75,6 +79,16 @@ func (w *wheel) stop(h uint32) {
 	w.head[b] = s.next
 	if s.next == 0 && b != dueBucket {
 		w.set[b>>wheelBits] &^= 1 << (b & wheelMask)
+	}
+}
+
+// expectStop says that the timer of a job will be stopped soon.
+func (w *wheel) expectStop(s *slot) {
+	if s.next != 0 {
+		memory.Prefetch(&w.slots.get(s.next).prev)
+	}
+	if s.prev&bucketTag == 0 {
+		memory.Prefetch(&w.slots.get(s.prev).next)
 	}
 }
 

@@ -190,7 +190,7 @@ func (s *Shard) verifySet(q *queue) error {
 			continue
 		}
 		members++
-		if e, _ := set.byScore.Get(set.scoreEntry(h)); e.h == h && set.has(h) {
+		if set.byScore.Get(set.scoreEntry(h)).Job == h && set.has(h) {
 			indexed++
 		} else if !slices.Contains(s.superseded, h) {
 			return s.badJob(h, "it is missing in its sorted set")

@@ -143,7 +143,7 @@ var rules = map[string]rule{
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
-	"store":                 {ours: []string{"store/finished", "store/keyspace", "store/internal/alarm", "store/planted", "store/internal/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/internal/arena", "store/internal/index", "store/internal/line", "store/internal/named", "store/internal/tree", "store/replacement", "store/record", "store/unique"}, others: []string{btree}, never: ioPackages},
+	"store":                 {ours: []string{"store/finished", "store/keyspace", "store/internal/alarm", "store/planted", "store/internal/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/internal/arena", "store/internal/index", "store/internal/line", "store/internal/named", "store/internal/ranked", "store/internal/tree", "store/replacement", "store/record", "store/unique"}, others: []string{btree}, never: ioPackages},
 	"store/record":          {ours: []string{"store/jobid", "store/nodeset", "store/wire", "store/settings"}, never: ioPackages},
 	"store/keyspace":        {never: ioPackages},
 	"store/unique":          {ours: []string{"store/jobid", "store/internal/memory", "store/internal/tree"}, never: ioPackages},
@@ -157,6 +157,7 @@ var rules = map[string]rule{
 	"store/internal/index":  {ours: []string{"store/jobid", "store/internal/memory"}, never: ioPackages},
 	"store/internal/line":   {never: ioPackages},
 	"store/internal/named":  {others: []string{btree}, never: ioPackages},
+	"store/internal/ranked": {never: ioPackages},
 	"store/internal/tree":   {others: []string{btree}, never: ioPackages},
 	"store/internal/memory": {others: []string{sys}},
 	"store/replacement":     {ours: []string{"store/jobid"}},

@@ -92,8 +92,8 @@ func (x *Index) Expect(id *jobid.ID) {
 	t := x.of(id.Sum())
 	i := uint(t.home(id.Sum()))
 	if seg := t.segs[i/segBuckets]; seg != nil {
-		memory.Prefetch((*uint64)(&seg[i%segBuckets]))
-		memory.Prefetch((*uint64)(&seg[min(i%segBuckets+lineBuckets, segBuckets-1)])) // a run may go on there
+		memory.Prefetch(&seg[i%segBuckets])
+		memory.Prefetch(&seg[min(i%segBuckets+lineBuckets, segBuckets-1)]) // a run may go on there
 	}
 }
 

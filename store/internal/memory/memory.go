@@ -49,5 +49,8 @@ func FreeBody(b []byte) {
 	}
 }
 
+// Prefetch lets the processor load the beginning of a value into its cache, and does not wait for it.
+func Prefetch[T any](value *T) { prefetch((*byte)(unsafe.Pointer(value))) }
+
 // StringCost returns what the runtime allocates for a string of n bytes, about.
 func StringCost(n int) int64 { return int64(n+n/16+15) &^ 15 }

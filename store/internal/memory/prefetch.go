@@ -2,7 +2,7 @@
 
 package memory
 
-// Prefetch lets the processor load a word into its cache, and does not wait for it.
+// prefetch is written in assembly.
 //
 //go:noescape
-func Prefetch(word *uint64)
+func prefetch(word *byte)

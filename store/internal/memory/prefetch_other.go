@@ -2,5 +2,5 @@
 
 package memory
 
-// Prefetch does nothing on this processor.
-func Prefetch(*uint64) {}
+// prefetch does nothing on this processor.
+func prefetch(*byte) {}

@@ -7,13 +7,11 @@ import "github.com/tidwall/btree"
 // Of has the methods of btree.BTreeG that the store uses.
 type Of[T any] interface {
 	Len() int
-	Less(a, b T) bool
 	Get(key T) (T, bool)
 	GetAt(rank int) (T, bool)
 	Min() (T, bool)
 	Scan(yield func(T) bool)
 	Ascend(from T, yield func(T) bool)
-	Descend(from T, yield func(T) bool)
 	Set(item T) (replaced T, ok bool)
 	Load(item T) (replaced T, ok bool)
 	Delete(key T) (T, bool)

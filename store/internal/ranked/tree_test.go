@@ -1,0 +1,79 @@
+package ranked
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The tree grows to three levels and shrinks to nothing, and agrees with a sorted slice. Jobs 2n and 2n+1 are equal.
+func TestSameAsSortedSlice(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(1, 2))
+	tie := func(a, b uint32) int { return cmp.Compare(a/2, b/2) }
+	order := func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Key, b.Key), tie(a.Job, b.Job)) }
+	tree, want, deepest := New(tie), []Entry{}, 0
+	for step := 0; step < 12_000 || len(want) > 0; step++ {
+		e := Entry{float64(rng.IntN(200) - 100), 2 + rng.Uint32N(200)}
+		adds := (rng.IntN(5) > 0) == (step < 12_000)
+		if !adds && len(want) > 0 {
+			e = []Entry{e, want[0], want[len(want)-1], want[rng.IntN(len(want))]}[rng.IntN(4)]
+		}
+		i, known := slices.BinarySearchFunc(want, e, order)
+		below, _ := slices.BinarySearchFunc(want, Entry{Key: e.Key}, order)
+		var equal Entry
+		if known {
+			equal = want[i]
+			want = slices.Delete(want, i, i+1)
+			require.Equal(t, equal, tree.At(i))
+		}
+		require.Equal(t, equal, tree.Get(e))
+		require.Equal(t, i, tree.Rank(e))
+		require.Equal(t, below, tree.Count(func(key float64) bool { return key < e.Key }))
+		change := tree.Delete
+		if adds {
+			change, want = tree.Set, slices.Insert(want, i, e)
+		}
+		old, found := change(e)
+		require.Equal(t, []any{equal, known, len(want)}, []any{old, found, tree.Len()})
+		if step%500 == 0 {
+			deepest = max(deepest, verify(t, &tree.root))
+			before := walk(&tree, i-1, -1)
+			slices.Reverse(before)
+			require.True(t, slices.Equal(want, append(before, walk(&tree, i, 1)...)))
+		}
+	}
+	require.Equal(t, 3, deepest)
+	require.Nil(t, tree.root.children)
+}
+
+func walk(tree *Tree, rank, step int) []Entry {
+	return slices.Collect(func(yield func(Entry) bool) { tree.Walk(rank, step, yield) })
+}
+
+func verify(t *testing.T, n *node) (depth int) {
+	require.Less(t, len(n.entries), splitAt)
+	require.Equal(t, n.size, n.sizeBefore(len(n.entries)))
+	for i := range n.children {
+		child := &n.children[i]
+		require.GreaterOrEqual(t, len(child.entries), joinBelow)
+		require.Equal(t, child.last(), n.entries[i])
+		depth = verify(t, child)
+	}
+	return depth + 1
+}
+
+func TestRankTakesFewComparisons(t *testing.T) {
+	t.Parallel()
+	comparisons := 0
+	tree := New(func(a, b uint32) int { comparisons++; return cmp.Compare(a, b) })
+	for job := range uint32(1 << 16) {
+		tree.Set(Entry{Job: job})
+	}
+	comparisons = 0
+	require.Equal(t, 12345, tree.Rank(Entry{Job: 12345}))
+	require.LessOrEqual(t, comparisons, 20)
+}
