@@ -169,6 +169,9 @@ func (p *Peers) countVotes(now int64, members []*member) (minority bool) {
 		mj.until.Store(0)
 		return false
 	}
+	if len(members) == 0 { // it would serve the lists by itself
+		mj.granted = 0
+	}
 	until := max(p.backedUntil(members), mj.granted)
 	if len(members) == 0 && p.readiness.expectsPeers && mj.voters.Version == 0 { // it must not found a second cluster
 		until = 1

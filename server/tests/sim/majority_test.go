@@ -104,6 +104,25 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 	}
 }
 
+// A node that is removed just after it has got new voters does not go on with the backing of the old ones.
+func TestRemovedNodeLosesItsBacking(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
+	defer s.endCoroutines()
+	s.byMajority = true
+	for range s.o.Nodes {
+		s.addNode()
+	}
+	s.gossip()
+	s.advance(recoveryTime)
+	_, p := s.drawRoles()
+	s.addNode()
+	require.True(t, s.waitUntil(minute, func() bool { return p.node.Peers.Voters() == len(s.procs) }))
+	require.True(t, p.works())
+	p.node.SetPeers(nil)
+	require.False(t, p.works())
+}
+
 // A node loses all its peers while a push waits for the leader. It has no majority then, so it must not serve the list itself.
 func TestWaitingPushFailsAtARemovedNode(t *testing.T) {
 	t.Parallel()
