@@ -26,3 +26,16 @@ func TestChecksAreCounted(t *testing.T) {
 		"x      6     4     50.0 %   down    4        2\n"+
 		"y      2     -     -        -       0        0\n", sum.String())
 }
+
+// Only a holder that boots with a later clock during a lease shortens it, and only by that much.
+func TestLeaseEndFollowsTheClocksOfHolders(t *testing.T) {
+	t.Parallel()
+	p := &proc{s: &sim{}}
+	j, d := &job{retry: minute, holders: []holder{{p: p}}}, &delivery{sentAt: second}
+	p.setClock(2 * second)
+	p.s.now = 5 * second
+	p.setClock(0)
+	require.EqualValues(t, minute+second, j.leaseEnd(d))
+	p.setClock(3 * second)
+	require.EqualValues(t, minute-2*second, j.leaseEnd(d))
+}

@@ -25,8 +25,7 @@ func (n *faultInjector) restart(p *proc) {
 	s := n.s
 	s.net.dropLinksTo(p)
 	p.faults.begin(nodeDown) // also if it was stopped in good order: the clock of its machine changes
-	p.clockOffset += s.profile.drawClockJump(s.rng)
-	p.clockOffset = max(-s.profile.clockJump, min(p.clockOffset, s.profile.clockJump))
+	p.setClock(max(-s.profile.clockJump, min(p.clockOffset+s.profile.drawClockJump(s.rng), s.profile.clockJump)))
 	p.start()
 }
 

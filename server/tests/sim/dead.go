@@ -131,12 +131,21 @@ func (c *clients) checkMayBeDead(p *proc, j *job) {
 // last NACK. A late NACK without a token also ends a delivery that another node makes before it hears of it.
 func (c *clients) failed(j *job) (n int) {
 	for _, d := range j.deliveries {
-		ended := d.sentAt+j.retry <= c.s.now+second || d.sentAt <= j.nacked || j.faults.since(lateNack, d.sentAt) != ""
+		ended := j.leaseEnd(d) <= c.s.now+second || d.sentAt <= j.nacked || j.faults.since(lateNack, d.sentAt) != ""
 		if ended && (!d.returned || c.s.faultAtHolder(j, anyFault|restarting, d.sentAt) != "") {
 			n++
 		}
 	}
 	return n
+}
+
+// leaseEnd returns when the lease of a delivery ends by the clocks of the job's holders.
+func (j *job) leaseEnd(d *delivery) int64 {
+	end := d.sentAt + j.retry
+	for _, h := range j.holders {
+		end -= h.p.gainedSince(d.sentAt)
+	}
+	return end
 }
 
 // checkDead reports whether a job is dead, and checks that all its holders agree. A node that has forgotten the others

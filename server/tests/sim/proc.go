@@ -81,6 +81,28 @@ type proc struct {
 	startedAt   int64 // simulated time of the last start
 	drift       int64 // by how many millionths its clock is fast
 	clockOffset int64 // how far its clock is ahead at a start
+	clockSteps  []clockStep
+}
+
+// clockStep says when a machine has booted with a clock that had gained some milliseconds.
+type clockStep struct{ at, by int64 }
+
+// setClock is called before a start.
+func (p *proc) setClock(offset int64) {
+	if offset > p.clockOffset {
+		p.clockSteps = append(p.clockSteps, clockStep{p.s.now, offset - p.clockOffset})
+	}
+	p.clockOffset = offset
+}
+
+// gainedSince returns how much time the node takes for downtime that has not passed.
+func (p *proc) gainedSince(at int64) (ms int64) {
+	for _, step := range p.clockSteps {
+		if step.at >= at {
+			ms += step.by
+		}
+	}
+	return ms
 }
 
 // never is later than every simulated time.
