@@ -59,6 +59,7 @@ func TestSortedSetsAreQueues(t *testing.T) {
 			"ZADD huey.redis.app 0 x -> FAILED this looks like a task of huey...",
 			`ZADD messages__queue NX 1 {"body":"x","headers":[],"uniqid":"1"} -> FAILED this looks like a task of Symfony...`,
 			`SELECT 1; ZADD schedule 1 {"class":"Mail","jid":"1"} -> FAILED this looks like a task of Sidekiq...`,
+			`ZADD queues:default:delayed 1 {"displayName":"Mail","attempts":0} -> FAILED this looks like a task of Laravel...`,
 			`ZADD schedule 1 {"class":"Mail"} -> 1`, "ZADD messages__queue 1 x -> 1",
 		},
 	} {

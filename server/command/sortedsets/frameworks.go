@@ -6,8 +6,8 @@ import (
 	"github.com/disqo/disqo/server/fault"
 )
 
-// checkFramework refuses the task of a framework whose workers would take it out of the set, fail at a command that Disqo lacks, and
-// lose it. So the producer gets the error, while it still has the task.
+// checkFramework refuses the task of a framework whose workers would fail at a command that Disqo lacks, and lose the task or
+// never run it. So the producer gets the error, while it still has the task.
 func checkFramework(set, member []byte) error {
 	name := set[bytes.LastIndexByte(set, ':')+1:] // without a database or namespace
 	has := func(field string) bool { return bytes.Contains(member, []byte(field)) }
@@ -19,6 +19,8 @@ func checkFramework(set, member []byte) error {
 		framework = "Sidekiq, which also needs sets"
 	case bytes.HasSuffix(name, []byte("__queue")) && has(`"uniqid":`) && has(`"headers":`):
 		framework = "Symfony Messenger, which also needs streams"
+	case string(name) == "delayed" && has(`"displayName":`) && has(`"attempts":`):
+		framework = "Laravel's Redis queue, which also needs Lua"
 	default:
 		return nil
 	}
