@@ -53,7 +53,12 @@ func StartWith(t testing.TB, change func(*server.Options), directives ...string)
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{Addr: broker.Addrs()[0].String(), Config: set, Broker: broker, stop: cancel, done: make(chan error, 1)}
 	go func() { s.done <- broker.Run(ctx) }()
-	t.Cleanup(func() { s.Stop(t) })
+	t.Cleanup(func() {
+		defer s.Stop(t)
+		if ctx.Err() == nil && broker.Node.Peers.Size() > 1 { // the last node would wait for seconds to hand its jobs over
+			require.NoError(t, set.Update("shutdown-timeout", "0"))
+		}
+	})
 	Until(t, "the broker has loaded its log", testTimeout, func() bool { return !broker.Loading() })
 	return s
 }

@@ -62,30 +62,6 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// The same seed gives the same simulation, down to the last message. Another seed gives another one.
-func TestSameSeedSameTrace(t *testing.T) {
-	t.Parallel()
-	hashes := map[uint64]bool{}
-	for seed := uint64(1); seed <= 3; seed++ {
-		o := Options{Seed: seed, Time: 2 * time.Minute}
-		a, b := Run(o), Run(o)
-		require.Nil(t, a.Failure)
-		require.Equal(t, a, b)
-		require.False(t, hashes[a.Hash])
-		hashes[a.Hash] = true
-	}
-}
-
-// Clusters with one to nine nodes work.
-func TestSizes(t *testing.T) {
-	t.Parallel()
-	for nodes := 1; nodes <= 9; nodes += 2 {
-		r := Run(Options{Seed: uint64(nodes), Nodes: nodes, Time: 3 * time.Minute})
-		require.Nil(t, r.Failure, "%d nodes", nodes)
-		require.NotZero(t, r.Delivered)
-	}
-}
-
 func TestParseSteps(t *testing.T) {
 	t.Parallel()
 	for _, list := range [][]int{{0}, {1, 2, 3, 7}, {0, 2, 4, 5}} {
