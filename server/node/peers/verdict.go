@@ -27,7 +27,8 @@ type standing struct {
 	probedAt  int64
 	gossipAt  atomic.Int64
 	missed    atomic.Int32
-	ending    bool // its last status said that it stops
+	ending    bool   // its last status said that it stops
+	endingID  uint64 // the StartID of the process that has said so
 
 	contact  wire.Contact
 	stale    bool // see verdict.Evidence.IsStale
@@ -69,7 +70,9 @@ func (p *Peers) judgePeers(now int64, members []*member) {
 	timeout := p.Bus.Timeout().Milliseconds()
 	p.noteOwnStall(now, timeout)
 	for _, m := range members {
-		m.link = p.Links.State(m.id)
+		if m.link = p.Links.State(m.id); m.link.Up && m.link.Boot != m.endingID {
+			m.ending = false // the status of its next process may never arrive
+		}
 		m.suspect = now-max(m.link.Pong, m.timeoutFrom) > timeout
 		e := p.evidenceOf(now, timeout, m)
 		contact := e.Contact()
@@ -247,6 +250,6 @@ func (p *Peers) NoteEnding(id nodeset.ID, ending bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.members[id]; m != nil {
-		m.ending = ending
+		m.ending, m.endingID = ending, cmp.Or(m.heardID, m.link.Boot)
 	}
 }

@@ -24,3 +24,22 @@ func TestRestartBehindAFirewall(t *testing.T) {
 	s.advance(s.now + recoveryTime)
 	require.Equal(t, verdict.Alive, stays.node.Peers.State(restarts.node.Self.ID()).Verdict)
 }
+
+// The same, if the next process has accepted a link for a moment, but could not send its status.
+func TestRestartWithABriefLink(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2, Time: time.Millisecond})
+	defer s.endCoroutines()
+	stays, restarts := s.addNode(), s.addNode()
+	s.gossip()
+	s.advance(settleTime)
+	s.faults.stop(restarts, 2*second, func() {
+		restarts.start()
+		restarts.links.peers[stays.id].dial(minute)
+	})
+	s.advance(s.now + second)
+	require.True(t, s.waitUntil(recoveryTime, func() bool { return stays.links.peers[restarts.id].up }))
+	s.faults.resetConnections(restarts, false, minute)
+	isGone := func() bool { return stays.node.Peers.State(restarts.node.Self.ID()).Verdict == verdict.Gone }
+	require.False(t, s.waitUntil(recoveryTime, isGone))
+}
