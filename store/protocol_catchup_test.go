@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store/internal/named"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"github.com/disqo/disqo/store/internal/named"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"

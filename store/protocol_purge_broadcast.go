@@ -2,7 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/internal/memory"
-	"github.com/disqo/disqo/store/internal/named"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"

@@ -3,7 +3,7 @@ package settings
 import (
 	"iter"
 
-	"github.com/disqo/disqo/store/internal/named"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/wire"
 )
 
