@@ -13,6 +13,18 @@ import (
 
 const labelPrefix = "disqo/"
 
+// gossipList has the methods of memberlist.Memberlist that gossip uses. With that type itself, Go would compile its generic B-tree again
+// in each package that can reach a Cluster.
+type gossipList interface {
+	Join(addresses []string) (int, error)
+	Leave(time.Duration) error
+	NumMembers() int
+	Ping(id string, to net.Addr) (time.Duration, error)
+	SendReliable(to *memberlist.Node, message []byte) error
+	Shutdown() error
+	UpdateNode(time.Duration) error
+}
+
 // gossip is one memberlist. RESET, and a change of cluster-node-timeout, replace it by a new one that uses the same
 // sockets.
 type gossip struct {
@@ -20,7 +32,7 @@ type gossip struct {
 	id        string
 	timeout   time.Duration // cluster-node-timeout when it was created
 	transport *transport
-	list      *memberlist.Memberlist
+	list      gossipList
 	stopped   atomic.Bool  // another one has replaced it: ignore its events
 	probes    atomic.Int32 // calls of Probe that wait for an answer
 	published meta         // what memberlist tells others about this node; guarded by Cluster.mu

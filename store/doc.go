@@ -35,6 +35,7 @@
 //	finished        the jobs that KEEP keeps after their end
 //	settings        the replicated table of pauses, purges, schedules and rules
 //	replacement     the removals of a command that wait for its additions
+//	named           tables in the order of their names
 //	planted         faults that tests can switch on
 //	internal        data structures
 package store

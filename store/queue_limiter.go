@@ -1,9 +1,8 @@
 package store
 
 import (
-	"github.com/tidwall/btree"
-
 	"github.com/disqo/disqo/store/internal/alarm"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/planted"
 )
 
@@ -28,7 +27,7 @@ type limiter struct {
 	breaker     breaker
 	recent      recentObstacle // for the statistics
 
-	groups   btree.Map[string, *group]
+	groups   named.Table[group]
 	order    func(a, b uint32) bool // of the jobs in a group
 	occupied int                    // groups with jobs
 	turn     *group                 // of the ring of groups that may deliver, the next one

@@ -104,7 +104,7 @@ var rules = map[string]rule{
 	"server/skew":            {ours: []string{"store/wire"}},
 	// Only node changes jobs. stats and schedule import store for its types, and never get a *store.Shard.
 	"server/stats":    {ours: []string{"server/rendezvous", "replication", "store"}},
-	"server/schedule": {ours: []string{"server/cron", "store", "store/planted", "cluster/admission", "store/unique"}, others: []string{btree}, tests: []string{"store/jobid"}},
+	"server/schedule": {ours: []string{"server/cron", "store", "store/planted", "cluster/admission", "store/unique", "store/named"}, tests: []string{"store/jobid"}},
 
 	// The parts of a node. Each may import only parts that come before it here.
 	"server/node/clock":       {others: []string{sys}, tests: []string{"server/node", "server/node/nodetest"}},

@@ -8,7 +8,7 @@ import (
 // Index maps patterns to values, and finds the few patterns that may match a name, by their literal beginnings and ends. Like
 // a Tree, it never changes. The zero value is empty.
 type Index[V any] struct {
-	byPrefix *Tree[Tree[Tree[V]]] // then by the reversed suffix, then by the whole pattern
+	byPrefix *node // then by the reversed suffix, then by the whole pattern
 }
 
 // An Index tells patterns apart by at most so many bytes of their beginnings and ends.
@@ -59,19 +59,29 @@ func appendEnd(dst, name []byte) []byte {
 
 // With returns an index in which a pattern has a value. If that is nil, the index lacks the pattern.
 func (x Index[V]) With(pattern string, value *V) Index[V] {
+	return Index[V]{withPattern(x.byPrefix, pattern, orNil(value))}
+}
+
+func withPattern(byPrefix *node, pattern string, value any) *node {
 	begin, end := Prefix(pattern), appendEnd(nil, []byte(suffix(pattern)))
 	begin = strings.Clone(begin[:min(len(begin), prefixMax)])
-	bySuffix := x.byPrefix.Get([]byte(begin))
-	return Index[V]{x.byPrefix.With(begin, bySuffix.With(string(end), bySuffix.Get(end).With(pattern, value)))}
+	bySuffix, _ := byPrefix.get([]byte(begin)).(*node)
+	patterns, _ := bySuffix.get(end).(*node)
+	bySuffix = bySuffix.with(string(end), orNil(patterns.with(pattern, value)))
+	return byPrefix.with(begin, orNil(bySuffix))
 }
 
 // Candidates calls visit with the values of all patterns that match a name, and of some others.
 func (x Index[V]) Candidates(name []byte, visit func(*V)) {
-	x.byPrefix.above(name, func(bySuffix *Tree[Tree[V]]) {
-		var end []byte
+	candidates(x.byPrefix, name, func(value any) { visit(value.(*V)) })
+}
+
+func candidates(byPrefix *node, name []byte, visit func(any)) {
+	byPrefix.above(name, func(value any) {
+		bySuffix, end := value.(*node), []byte(nil)
 		if hasSuffixes := bySuffix.label != "" || len(bySuffix.children) > 0; hasSuffixes {
 			end = appendEnd(make([]byte, 0, suffixMax), name)
 		}
-		bySuffix.above(end, func(patterns *Tree[V]) { patterns.Below("", visit) })
+		bySuffix.above(end, func(patterns any) { patterns.(*node).below("", visit) })
 	})
 }

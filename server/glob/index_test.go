@@ -21,11 +21,11 @@ func wordOf(rnd *rand.Rand, letters string) string {
 
 func TestTreeAgreesWithMap(t *testing.T) {
 	t.Parallel()
-	below := func(tree *Tree[string], prefix string) (keys []string) {
+	below := func(tree Tree[string], prefix string) (keys []string) {
 		tree.Below(prefix, func(key *string) { keys = append(keys, *key) })
 		return keys
 	}
-	var tree *Tree[string]
+	var tree Tree[string]
 	rnd, model := rand.New(rand.NewPCG(1, 2)), map[string]*string{}
 	for range 2000 {
 		old, oldKeys, key, probe := tree, slices.Sorted(maps.Keys(model)), wordOf(rnd, "abc"), wordOf(rnd, "abc")
@@ -41,7 +41,7 @@ func TestTreeAgreesWithMap(t *testing.T) {
 	for key := range model {
 		tree = tree.With(key, nil)
 	}
-	require.Nil(t, tree)
+	require.Zero(t, tree)
 }
 
 func TestIndexFindsEachMatchOnce(t *testing.T) {

@@ -6,15 +6,39 @@ import (
 )
 
 // Tree maps strings to values, and finds them by their prefixes. It is a radix tree that never changes: With copies only
-// the path to its key. So any number of goroutines may read it without a lock. A nil Tree is empty.
-type Tree[V any] struct {
+// the path to its key. So any number of goroutines may read it without a lock. The zero value is empty.
+type Tree[V any] struct{ root *node }
+
+// Get returns the value of a key, or nil.
+func (t Tree[V]) Get(key []byte) *V {
+	value, _ := t.root.get(key).(*V)
+	return value
+}
+
+// With returns a tree in which a key has a value. If that is nil, the tree lacks the key.
+func (t Tree[V]) With(key string, value *V) Tree[V] { return Tree[V]{t.root.with(key, orNil(value))} }
+
+// Below calls visit with the values of the keys that begin with a prefix, in the order of the keys.
+func (t Tree[V]) Below(prefix string, visit func(*V)) {
+	t.root.below(prefix, func(value any) { visit(value.(*V)) })
+}
+
+func orNil[V any](value *V) any {
+	if value == nil {
+		return nil
+	}
+	return value
+}
+
+// node is not generic, because Go would compile it again for each type in each package that can reach a Tree. A nil node is empty.
+type node struct {
 	label    string // the part of the keys that follows the labels of the ancestors
-	value    *V     // of the key that ends here, or nil
-	children []*Tree[V]
+	value    any    // of the key that ends here, or nil
+	children []*node
 }
 
 // child returns the child whose label begins with c, or nil, and its place in the order of the children.
-func (t *Tree[V]) child(c byte) (*Tree[V], int) {
+func (t *node) child(c byte) (*node, int) {
 	for i, child := range t.children {
 		if child.label[0] == c {
 			return child, i
@@ -25,8 +49,7 @@ func (t *Tree[V]) child(c byte) (*Tree[V], int) {
 	return nil, len(t.children)
 }
 
-// Get returns the value of a key, or nil.
-func (t *Tree[V]) Get(key []byte) *V {
+func (t *node) get(key []byte) any {
 	for ; t.begins(key); t, _ = t.child(key[0]) {
 		if key = key[len(t.label):]; len(key) == 0 {
 			return t.value
@@ -36,23 +59,22 @@ func (t *Tree[V]) Get(key []byte) *V {
 }
 
 // begins reports whether there is a node, and key begins with its label.
-func (t *Tree[V]) begins(key []byte) bool {
+func (t *node) begins(key []byte) bool {
 	return t != nil && len(key) >= len(t.label) && string(key[:len(t.label)]) == t.label
 }
 
-// With returns a tree in which a key has a value. If that is nil, the tree lacks the key.
-func (t *Tree[V]) With(key string, value *V) *Tree[V] {
+func (t *node) with(key string, value any) *node {
 	if t == nil {
-		return (&Tree[V]{label: key, value: value}).compact()
+		return (&node{label: key, value: value}).compact()
 	}
 	common := 0
 	for common < min(len(key), len(t.label)) && key[common] == t.label[common] {
 		common++
 	}
 	// The label is copied, so that it does not keep a long key alive after that was removed.
-	next := &Tree[V]{strings.Clone(key[:common]), t.value, slices.Clone(t.children)}
+	next := &node{strings.Clone(key[:common]), t.value, slices.Clone(t.children)}
 	if common < len(t.label) {
-		next.value, next.children = nil, []*Tree[V]{{t.label[common:], t.value, t.children}}
+		next.value, next.children = nil, []*node{{t.label[common:], t.value, t.children}}
 	}
 	if common == len(key) {
 		next.value = value
@@ -62,14 +84,14 @@ func (t *Tree[V]) With(key string, value *V) *Tree[V] {
 	if child != nil {
 		next.children = slices.Delete(next.children, at, at+1)
 	}
-	if child = child.With(key[common:], value); child != nil {
+	if child = child.with(key[common:], value); child != nil {
 		next.children = slices.Insert(next.children, at, child)
 	}
 	return next.compact()
 }
 
 // compact leaves out a node that has neither a value nor a branch.
-func (t *Tree[V]) compact() *Tree[V] {
+func (t *node) compact() *node {
 	switch {
 	case t.value != nil || len(t.children) > 1:
 		return t
@@ -77,11 +99,10 @@ func (t *Tree[V]) compact() *Tree[V] {
 		return nil
 	}
 	only := t.children[0]
-	return &Tree[V]{t.label + only.label, only.value, only.children}
+	return &node{t.label + only.label, only.value, only.children}
 }
 
-// Below calls visit with the values of the keys that begin with a prefix, in the order of the keys.
-func (t *Tree[V]) Below(prefix string, visit func(*V)) {
+func (t *node) below(prefix string, visit func(any)) {
 	switch {
 	case t == nil:
 	case strings.HasPrefix(t.label, prefix):
@@ -89,16 +110,16 @@ func (t *Tree[V]) Below(prefix string, visit func(*V)) {
 			visit(t.value)
 		}
 		for _, child := range t.children {
-			child.Below("", visit)
+			child.below("", visit)
 		}
 	case strings.HasPrefix(prefix, t.label):
 		child, _ := t.child(prefix[len(t.label)])
-		child.Below(prefix[len(t.label):], visit)
+		child.below(prefix[len(t.label):], visit)
 	}
 }
 
 // above calls visit with the values of the keys that a name begins with.
-func (t *Tree[V]) above(name []byte, visit func(*V)) {
+func (t *node) above(name []byte, visit func(any)) {
 	for ; t.begins(name); t, _ = t.child(name[0]) {
 		if t.value != nil {
 			visit(t.value)

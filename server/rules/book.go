@@ -85,7 +85,7 @@ func (l *layers) top() *Setting {
 
 // Book has the settings of all patterns. It never changes. A nil Book is empty.
 type Book struct {
-	patterns                *glob.Tree[layers]
+	patterns                glob.Tree[layers]
 	globs                   glob.Index[rankedGlob]
 	patternCount, globCount int
 	limits, quotas          int // patterns that have some
@@ -100,7 +100,7 @@ func (b *Book) With(changes ...*Setting) *Book {
 	for _, s := range changes {
 		next.put(s)
 	}
-	if next.patterns == nil {
+	if next.patternCount == 0 {
 		return nil
 	}
 	return next

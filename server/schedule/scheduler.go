@@ -7,12 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/tidwall/btree"
-
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/server/cron"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/named"
 	"github.com/disqo/disqo/store/settings"
 )
 
@@ -82,7 +81,7 @@ type Scheduler struct {
 	due      atomic.Int64 // see Due
 
 	mu        sync.Mutex
-	byName    btree.Map[string, *entry]
+	byName    named.Table[entry]
 	queue     queue  // the entries that have a next run, unless it is in flight
 	running   []*run // the runs in flight, oldest first
 	anyEnded  bool   // one of them has its result

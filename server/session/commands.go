@@ -112,7 +112,9 @@ type Commands struct {
 	Parts map[string]Part // by the name that nodes use; set it before the first command
 
 	sessions atomic.Uint32 // how many have begun
-	logged   sync.Map      // the names of the unsupported commands that are in the log
+
+	loggedMu sync.Mutex
+	logged   []string // the names of the unsupported commands that are in the log
 
 	all      []*Command          // in the order of the catalog
 	byName   map[string]*Command // by the name that clients use

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/disqo/disqo/server/arg"
@@ -53,8 +54,18 @@ func (s *Session) logUnsupported(name string) {
 		return
 	}
 	name = strings.ToUpper(name)
-	if _, logged := s.Commands.logged.LoadOrStore(name, true); !logged {
+	if s.Commands.noteLogged(name) {
 		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/lists.md says which programs work",
 			"command", name, "instead", instead, "client", s.Client.Addr)
 	}
+}
+
+// noteLogged reports whether an unsupported command is not in the log yet. There are only as many as the catalog names.
+func (c *Commands) noteLogged(name string) (first bool) {
+	c.loggedMu.Lock()
+	defer c.loggedMu.Unlock()
+	if first = !slices.Contains(c.logged, name); first {
+		c.logged = append(c.logged, name)
+	}
+	return first
 }
