@@ -17,7 +17,7 @@ import (
 // SortedSet has the indexes of a queue. A nil set is empty. It is valid until the next change of its shard.
 type SortedSet struct {
 	table    *queueTable
-	byScore  ranked.Tree // then by member
+	byScore  ranked.Tree // then by member; the tag is the member's hash
 	byMember ranked.Tree // first by its hash
 	queued   int         // members, also superseded ones
 	sought   []byte      // the member of the entry without a job
@@ -79,6 +79,9 @@ func (set *SortedSet) memberEntry(h uint32) ranked.Entry {
 	return ranked.Entry{Key: float64(crc32.Checksum(set.memberOf(h), castagnoli)), Job: h}
 }
 
+// byHash returns the entry in byMember for one in byScore.
+func byHash(e ranked.Entry) ranked.Entry { return ranked.Entry{Key: float64(e.Tag), Job: e.Job} }
+
 // loadMember puts a member into the indexes. It returns the job that is superseded by that and belongs into a line, or 0.
 func (o *order) loadMember(h uint32) (superseded uint32) {
 	if o.set == nil {
@@ -86,9 +89,11 @@ func (o *order) loadMember(h uint32) (superseded uint32) {
 	}
 	set := o.set
 	set.queued++
-	switch twin, met := set.byMember.Set(set.memberEntry(h)); {
+	hashed, scored := set.memberEntry(h), set.scoreEntry(h)
+	scored.Tag = uint32(hashed.Key)
+	switch twin, met := set.byMember.Set(hashed); {
 	case !met:
-		set.byScore.Set(set.scoreEntry(h))
+		set.byScore.Set(scored)
 		o.members++
 		return 0
 	case o.s.before(h, twin.Job):
@@ -96,7 +101,7 @@ func (o *order) loadMember(h uint32) (superseded uint32) {
 		superseded = h
 	default:
 		set.byScore.Delete(set.scoreEntry(twin.Job))
-		set.byScore.Set(set.scoreEntry(h))
+		set.byScore.Set(scored)
 		superseded = twin.Job
 	}
 	o.s.superseded = append(o.s.superseded, superseded)
@@ -109,12 +114,12 @@ func (o *order) deleteMember(h uint32) bool {
 	if set.queued--; set.queued == 0 && o.Len() > 1 {
 		o.s.revealJobs(o.s.queues[o.s.slots.get(h).queue])
 	}
-	e, found := set.byMember.Delete(set.memberEntry(h))
+	e, found := set.byScore.Delete(set.scoreEntry(h))
 	if e.Job == h {
-		set.byScore.Delete(set.scoreEntry(h))
+		set.byMember.Delete(byHash(e))
 		o.members--
 	} else if found {
-		set.byMember.Set(e)
+		set.byScore.Set(e)
 	}
 	return e.Job == h
 }
@@ -158,6 +163,7 @@ func (set *SortedSet) expectPops() {
 	}
 	s.slots.expectMember(next[1].Job)
 	j := s.slots.get(next[0].Job)
+	set.byMember.Expect(byHash(next[0]))
 	s.wheel.expectStop(j)
 	s.index.Expect(&j.id)
 	if body := s.bodyOf(j); len(body) > 0 {

@@ -157,7 +157,7 @@ var rules = map[string]rule{
 	"store/internal/index":  {ours: []string{"store/jobid", "store/internal/memory"}, never: ioPackages},
 	"store/internal/line":   {never: ioPackages},
 	"store/named":           {others: []string{btree}, never: ioPackages},
-	"store/internal/ranked": {never: ioPackages},
+	"store/internal/ranked": {ours: []string{"store/internal/memory"}, never: ioPackages},
 	"store/internal/tree":   {others: []string{btree}, never: ioPackages},
 	"store/internal/memory": {others: []string{sys}},
 	"store/replacement":     {ours: []string{"store/jobid"}},

@@ -3,12 +3,15 @@ package ranked
 import (
 	"slices"
 	"sort"
+
+	"github.com/disqo/disqo/store/internal/memory"
 )
 
 // Entry is the place of a job. Its key must not be NaN.
 type Entry struct {
 	Key float64
 	Job uint32
+	Tag uint32 // for the caller; it is not compared
 }
 
 // Tree is a B+ tree in which each node knows how many entries are below it. It is not safe for concurrent use.
@@ -24,10 +27,11 @@ type node struct {
 	size     int // entries in its leaves
 }
 
-// A node is split when it has splitAt entries, and joins a neighbour when it has fewer than joinBelow.
+// A node is split when it has splitAt entries, and joins its neighbour when both together have joinAt. Each has room for splitAt, so
+// a deletion allocates nothing. Only a small root has less.
 const (
-	splitAt   = 64
-	joinBelow = 20
+	splitAt = 64
+	joinAt  = 52
 )
 
 // New returns an empty tree. tie compares two jobs with the same key. If it returns 0, their entries are equal.
@@ -76,6 +80,18 @@ func (t *Tree) Get(e Entry) Entry {
 	}
 }
 
+// Expect says that an entry will be needed soon.
+func (t *Tree) Expect(e Entry) {
+	n := &t.root
+	for n.children != nil {
+		i, _ := t.search(n, e)
+		n = &n.children[min(i, len(n.children)-1)]
+	}
+	for i := 0; i < len(n.entries); i += stride {
+		memory.Prefetch(&n.entries[i])
+	}
+}
+
 // Set adds an entry, or replaces an equal one and returns that.
 func (t *Tree) Set(e Entry) (old Entry, replaced bool) {
 	if old, replaced = t.set(&t.root, e); len(t.root.entries) >= splitAt {
@@ -104,8 +120,9 @@ func (t *Tree) set(n *node, e Entry) (old Entry, replaced bool) {
 
 // Delete removes the entry that is equal to e, and returns it.
 func (t *Tree) Delete(e Entry) (old Entry, found bool) {
-	isFirst := t.Len() > 0 && t.First()[0] == e // as in most pops
-	if old, found = t.delete(&t.root, e, isFirst); len(t.root.children) == 1 {
+	isFirst := t.Len() > 0 && t.First()[0].Job == e.Job && t.First()[0].Key == e.Key // as in most pops
+	old, found = t.delete(&t.root, e, isFirst)
+	for len(t.root.children) == 1 {
 		t.root = t.root.children[0]
 	}
 	return old, found
@@ -132,39 +149,50 @@ func (t *Tree) delete(n *node, e Entry, isFirst bool) (old Entry, found bool) {
 
 // mend is called when a child has changed.
 func (n *node) mend(i int) {
-	if len(n.children[i].entries) < joinBelow {
-		i = max(0, i-1)
+	switch child := &n.children[i]; {
+	case len(child.entries) == 0:
+		n.remove(i)
+	case len(child.entries) == splitAt:
+		right := child.cutHalf()
+		n.entries[i] = child.last()
+		n.entries, n.children = slices.Insert(n.entries, i+1, right.last()), slices.Insert(n.children, i+1, right)
+	case i > 0 && n.mayJoin(i-1):
+		n.join(i - 1)
+	case i+1 < len(n.children) && n.mayJoin(i):
 		n.join(i)
+	default:
+		n.entries[i] = child.last()
 	}
-	if len(n.children[i].entries) >= splitAt {
-		n.split(i)
-	}
-	n.entries[i] = n.children[i].last()
 }
 
 func (n *node) last() Entry { return n.entries[len(n.entries)-1] }
 
-// join makes one child of two neighbours.
+func (n *node) mayJoin(i int) bool {
+	return len(n.children[i].entries)+len(n.children[i+1].entries) <= joinAt
+}
+
+// join makes one node of a child and the next one.
 func (n *node) join(i int) {
 	left, right := &n.children[i], &n.children[i+1]
 	*left = node{append(left.entries, right.entries...), append(left.children, right.children...), left.size + right.size}
-	n.entries, n.children = slices.Delete(n.entries, i+1, i+2), slices.Delete(n.children, i+1, i+2)
+	n.entries[i] = left.last()
+	n.remove(i + 1)
 }
 
-func (n *node) split(i int) {
-	whole := n.children[i]
-	half := len(whole.entries) / 2
-	n.entries = slices.Insert(n.entries, i+1, whole.last())
-	n.children = slices.Replace(n.children, i, i+1, whole.part(0, half), whole.part(half, len(whole.entries)))
+func (n *node) remove(child int) {
+	n.entries, n.children = slices.Delete(n.entries, child, child+1), slices.Delete(n.children, child, child+1)
 }
 
-// part returns a node with copies of some entries, so that it has no spare memory.
-func (n *node) part(from, to int) node {
-	p := node{entries: slices.Clone(n.entries[from:to]), size: n.sizeBefore(to) - n.sizeBefore(from)}
+// cutHalf moves the second half of a full node to a new one.
+func (n *node) cutHalf() node {
+	const half = splitAt / 2
+	right := node{entries: append(make([]Entry, 0, splitAt), n.entries[half:]...), size: n.size - n.sizeBefore(half)}
 	if n.children != nil {
-		p.children = slices.Clone(n.children[from:to])
+		right.children = append(make([]node, 0, splitAt), n.children[half:]...)
+		n.children = slices.Delete(n.children, half, splitAt)
 	}
-	return p
+	n.entries, n.size = n.entries[:half], n.size-right.size
+	return right
 }
 
 // sizeBefore returns how many entries of a node's leaves come before a position.

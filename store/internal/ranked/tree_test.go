@@ -17,7 +17,7 @@ func TestSameAsSortedSlice(t *testing.T) {
 	order := func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Key, b.Key), tie(a.Job, b.Job)) }
 	tree, want, deepest := New(tie), []Entry{}, 0
 	for step := 0; step < 12_000 || len(want) > 0; step++ {
-		e := Entry{float64(rng.IntN(200) - 100), 2 + rng.Uint32N(200)}
+		e := Entry{Key: float64(rng.IntN(200) - 100), Job: 2 + rng.Uint32N(200)}
 		adds := (rng.IntN(5) > 0) == (step < 12_000)
 		if !adds && len(want) > 0 {
 			e = []Entry{e, want[0], want[len(want)-1], want[rng.IntN(len(want))]}[rng.IntN(4)]
@@ -57,9 +57,9 @@ func walk(tree *Tree, rank, step int) []Entry {
 func verify(t *testing.T, n *node) (depth int) {
 	require.Less(t, len(n.entries), splitAt)
 	require.Equal(t, n.size, n.sizeBefore(len(n.entries)))
+	require.GreaterOrEqual(t, n.size, (len(n.children)-1)*splitAt/3, "the nodes are too empty")
 	for i := range n.children {
 		child := &n.children[i]
-		require.GreaterOrEqual(t, len(child.entries), joinBelow)
 		require.Equal(t, child.last(), n.entries[i])
 		depth = verify(t, child)
 	}
