@@ -55,6 +55,7 @@ type Conn struct {
 	state  atomic.Int32 // running, inRead or inWait
 	woken  atomic.Bool
 	wakeup chan struct{}
+	alarm  *time.Timer // of waitForWakeup; nil until it is needed
 
 	receipt        receipt   // says whether sent jobs have arrived
 	receiptChecked time.Time // when checkReceipt or confirmPops last checked it

@@ -18,6 +18,10 @@ const (
 	eofCheckAfter = 20 * time.Millisecond
 )
 
+// copiesWithin is how long a busy connection waits for copies without watching its socket. They usually come sooner, and watching costs
+// two reads that find nothing.
+const copiesWithin = 2 * time.Millisecond
+
 // When the broker stops, each connection still reads what its client has already sent. It stops after drainQuiet
 // without input, and after drainMax at the latest.
 const (
@@ -292,7 +296,7 @@ func (c *Conn) serveSocket(fd uintptr) bool {
 		c.state.Store(running)
 		c.addInput(n)
 		c.readSome = true
-		if !c.runAndReply() {
+		if !c.runAndReply(n < len(space)) {
 			return true
 		}
 		more := n == len(space) || c.s.Waits() || !c.busy
@@ -309,8 +313,8 @@ func (c *Conn) serveSocket(fd uintptr) bool {
 }
 
 // runAndReply executes the input and sends the replies. It returns true if the connection can continue to read, and
-// nothing else is left to do.
-func (c *Conn) runAndReply() bool {
+// nothing else is left to do. drained says that the socket had no more input.
+func (c *Conn) runAndReply(drained bool) bool {
 	for now := c.lastRead; ; now = time.Now() {
 		c.run(now)
 		c.letOthersRun()
@@ -318,12 +322,16 @@ func (c *Conn) runAndReply() bool {
 			c.readErr = errGone
 			return false
 		}
-		if c.s.Closing || c.s.WaitsForCopies() || c.b.Stopping() {
+		waits := c.s.WaitsForCopies()
+		if waits && drained && c.busy {
+			c.waitForWakeup(c.lastRead.Add(copiesWithin))
+		}
+		if c.s.Closing || c.b.Stopping() || c.Client.Killed.Load() {
 			return false
 		}
 		var progress bool
 		if progress, c.readErr = c.settle(); !progress {
-			return c.readErr == nil
+			return c.readErr == nil && !waits
 		}
 	}
 }
@@ -351,12 +359,20 @@ func (c *Conn) drainInput() (got bool) {
 func (c *Conn) waitForWakeup(at time.Time) {
 	var alarm <-chan time.Time
 	if !at.IsZero() {
-		timer := time.NewTimer(time.Until(at))
-		defer timer.Stop()
-		alarm = timer.C
+		if c.alarm == nil {
+			c.alarm = time.NewTimer(time.Until(at))
+		} else {
+			c.alarm.Reset(time.Until(at))
+		}
+		defer c.alarm.Stop()
+		alarm = c.alarm.C
 	}
 	c.state.Store(inWait)
 	defer c.state.Store(running)
+	select {
+	case <-c.wakeup: // a late one for the previous wait; woken says if it still matters
+	default:
+	}
 	if c.woken.Swap(false) {
 		return
 	}
