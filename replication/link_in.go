@@ -51,6 +51,8 @@ type inboundLink struct {
 	done     chan struct{} // closed after the last Receive
 	opened   bool          // a frame has come after the hello
 	pong     []byte
+	run      [][]byte // payloads of one type that are not delivered yet
+	runType  byte
 }
 
 // serveInbound serves an inbound connection until it ends.
@@ -237,9 +239,12 @@ func (in *inboundLink) deliverFrames() (err error) {
 		if count++; !in.opened {
 			in.noteOpened()
 		}
+		if f.typ != in.runType || len(in.run) == MaxRun {
+			in.deliverRun()
+		}
 		switch {
 		case f.typ >= FirstType:
-			in.links.o.Receive(in.hello.ID, in.hello.Session, f.typ, f.payload)
+			in.run, in.runType = append(in.run, f.payload), f.typ
 		case f.typ == typePing:
 			if p := in.links.peer(in.hello.ID); p != nil {
 				p.readPing(f.payload)
@@ -252,8 +257,20 @@ func (in *inboundLink) deliverFrames() (err error) {
 			err = fmt.Errorf("a frame of type %d from who dialled", f.typ)
 		}
 	}
+	in.deliverRun()
 	in.links.framesReceived.Add(count)
 	return err
+}
+
+// MaxRun is the most frames that one call of Options.Receive gets.
+const MaxRun = 32
+
+func (in *inboundLink) deliverRun() {
+	if len(in.run) > 0 {
+		in.links.o.Receive(in.hello.ID, in.hello.Session, in.runType, in.run...)
+		clear(in.run)
+		in.run = in.run[:0]
+	}
 }
 
 func (in *inboundLink) noteOpened() {

@@ -79,13 +79,15 @@ func (n *testNet) add(t *testing.T, i byte, tweak func(*Options)) *testNode {
 			defer node.mu.Unlock()
 			node.heard = append(node.heard, h)
 		},
-		Receive: func(from nodeset.ID, session uint64, typ byte, payload []byte) {
-			if node.receive != nil {
-				node.receive(from, typ, payload)
+		Receive: func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
+			for _, payload := range payloads {
+				if node.receive != nil {
+					node.receive(from, typ, payload)
+				}
+				node.mu.Lock()
+				node.got = append(node.got, fmt.Sprintf("%d:%s", typ, payload))
+				node.mu.Unlock()
 			}
-			node.mu.Lock()
-			defer node.mu.Unlock()
-			node.got = append(node.got, fmt.Sprintf("%d:%s", typ, payload))
 		},
 		Changed: func() {
 			node.mu.Lock()

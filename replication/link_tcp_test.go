@@ -51,9 +51,11 @@ func tcpNodes(t testing.TB, count int, tweak func(*Options)) []*tcpNode {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", addrs[id])
 			},
 			Heard: func(Hello, net.Addr) {},
-			Receive: func(from nodeset.ID, _ uint64, _ byte, payload []byte) {
+			Receive: func(from nodeset.ID, _ uint64, _ byte, payloads ...[]byte) {
 				if f := n.receive.Load(); f != nil {
-					(*f)(from, payload)
+					for _, payload := range payloads {
+						(*f)(from, payload)
+					}
 				}
 			},
 			Changed: func() {},

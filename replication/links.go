@@ -39,10 +39,10 @@ type Options struct {
 	Heard func(h Hello, remote net.Addr)
 	// Opened is called before the first frame of an inbound link. From then on, what the node posts is not dropped for lack of a link.
 	Opened func(from nodeset.ID, session uint64)
-	// Receive gets each frame from a peer whose type is FirstType or higher. Frames of one peer arrive one at a time,
-	// in the order in which they were sent. payload is valid only until Receive returns. session identifies the
+	// Receive gets the frames from a peer whose type is FirstType or higher, up to MaxRun of one type in a call. The calls for one peer
+	// come one at a time, in the order of sending. The payloads are valid only until Receive returns. session identifies the
 	// connection: it is the LinkState.Session at the peer.
-	Receive func(from nodeset.ID, session uint64, typ byte, payload []byte)
+	Receive func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte)
 	// Changed is called when an outbound link was opened or closed, when a peer was silent for Timeout, when a
 	// silent peer answers again, and when LinkState.Refused changes. It must not block.
 	Changed func()

@@ -28,6 +28,7 @@ type directNetwork struct {
 	nodes  map[nodeset.ID]*nodetest.Node
 	frames []byte
 	posts  []directPost
+	run    [][]byte
 }
 
 type directPost struct {
@@ -51,7 +52,8 @@ func (n *directNetwork) deliver() {
 	for i := 0; i < len(n.posts); i++ {
 		p := n.posts[i]
 		frame := n.frames[p.begin:p.end]
-		n.nodes[p.to].Receive(p.from, 1, frame[replication.FrameOverhead-1], frame[replication.FrameOverhead:])
+		n.run = append(n.run[:0], frame[replication.FrameOverhead:])
+		n.nodes[p.to].Receive(p.from, 1, frame[replication.FrameOverhead-1], n.run...)
 	}
 	n.posts, n.frames = n.posts[:0], n.frames[:0]
 }

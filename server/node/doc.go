@@ -27,6 +27,7 @@
 //	options.go     options, with defaults and limits
 //	hooks.go       the calls from one part to a later one
 //	receive.go     which part handles which message
+//	runs.go        several messages in one change
 //	timers.go      run what is due
 //	upkeep.go      the work that has no exact time
 //	hold.go        the node for the changes of one transaction

@@ -5,26 +5,35 @@ import (
 	"log/slog"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// receive passes a message of a peer to the part that handles it. The links call it for one message of a peer at a time.
+// receive passes messages of a peer to the part that handles their kind. The links make one call at a time for each peer.
 //
 // Invariant: only messages of members are handled, and none during a Reset.
-func (n *Node) receive(from nodeset.ID, session uint64, typ byte, payload []byte) {
+func (n *Node) receive(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
 	n.resetMu.RLock()
 	defer n.resetMu.RUnlock()
-	p := n.Peers
-	peer, kind := p.Sender(from), wire.Kind(typ)
-	switch {
+	switch peer, kind := n.Peers.Sender(from), wire.Kind(typ); {
 	case peer == nil:
-		return
 	case !kind.Known():
-		n.unknownKinds.Add(1)
-		return
+		n.unknownKinds.Add(int64(len(payloads)))
+	case len(payloads) > 1 && wire.IsRoutine(kind):
+		n.receiveRun(from, peer, session, kind, payloads)
+	default:
+		for _, payload := range payloads {
+			if err := n.receiveOne(from, peer, session, kind, payload); err != nil {
+				n.reportInvalid(from, err)
+			}
+		}
 	}
-	var err error
+}
+
+// receiveOne returns an error if the message is invalid.
+func (n *Node) receiveOne(from nodeset.ID, peer *peers.Sender, session uint64, kind wire.Kind, payload []byte) (err error) {
+	p := n.Peers
 	switch kind {
 	case wire.KindStats:
 		err = n.Stats.Receive(from, payload)
@@ -60,9 +69,7 @@ func (n *Node) receive(from nodeset.ID, session uint64, typ byte, payload []byte
 		}
 		peer.Reused.Release()
 	}
-	if err != nil {
-		n.reportInvalid(from, err)
-	}
+	return err
 }
 
 // receiveMessage passes a message to the part of the node that handles it. Most go to the shard of their job or queue.

@@ -4,10 +4,12 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -27,4 +29,37 @@ func TestInvalidMessageIsNotApplied(t *testing.T) {
 	}
 	n.Receive(from, 1, byte(wire.KindDelJob), delJob)
 	require.Zero(t, n.Shards.Jobs())
+}
+
+// A node takes as many copies of a run as it would take one by one, and an invalid message among them costs no other.
+func TestRunIsLikeSingleMessages(t *testing.T) {
+	t.Parallel()
+	const jobs, size = 10, 100 << 10
+	for name, tt := range map[string]struct {
+		prepare func(*nodetest.Node)
+		taken   int
+	}{
+		"healthy":     {func(*nodetest.Node) {}, jobs},
+		"leaving":     {func(n *nodetest.Node) { n.Departure.SetLeaving(true) }, 0},
+		"nearly full": {func(n *nodetest.Node) { n.Shards.SetMaxMemory(6 * size) }, 5},
+	} {
+		c := nodetest.NewCluster(t, 2)
+		c.Run(time.Second) // over a new link, the copies would be sent again
+		sender, n := c.Nodes[0], c.Nodes[1]
+		receive, run := n.Receive, [][]byte{{0}}
+		n.Receive = func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
+			if wire.Kind(typ) == wire.KindReplJob {
+				run = append(run, payloads...)
+			} else {
+				receive(from, session, typ, payloads...)
+			}
+		}
+		sender.AddBacklog(jobs, size, 2, 300)
+		require.Equal(t, 1+jobs, len(run))
+		tt.prepare(n)
+		receive(sender.Self.NodeID(), 1, byte(wire.KindReplJob), run...)
+		require.Equal(t, tt.taken, n.Shards.Jobs(), name)
+		invalid, _ := n.BadMessages()
+		require.EqualValues(t, 1, invalid)
+	}
 }

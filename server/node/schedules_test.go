@@ -155,7 +155,7 @@ func TestRunWithoutAnswers(t *testing.T) {
 		order[1].ScheduledJob = func([][]byte) (*store.Spec, error) { return nil, store.ErrFull }
 		c.Run(time.Minute + after)
 		receive := order[1].Receive
-		order[1].Receive = func(nodeset.ID, uint64, byte, []byte) {}
+		order[1].Receive = func(nodeset.ID, uint64, byte, ...[]byte) {}
 		c.Run(20 * time.Second)
 		s := listed(t, order[0].Node)[0]
 		require.Zero(t, s.Runs)
@@ -180,8 +180,8 @@ func TestLateNodeDoesNotRepeatARun(t *testing.T) {
 	c.Run(10*time.Second + 100*time.Millisecond)
 	var late []func()
 	receive := order[1].Receive
-	order[1].Receive = func(from nodeset.ID, session uint64, typ byte, payload []byte) {
-		late = append(late, func() { receive(from, session, typ, payload) })
+	order[1].Receive = func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
+		late = append(late, func() { receive(from, session, typ, payloads...) })
 	}
 	c.Run(time.Second)
 	_, err := nodetest.RunHere(order[0].Node, wire.OpAck, &order[0].Fetch("q", 1)[0], &shards.AOFPos{})

@@ -11,6 +11,11 @@ type Reused struct {
 	delJob  DelJob
 }
 
+// IsRoutine reports whether each replicated job needs messages of a kind.
+func IsRoutine(k Kind) bool {
+	return k == KindReplJob || k == KindGotJob || k == KindSetAck || k == KindGotAck || k == KindDelJob
+}
+
 // Release drops the references to the memory of bodies and results.
 func (r *Reused) Release() {
 	r.job.Body, r.replJob.Job.Body, r.replJob.Attributes, r.setAck.End = nil, nil, nil, nil

@@ -148,29 +148,49 @@ func (in *Intake) takeElement(sh *shards.Shard, from uint16, e wire.Envelope, c 
 	return err == nil
 }
 
-// ReceiveBundle handles the messages of a bundle. Neighbours in the same shard share one change.
+// ReceiveBundle handles several messages, none of which is a YOURJOB. Neighbours in the same shard share one change.
 //
 // Invariant: the messages keep their order, and each is received or refused as if it had come alone.
 func (in *Intake) ReceiveBundle(from uint16, messages []wire.Envelope) {
 	for len(messages) > 0 {
-		sh, k := in.shards.ByHash(messages[0].Hash), 0
-		need := shards.ForJobs(0)
-		for ; k < len(messages) && in.shards.ByHash(messages[k].Hash) == sh; k++ {
-			one, _ := in.spaceFor(messages[k].Message)
-			need.Bytes += one.Bytes
+		sh, k := in.shards.ByHash(messages[0].Hash), 1
+		for k < len(messages) && in.shards.ByHash(messages[k].Hash) == sh {
+			k++
 		}
-		batch := messages[:k]
+		if !in.takeAll(sh, from, messages[:k]) { // there may be space for some
+			for _, e := range messages[:k] {
+				in.Receive(sh, from, e)
+			}
+		}
 		messages = messages[k:]
-		err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-			for i := range batch {
-				s.Expect(&batch[i].ID)
-			}
-			for _, e := range batch {
-				_ = s.Receive(now, from, e, fx) // only messages with a job or a pause have errors
-			}
-		})
-		for i := 0; err != nil && i < len(batch); i++ { // the AOF may have space for some
-			in.Receive(sh, from, batch[i])
+	}
+}
+
+// takeAll lets a shard receive all of some messages in one change, or none. It leaves the hard cases to takeMessage.
+func (in *Intake) takeAll(sh *shards.Shard, from uint16, batch []wire.Envelope) (taken bool) {
+	need, bringsJobs := shards.ForJobs(0), false
+	for i := range batch {
+		one, ok := in.spaceFor(batch[i].Message)
+		if m, isCopy := batch[i].Message.(*wire.ReplJob); isCopy {
+			one, ok, need.Class, bringsJobs = forCopy(&m.Copy), !m.ForLeader, aof.Ordinary, true
+		}
+		if need.Bytes += one.Bytes; !ok {
+			return false
 		}
 	}
+	if bringsJobs && !in.shards.StaysAmple(int64(need.Bytes)) {
+		return false
+	}
+	err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		if taken = !bringsJobs || !in.peers.Self.Leaving(); !taken {
+			return
+		}
+		for i := range batch {
+			s.Expect(&batch[i].ID)
+		}
+		for i := range batch {
+			_ = s.Receive(now, from, batch[i], fx) // the shard itself tells the sender if it does not take a job
+		}
+	})
+	return taken && err == nil
 }

@@ -43,7 +43,7 @@ type Cluster struct {
 type Node struct {
 	*node.Node
 	Cluster   *Cluster
-	Receive   func(from nodeset.ID, session uint64, typ byte, payload []byte)
+	Receive   func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte)
 	Kinds     uint8  // the highest kind of message that it knows
 	Boot      uint64 // how often it was started
 	Resets    uint64 // how often the links to it were closed and opened again

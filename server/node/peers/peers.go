@@ -87,7 +87,7 @@ type Options struct {
 	Clock   clock.Clock
 	Alarm   *clock.Alarm
 	Bus     *Bus // nil: the node never has peers
-	Receive func(from nodeset.ID, session uint64, kind byte, payload []byte)
+	Receive func(from nodeset.ID, session uint64, kind byte, payloads ...[]byte)
 }
 
 // Peers are the other nodes and the links to them. All methods are safe for concurrent use, and the exported fields are set only by New.

@@ -51,9 +51,14 @@ func (ss *Shards) SetMaxMemory(bytes int64) {
 // MaxMemory returns the limit for Used in bytes; 0 if there is none.
 func (ss *Shards) MaxMemory() int64 { return ss.maxMemory.Load() }
 
+// StaysAmple reports whether the memory level is certainly 0, also with so many more bytes.
+func (ss *Shards) StaysAmple(more int64) bool {
+	return ss.usedAtMost.Load()+more <= ss.ampleUpTo.Load()
+}
+
 // HasMemory reports whether the memory level is 0, and so many more bytes stay within the limit.
 func (ss *Shards) HasMemory(more int64) bool {
-	if ss.usedAtMost.Load()+more <= ss.ampleUpTo.Load() {
+	if ss.StaysAmple(more) {
 		return true
 	}
 	limit := ss.maxMemory.Load()

@@ -185,11 +185,29 @@ func (l *link) arrive() {
 			l.stall()
 			return
 		}
-		data := l.wire[0].data
-		l.wire = l.wire[1:]
-		l.inFlight -= int64(len(data))
-		l.deliver(data)
+		var run [][]byte
+		for len(run) == 0 || l.continuesRun(run) {
+			l.inFlight -= int64(len(l.wire[0].data))
+			run, l.wire = append(run, l.wire[0].data), l.wire[1:]
+		}
+		l.deliver(run)
 	}
+}
+
+// continuesRun reports whether the node gets the next frame in one call with some earlier ones. They must be about different jobs,
+// because the checks look at a job before and after each of its messages.
+func (l *link) continuesRun(run [][]byte) bool {
+	s, kind := l.from.s, frameKind(run[0])
+	arrived := len(l.wire) > 0 && l.wire[0].at <= s.now
+	if !arrived || len(run) == replication.MaxRun || !wire.IsRoutine(kind) || frameKind(l.wire[0].data) != kind {
+		return false
+	}
+	jobOf := func(data []byte) *job {
+		m, _ := decodeFrame(data) // the node complains about a bad frame
+		return s.clients.find(m.ID)
+	}
+	next := jobOf(l.wire[0].data)
+	return next == nil || !slices.ContainsFunc(run, func(data []byte) bool { return jobOf(data) == next })
 }
 
 // stall closes the connection if nothing arrives for stallTimeout.
@@ -217,26 +235,32 @@ func (l *link) endStall() {
 	s.events.add(l.stalledUntil, l.arrive)
 }
 
-// deliver gives a frame to the process that has accepted the connection, if it still runs.
-func (l *link) deliver(data []byte) {
+// deliver gives frames of one kind to the process that has accepted the connection, if it still runs.
+func (l *link) deliver(run [][]byte) {
 	if l.replaced() {
 		return
 	}
 	session := l.session
 	l.to.on(l.toBoot, func() {
 		s := l.from.s
-		typ, payload := byte(frameKind(data)), data[replication.FrameOverhead:]
-		s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(typ))
-		s.hash.bytes(payload)
 		if l.opened != session {
 			l.opened = session
 			l.noteRelink()
 			l.to.links.options.Opened(l.from.id, session)
 		}
-		l.noteAnswer(data)
-		s.clients.writeMessage(l, data, true)
-		s.clients.notePromise(l.from, data)
-		s.clients.watchCopy(l.to, data, func() { l.to.links.options.Receive(l.from.id, session, typ, payload) })
+		typ, payloads := byte(frameKind(run[0])), make([][]byte, len(run))
+		receive := func() { l.to.links.options.Receive(l.from.id, session, typ, payloads...) }
+		for i, data := range run {
+			payloads[i] = data[replication.FrameOverhead:]
+			s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(typ))
+			s.hash.bytes(payloads[i])
+			l.noteAnswer(data)
+			s.clients.writeMessage(l, data, true)
+			s.clients.notePromise(l.from, data)
+			unwatched := receive
+			receive = func() { s.clients.watchCopy(l.to, data, unwatched) }
+		}
+		receive()
 	})
 }
 

@@ -106,11 +106,11 @@ func (m *comparison) start() {
 	}
 	for _, p := range m.cluster.procs {
 		receive := p.links.options.Receive
-		p.links.options.Receive = func(from nodeset.ID, session uint64, kind byte, payload []byte) {
+		p.links.options.Receive = func(from nodeset.ID, session uint64, kind byte, payloads ...[]byte) {
 			if wire.Kind(kind) == wire.KindYourJob || wire.Kind(kind) == wire.KindRefused {
-				m.handovers++
+				m.handovers += len(payloads)
 			}
-			receive(from, session, kind, payload)
+			receive(from, session, kind, payloads...)
 		}
 	}
 }
