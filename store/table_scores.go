@@ -32,11 +32,14 @@ func (s *slots) isMember(h uint32) bool {
 // expectMember says that a member will be needed soon.
 func (s *slots) expectMember(h uint32) {
 	sl, i := s.slabs[(h-1)/slabSlots], (h-1)%slabSlots
-	memory.Prefetch(&sl.slot[i].id)
-	memory.Prefetch(&sl.slot[i].flags)
-	memory.Prefetch(&sl.attributes[i].flags)
-	memory.Prefetch(&sl.scores.of[i])
-	memory.Prefetch(&sl.scores.has[i])
+	if attributes, scores := sl.attributes, sl.scores; attributes != nil && scores != nil {
+		memory.Prefetch(s.get(h))
+		memory.PrefetchEnd(s.get(h))
+		memory.Prefetch(&attributes[i])
+		memory.PrefetchEnd(&attributes[i])
+		memory.Prefetch(&scores.of[i])
+		memory.Prefetch(&scores.has[i])
+	}
 }
 
 // setScore makes a job a member, unless it is one. It must not be in the order of its queue.

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"unsafe"
+
 	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/record"
@@ -76,9 +78,10 @@ type slab struct {
 
 var emptySlabs memory.Pool[[slabSlots]slot]
 
+// get returns the slot of a job. An index expression would test for nil by reading the slab's first slot, which is rarely in the cache.
 func (s *slots) get(h uint32) *slot {
 	h--
-	return &s.slabs[h/slabSlots].slot[h%slabSlots]
+	return (*slot)(unsafe.Add(unsafe.Pointer(s.slabs[h/slabSlots].slot), h%slabSlots*uint32(unsafe.Sizeof(slot{}))))
 }
 
 // hasDefaultRepl reports whether the number of copies of a job follows the default.

@@ -85,10 +85,10 @@ func (w *wheel) stop(h uint32) {
 // expectStop says that the timer of a job will be stopped soon.
 func (w *wheel) expectStop(s *slot) {
 	if s.next != 0 {
-		memory.Prefetch(&w.slots.get(s.next).prev)
+		memory.PrefetchEnd(w.slots.get(s.next))
 	}
 	if s.prev&bucketTag == 0 {
-		memory.Prefetch(&w.slots.get(s.prev).next)
+		memory.PrefetchEnd(w.slots.get(s.prev))
 	}
 }
 

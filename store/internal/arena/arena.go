@@ -19,8 +19,9 @@ type Arena struct {
 	large     [][]byte
 	freeLarge []uint32
 
-	freeChunks [numClasses]int // by class
-	holes      memory.Holes    // between the large bodies
+	freeChunks [numClasses]int  // by class
+	begun      [numClasses]bool // the class has had a page, so it gets another only when that is full
+	holes      memory.Holes     // between the large bodies
 }
 
 const (
@@ -117,7 +118,7 @@ func (a *Arena) pageWithSpace(c int) (uint32, *page) {
 		num := l[len(l)-1]
 		return num, a.pages[num]
 	}
-	p := &page{mem: emptyPages.Get(len(a.pages)-len(a.freePages) > numClasses)[:], class: uint8(c), size: uint16(classSize(c)), at: -1}
+	p := &page{mem: emptyPages.Get(a.begun[c])[:], class: uint8(c), size: uint16(classSize(c)), at: -1}
 	var num uint32
 	if k := len(a.freePages); k > 0 {
 		num = a.freePages[k-1]
@@ -127,6 +128,7 @@ func (a *Arena) pageWithSpace(c int) (uint32, *page) {
 		num = uint32(len(a.pages))
 		a.pages = append(a.pages, p)
 	}
+	a.begun[c] = true
 	a.attach(num, p)
 	a.freeChunks[c] += chunksOfPage(c)
 	return num, p

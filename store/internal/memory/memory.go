@@ -49,8 +49,13 @@ func FreeBody(b []byte) {
 	}
 }
 
-// Prefetch lets the processor load the beginning of a value into its cache, and does not wait for it.
+// Prefetch lets the processor load a small value into its cache, and does not wait for it.
 func Prefetch[T any](value *T) { prefetch((*byte)(unsafe.Pointer(value))) }
+
+// PrefetchEnd does so for the last byte of a value.
+func PrefetchEnd[T any](value *T) {
+	prefetch((*byte)(unsafe.Add(unsafe.Pointer(value), unsafe.Sizeof(*value)-1)))
+}
 
 // StringCost returns what the runtime allocates for a string of n bytes, about.
 func StringCost(n int) int64 { return int64(n+n/16+15) &^ 15 }
