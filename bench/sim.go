@@ -75,7 +75,7 @@ func Sim(ctx context.Context, o SimOptions) (r SimReport, err error) {
 	})
 	if r.Total.Failed != nil {
 		one.Seed = r.Total.Failed.Seed
-		fmt.Fprintf(o.Progress, "seed %d fails; looking for the steps that it needs\n", one.Seed)
+		fmt.Fprintf(o.Progress, "seed %d fails; looking for the steps that lead to: %v\n", one.Seed, r.Total.Failed.Failure)
 		var text strings.Builder
 		sim.Explain(&text, one, simExplain)
 		r.Failure = text.String()
