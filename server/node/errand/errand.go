@@ -54,7 +54,7 @@ type Errand struct {
 	linking nodeset.Set      // left out of the round, because their answers could get lost; see Peers.Linking
 	asked   map[uint16][]int // the jobs of the round, by the nodes that have not answered
 	inbox   inbox
-	missed  error // becomes Err at the end: a job that is out of reach does not keep the command from the others
+	missed  error // becomes Err at the end: a job that is refused or out of reach does not keep the command from the others
 }
 
 // Tally is the result of a command so far.
@@ -244,7 +244,16 @@ func (e *Errand) runHere(jobs []int, takeOver bool, logged *shards.AOFPos) {
 		e.note(nodeset.Self, &e.jobs[jobs[k]], r)
 		k++
 	})
-	e.Err = cmp.Or(e.Err, err)
+	e.noteError(err, k == len(jobs))
+}
+
+// noteError takes the error of an order, which may be nil. It ends the errand unless each job of that order has a receipt.
+func (e *Errand) noteError(err error, complete bool) {
+	if complete {
+		e.missed = cmp.Or(e.missed, err)
+	} else {
+		e.Err = cmp.Or(e.Err, err)
+	}
 }
 
 func (e *Errand) orderFor(node uint16, jobs []int, takeOver bool) *wire.Order {
@@ -266,8 +275,8 @@ func (e *Errand) receive(from uint16, m *wire.Receipts) {
 	for k := range min(len(jobs), len(m.Jobs)) {
 		e.note(from, &e.jobs[jobs[k]], m.Jobs[k])
 	}
-	if m.Error != "" && e.Err == nil {
-		e.Err = OwnersError(m.Error)
+	if m.Error != "" {
+		e.noteError(OwnersError(m.Error), len(m.Jobs) == len(jobs))
 	}
 }
 

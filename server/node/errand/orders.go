@@ -61,7 +61,7 @@ func (es *Errands) Run(o *wire.Order, wake func(), logged *shards.AOFPos) (t Tal
 		j.Lapsed, j.HasCopy = r.Lapsed, r.Role == wire.Holder
 		rest = append(rest, j)
 	})
-	if len(rest) == 0 || t.Err != nil {
+	if len(rest) == 0 || k < len(o.Jobs) {
 		return t, nil
 	}
 	v := es.peers.View()
@@ -70,7 +70,7 @@ func (es *Errands) Run(o *wire.Order, wake func(), logged *shards.AOFPos) (t Tal
 			j.next = es.peers.CreatorOf(&j.ID, v.Linked)
 		}
 	}
-	e = &Errand{Tally: t, errands: &Errands{es.state, es.shards.Plain()}, command: o.Command, jobs: rest}
+	e = &Errand{Tally: Tally{Sum: t.Sum}, missed: t.Err, errands: &Errands{es.state, es.shards.Plain()}, command: o.Command, jobs: rest}
 	e.command.Text, e.command.Body, e.inbox.wake = bytes.Clone(o.Text), bytes.Clone(o.Body), wake
 	return t, e
 }
@@ -102,9 +102,9 @@ func (e *Errand) Finish(logged *shards.AOFPos) {
 }
 
 // runOrder runs an order here, and calls note with the receipt of each job, under the lock of its shard. Neighbours in a shard share
-// one change. An error ends it, except that the jobs that the node knows are acknowledged despite store.ErrTooManyAcks.
+// one change. An error that concerns only one job does not end it, so then each job has its receipt.
 func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wire.Receipt, hint uint16)) error {
-	var refused, kept error // why an owner cannot run it; store.ErrTooManyAcks
+	var refused, kept error // why an owner cannot run it; such an error
 	// A full node takes jobs back: it holds them anyway, and a refusal would block their groups and slots until the leases end.
 	if o.Op == wire.OpKick && es.shards.MemoryLevel() >= 2 && !es.shards.EvictDelivered() {
 		refused = shards.ErrMemory
@@ -121,7 +121,7 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 			}
 			for i := range jobs[:k] {
 				r, hint, err := s.Run(now, o, &jobs[i], refused, fx)
-				if err == store.ErrTooManyAcks {
+				if err != nil && concernsOneJob(err) {
 					kept = err
 				} else if failed = err; err != nil {
 					return
@@ -149,6 +149,8 @@ func (es *Errands) runOrder(o *wire.Order, logged *shards.AOFPos, note func(r wi
 	}
 	return kept
 }
+
+func concernsOneJob(err error) bool { return err == store.ErrTooManyAcks || err == store.ErrWrongType }
 
 // spaceForTexts returns what a command with a body, a result or a failure may write to the AOF. A trace cannot use the space that is kept
 // for acknowledgements.

@@ -36,6 +36,13 @@ var modelCases = map[string]string{
 		A ADDJOB q j 0 RETRY 0 REPLICATE 1 UNIQUE key FOR 100
 		B FLUSHDB
 		B ADDJOB q k 0 UNIQUE key`,
+	"a member among the jobs of a command": `
+		A ADDJOB q j 0 DELAY 100
+		B ADDJOB q k 0 DELAY 100
+		L ZADD set 1 m
+		L QPEEK set 1
+		A ENQUEUE #m #j
+		L ENQUEUE #m #k`,
 	"WORKING for a queued job": `
 		A ADDJOB q j 0
 		B WORKING #j`,
