@@ -138,6 +138,9 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		return
 	}
 	if a.Node == nodeset.Self {
+		if c := s.slots.copies(h); c != nil && c.node == nodeset.Self {
+			c.observe(a.Number) // see remindOwner
+		}
 		s.recallOwnLease(now, h, a, fx)
 		return
 	}
@@ -157,6 +160,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	if j.state == Dead {
 		return
 	}
+	s.remindOwner(h, a, fx)
 	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
@@ -188,6 +192,14 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	}
 }
 
+// remindOwner returns an announcement with the latest number if its sender has lost that in a restart. Otherwise the job's next owners
+// would count on from there, and seem to be overruled by an old command.
+func (s *protocol) remindOwner(h uint32, a *announcement, fx *Effects) {
+	if c := s.slots.copies(h); a.firstHand() && c.node == a.Node && followsClient(c.number, a.Number) {
+		s.send(s.upToDate(nodeset.Of(a.Node)), &wire.Queued{Location: s.locationOf(h, a.Node, a.Left, s.attributesWithoutReason(h))}, fx)
+	}
+}
+
 // recallOwnLease is called when a job is said to be at this node, which may have lost it and know only the copy that the sender has just
 // returned. Then a delivery has yet to count here too, and a back-off goes on. The other holders expect that, so they would not answer a question.
 func (s *protocol) recallOwnLease(now int64, h uint32, a *announcement, fx *Effects) {
@@ -210,6 +222,7 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 	j, c := s.slots.get(h), s.slots.copies(h)
 	j.raiseCounts(a.Counts)
 	switch own := c.leased(j, now); {
+	case !a.byClient && own && s.slots.attributes(h).backingOff() && followsClient(c.number, a.Number): // a client has ended that lease
 	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
 		s.outlastLease(now, h, a, fx)
 	case !a.byClient && a.backingOff && s.queues[j.queue].limiter != nil && s.leased(h, j, c): // an old back-off must not free the slot
@@ -228,8 +241,7 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effects) {
 	j := s.slots.get(h)
 	until := min(now+min(a.Left, int64(j.retry)*1000), maxTime-1)
-	ended := s.slots.attributes(h).backingOff() && followsClient(s.slots.copies(h).number, a.Number)
-	if a.firstHand() && !a.backingOff && !ended && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
+	if a.firstHand() && !a.backingOff && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
 		s.reschedule(h, func() { j.qtime = until })
 		s.journalState(h, false, fx)
 	}

@@ -364,3 +364,52 @@ func TestHolderIgnoresALeaseThatAClientHasEnded(t *testing.T) {
 	m.pass(3000)
 	require.Equal(t, "queued", m.states(id)[2])
 }
+
+// backingOff returns a job that backs off for ten seconds at node 0.
+func backingOff(t *testing.T) (*mesh, jobid.ID) {
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "a", 3, 3, 1000))
+	m.pass(10)
+	require.Len(t, m.nodes[0].fetch("q", 1), 1)
+	require.True(t, m.nodes[0].nack(id, &Refusal{Delay: 10}))
+	m.pass(10)
+	return m, id
+}
+
+// The owner has lost the number of a NACK in a restart. Its next announcements must not seem older than that NACK.
+func TestHoldersRemindTheOwnerOfItsNumber(t *testing.T) {
+	t.Parallel()
+	m, id := backingOff(t)
+	owner := m.nodes[0]
+	m.copiesAt(id, 0).number = 0
+	owner.apply(func(s *Shard) { s.announce(m.now, s.view.Known, s.index.Find(&id), &owner.fx) })
+	m.pass(10)
+	require.Equal(t, m.copiesAt(id, 1).number, m.copiesAt(id, 0).number)
+}
+
+// A node returns with a lease that a client has ended long ago, just when the back-off after it ends.
+func TestOldLeaseDoesNotProlongABackOff(t *testing.T) {
+	t.Parallel()
+	m, id := backingOff(t)
+	owner := m.nodes[0]
+	m.pass(9900)
+	old := &wire.Leased{Location: wire.Location{ID: id, Node: owner.numberOf(1), Left: 900_000}}
+	owner.apply(func(s *Shard) { require.NoError(t, s.Receive(m.now, old.Node, wire.Wrap(old), &owner.fx)) })
+	m.pass(200)
+	require.Equal(t, "queued", m.states(id)[0])
+}
+
+// A consumer's lease has run out at another node, and nobody has got the job since. If its first WORKING counts, so does the next.
+func TestLateConsumerKeepsWorking(t *testing.T) {
+	t.Parallel()
+	m, id := backingOff(t)
+	owner := m.nodes[0]
+	m.pass(10_100)
+	for range 2 {
+		owner.apply(func(s *Shard) {
+			r, _, err := s.Run(m.now, &wire.Order{Command: wire.Command{Op: wire.OpWorking}}, &wire.Target{ID: id, Lapsed: true}, nil, &owner.fx)
+			require.NoError(t, err)
+			require.EqualValues(t, 1000, r.Value)
+		})
+	}
+}

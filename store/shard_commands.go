@@ -351,10 +351,12 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 	if j.retry == 0 || planted.Is(planted.IgnoredWorking) {
 		return j.retry, nil
 	}
-	if s.keepRun(h, j); j.state == Queued {
-		s.takeFromQueue(now, h, j)
-	}
 	c := s.slots.copies(h)
+	if s.keepRun(h, j); j.state == Queued {
+		if s.takeFromQueue(now, h, j); c != nil {
+			c.flags &^= flagLeaseIntact
+		}
+	}
 	onlyDelayed := c != nil && c.asked == askNever && j.flags&(flagDelay|flagQueuedOnce) == flagDelay // no consumer can have it
 	tell := c != nil && j.state == Active && !onlyDelayed
 	s.reschedule(h, func() {

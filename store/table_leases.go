@@ -70,7 +70,7 @@ func (s *jobTable) deliveredAgain(h uint32, here bool) bool {
 	if c.node != nodeset.Self { // numbers repeat, so the lease that ran out here may be an earlier one with the same number
 		return !here || !intact
 	}
-	return !here && (intact || j.flags>>seqShift != 0) // WORKING alone makes a lease, too
+	return !here && intact // WORKING alone makes a lease, too, and may have come from the same consumer
 }
 
 // Deliveries remembers the last deliveriesMax deliveries that were added. The zero value is empty. An entry has 60
