@@ -43,9 +43,9 @@ func (l *Leader) SetSick(sick bool) {
 	l.node.UpdateView()
 }
 
-func (l *Leader) fitness(v *store.View) wire.Fitness {
+func (l *Leader) fitness(now int64, v *store.View) wire.Fitness {
 	switch {
-	case l.sick.Load() || v.Minority:
+	case l.sick.Load() || v.Minority || now < l.boundUntil:
 		return wire.Sick
 	case l.resigns.Load() || l.peers.Self.Ending():
 		return wire.Ending
@@ -87,7 +87,7 @@ func (l *Leader) elect(now int64, old *store.View, d *peers.Draft) (changed bool
 
 // electionFacts brings what is known about the peers up to date, and returns it. The result is valid until the next call.
 func (l *Leader) electionFacts(now int64, v *store.View) election.Facts {
-	f := election.Facts{Now: now, ID: l.peers.Self.NodeID(), Zone: l.peers.Bus.Zone, Fitness: l.fitness(v), Slow: l.stalls.Slow(now), Members: len(l.members)}
+	f := election.Facts{Now: now, ID: l.peers.Self.NodeID(), Zone: l.peers.Bus.Zone, Fitness: l.fitness(now, v), Slow: l.stalls.Slow(now), Members: len(l.members)}
 	l.candidates = slices.Grow(l.candidates, len(l.members))
 	f.Peers = l.candidates
 	if l.peers.Links != nil {

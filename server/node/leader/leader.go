@@ -76,6 +76,7 @@ type Leader struct {
 	election   *election.Election
 	stalls     election.Stalls
 	followed   nodeset.ID // the last leader of this node, until it is known to lead no more
+	boundUntil int64      // until then, a leader that was removed may still count on this node's backing; ms
 	term       term
 	serving    bool   // the lists were gathered in this term
 	target     uint16 // of streams

@@ -59,7 +59,9 @@ func (l *Leader) replaceMembers(list []peers.Member) {
 		if byID[m.ID] == nil { // it has left the cluster
 			l.streams.Break(m.Number)
 			l.gather.leaveOut(m.Number)
-			l.gather.again = true
+			if l.gather.again = true; m.ID == l.term.leader && l.peers.View().ByMajority {
+				l.boundUntil = l.clock.Now() + peers.BackingLasts
+			}
 		}
 	}
 	l.members, l.byID = members, byID

@@ -30,17 +30,23 @@ func runMajorityProbe(o Options) *Failure {
 	return s.failure
 }
 
-// A job becomes due at a node without a majority, before a waiting consumer's session has noticed that.
-func TestWaitingConsumerGetsNoJobWithoutAMajority(t *testing.T) {
-	t.Parallel()
+// threeVoters returns a cluster that has settled under the majority rule.
+func threeVoters(t *testing.T) *sim {
 	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
-	defer s.endCoroutines()
+	t.Cleanup(s.endCoroutines)
 	s.byMajority, s.wholeBrokers = true, true
 	for range s.o.Nodes {
 		s.addNode()
 	}
 	s.gossip()
 	s.advance(recoveryTime)
+	return s
+}
+
+// A job becomes due at a node without a majority, before a waiting consumer's session has noticed that.
+func TestWaitingConsumerGetsNoJobWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	s := threeVoters(t)
 	p := without(s.procs, s.leaderOf(s.procs[0]))[0]
 	c := p.connect()
 	c.send("ADDJOB due body 0 REPLICATE 1 DELAY 3")
@@ -104,17 +110,27 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 	}
 }
 
+// The others forget a leader that they cannot reach. They must wait until it has noticed that.
+func TestForgottenLeaderEndsBeforeTheNextBegins(t *testing.T) {
+	t.Parallel()
+	s := threeVoters(t)
+	leader := s.leaderOf(s.procs[0])
+	others := without(s.procs, leader)
+	s.net.separate([]*proc{leader}, others)
+	s.recoverPanics(func() {
+		for _, p := range others {
+			p.strangers = []*proc{leader}
+			p.node.SetPeers(s.net.peersOf(p))
+		}
+		require.True(t, s.waitUntil(recoveryTime, func() bool { return others[0].servesAsLeader() || others[1].servesAsLeader() }))
+	})
+	require.Nil(t, s.failure)
+}
+
 // A node that is removed just after it has got new voters does not go on with the backing of the old ones.
 func TestRemovedNodeLosesItsBacking(t *testing.T) {
 	t.Parallel()
-	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
-	defer s.endCoroutines()
-	s.byMajority = true
-	for range s.o.Nodes {
-		s.addNode()
-	}
-	s.gossip()
-	s.advance(recoveryTime)
+	s := threeVoters(t)
 	_, p := s.drawRoles()
 	s.addNode()
 	require.True(t, s.waitUntil(minute, func() bool { return p.node.Peers.Voters() == len(s.procs) }))
@@ -126,14 +142,7 @@ func TestRemovedNodeLosesItsBacking(t *testing.T) {
 // A node loses all its peers while a push waits for the leader. It has no majority then, so it must not serve the list itself.
 func TestWaitingPushFailsAtARemovedNode(t *testing.T) {
 	t.Parallel()
-	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
-	defer s.endCoroutines()
-	s.byMajority, s.wholeBrokers = true, true
-	for range s.o.Nodes {
-		s.addNode()
-	}
-	s.gossip()
-	s.advance(recoveryTime)
+	s := threeVoters(t)
 	leader, p := s.drawRoles()
 	s.faults.freeze(leader, minute)
 	s.advance(s.now + 2*second)
