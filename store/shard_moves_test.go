@@ -118,11 +118,13 @@ func TestMissedMovesKeepAllCopies(t *testing.T) {
 	a := m.nodes[0]
 	a.add(m.spec("a", "body", 3, 3, 300))
 	m.pass(5)
-	m.partition([]int{0, 1}, []int{2})
-	m.nodes[2].silent = true
+	m.fail(2)
 	require.True(t, a.move("a", "b") && a.move("b", "c"))
 	m.pass(800)
-	m.heal()
+	require.True(t, a.s.Withholds(), "two copies must not be enough to end the third")
+	m.nodes[2].alive = true
+	m.updateViews()
+	m.connect(2)
 	for range 5000 {
 		m.pass(1)
 		require.GreaterOrEqual(t, m.where()["a"]+m.where()["b"]+m.where()["c"], 3)
