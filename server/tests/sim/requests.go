@@ -245,12 +245,18 @@ func (s *sim) mayFail(r *request) excuse {
 		s.faultAmong(nodes, anyFault|lowMemory, r.sentAt),
 		s.mixesVersions(r.sentAt), // a holder or a leader of version 0.3 takes no part in errands
 		r.j.faults.since(anyFault, r.sentAt),
-		s.faultAtHolder(r.j, restarting, r.sentAt).when(r.j.repl == 1), // a node with a log takes its single copies along
+		s.faultAtHolder(r.j, restarting, r.sentAt).when(s.mayBeSingle(r.j)), // a node with a log takes its single copies along
 	)
 	for _, p := range nodes {
 		why = cmp.Or(why, s.clients.lostEntry(p, r.sentAt))
 	}
 	return why
+}
+
+// mayBeSingle reports whether a job has one copy because it wants no more, or because the other nodes are leaving and take none.
+func (s *sim) mayBeSingle(j *job) bool {
+	takesCopy := func(p *proc) bool { return p.alive && p.faults.since(leaving, s.now) == "" }
+	return j.repl == 1 || !slices.ContainsFunc(s.procs, takesCopy)
 }
 
 // requestFor returns the command that a node is about to run for a job, or nil if no client has sent one.

@@ -63,3 +63,25 @@ func TestAckAtAHolderThatTheOwnerDoesNotKnow(t *testing.T) {
 	s.advance(s.now + newsTime)
 	require.False(t, holder.hasLive(id))
 }
+
+// A node stops with the only copy of a job, because its peer is leaving. An ACKJOB there counts no job, but ends it at the node's return.
+func TestAckAtALeavingNodeWaitsForTheOnlyCopy(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2})
+	defer s.endCoroutines()
+	s.wholeBrokers, s.profile.loss, s.profile.misdelivered, s.profile.logs = true, 0, 0, 1
+	owner, leaver := s.addNode(), s.addNode()
+	s.gossip()
+	s.waitForLinks()
+	s.faults.setLeaving(leaver, true)
+	s.advance(s.now + recoveryTime)
+	id := owner.addJobs("ADDJOB mail body 0")[0]
+	require.False(t, s.mayBeSingle(&job{repl: 2}))
+	s.faults.stop(owner, minute, owner.start)
+	require.True(t, s.waitUntil(minute, func() bool { return !owner.alive }))
+	require.True(t, s.mayBeSingle(&job{repl: 2}))
+	require.Equal(t, []string{"0"}, leaver.askAndWait("ACKJOB "+id.String()))
+	require.True(t, s.waitUntil(2*minute, func() bool { return owner.alive }))
+	require.True(t, owner.hasLive(id))
+	require.True(t, s.waitUntil(recoveryTime, func() bool { return !owner.hasLive(id) }))
+}
