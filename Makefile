@@ -19,7 +19,7 @@ image: build ## build the image disqo from ./bin/disqo
 run: ## run a broker on port 7711
 	CGO_ENABLED=0 go run ./cmd/disqo
 
-test: ## run the tests that need only Go (two minutes)
+test: ## run the tests that need only Go (a few minutes)
 	go test ./...
 
 integration: ## run the slow tests, and those that need Docker, a browser, Redis, other languages, root or old releases
