@@ -268,7 +268,7 @@ func (ss *Shards) prepare(sh *Shard, j *Journal, now int64) {
 	if sh.store.SetView(v); v.Minority != sh.minority {
 		ss.noteMajority(sh, v, now)
 	}
-	if ss.hasAmpleMemory() {
+	if ss.StaysAmple(0) {
 		sh.store.SetPressure(store.MemoryEnough)
 	} else {
 		sh.store.SetPressure(ss.Pressure())

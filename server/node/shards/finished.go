@@ -26,7 +26,7 @@ func (ss *Shards) noteFinished(sh *Shard) {
 }
 
 // IsCrowded reports whether all of Used is above the first memory level.
-func (ss *Shards) IsCrowded() bool { return !ss.hasAmpleMemory() && ss.Used() > ss.ampleUpTo.Load() }
+func (ss *Shards) IsCrowded() bool { return !ss.StaysAmple(0) && ss.Used() > ss.ampleUpTo.Load() }
 
 // evictFinished drops the oldest finished jobs of the node until there is enough memory. One caller at a time does that.
 func (ss *Shards) evictFinished() {

@@ -71,14 +71,11 @@ func (ss *Shards) SetNoEviction(on bool) { ss.noEviction.Store(on) }
 
 // MemoryLevel returns the memory level: 0 if there is enough memory, 1 above 75 per cent, 2 above 95 per cent.
 func (ss *Shards) MemoryLevel() int {
-	if ss.hasAmpleMemory() {
+	if ss.StaysAmple(0) {
 		return 0
 	}
 	return peers.MemoryLevel(ss.Memory())
 }
-
-// hasAmpleMemory is the quick part of MemoryLevel. If it returns true, the level is 0.
-func (ss *Shards) hasAmpleMemory() bool { return ss.usedAtMost.Load() <= ss.ampleUpTo.Load() }
 
 // Pressure returns what the shards must know about the memory.
 func (ss *Shards) Pressure() store.Pressure {
