@@ -9,14 +9,20 @@ import (
 	"github.com/disqo/disqo/server/verdict"
 )
 
+// settledPair returns a simulation of two nodes that are linked.
+func settledPair(t *testing.T) (s *sim, a, b *proc) {
+	s = newSim(Options{Seed: 1, Nodes: 2, Time: time.Millisecond})
+	t.Cleanup(s.endCoroutines)
+	a, b = s.addNode(), s.addNode()
+	s.gossip()
+	s.advance(settleTime)
+	return s, a, b
+}
+
 // A node has said that it stops. Its next process cannot link, but answers gossip.
 func TestRestartBehindAFirewall(t *testing.T) {
 	t.Parallel()
-	s := newSim(Options{Seed: 1, Nodes: 2, Time: time.Millisecond})
-	defer s.endCoroutines()
-	stays, restarts := s.addNode(), s.addNode()
-	s.gossip()
-	s.advance(settleTime)
+	s, stays, restarts := settledPair(t)
 	s.faults.stop(restarts, 2*second, restarts.start)
 	s.advance(s.now + second)
 	require.Equal(t, verdict.Gone, stays.node.Peers.State(restarts.node.Self.ID()).Verdict)
@@ -28,11 +34,7 @@ func TestRestartBehindAFirewall(t *testing.T) {
 // The same, if the next process has accepted a link for a moment, but could not send its status.
 func TestRestartWithABriefLink(t *testing.T) {
 	t.Parallel()
-	s := newSim(Options{Seed: 1, Nodes: 2, Time: time.Millisecond})
-	defer s.endCoroutines()
-	stays, restarts := s.addNode(), s.addNode()
-	s.gossip()
-	s.advance(settleTime)
+	s, stays, restarts := settledPair(t)
 	s.faults.stop(restarts, 2*second, func() {
 		restarts.start()
 		restarts.links.peers[stays.id].dial(minute)
