@@ -31,7 +31,7 @@ type limitedQueue struct {
 	byID    map[jobid.ID]*limitedJob // those that were delivered
 	log     []*limitedDelivery       // in their order
 	fresh   map[*proc][]*limitedJob  // delivered, but not in the log yet
-	ledAt   map[*proc]int64          // when a process was last seen as the leader
+	ledAt   map[*proc]int64          // when a process was last seen as the leader, or without peers
 
 	// A probe kills the leader at this time. Then only the deliveries of its last moments are excused. 0: there was none.
 	crashAt      int64
@@ -100,7 +100,7 @@ func (q *limitedQueue) jobOf(body string) *limitedJob {
 
 // watch is called after each event of a process. It checks the deliveries that the event has begun.
 func (q *limitedQueue) watch(p *proc) {
-	if p.node.Leader.Leads() {
+	if p.node.Leader.Leads() || p.node.Peers.Standalone() {
 		q.ledAt[p] = q.s.now
 	}
 	fresh := q.fresh[p]

@@ -34,3 +34,15 @@ func TestYieldAtAHolderThatIsCutOff(t *testing.T) {
 	require.Same(t, q.jobs[0], q.log[1].job)
 	require.Nil(t, s.failure)
 }
+
+// A node without peers serves its own queues, so it counts among the leaders.
+func TestNodeWithoutPeersCountsAsALeader(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 1, Time: time.Millisecond})
+	defer s.endCoroutines()
+	p := s.addNode()
+	q := s.watchLimits(faultyQueue, 0)
+	s.advance(recoveryTime)
+	require.True(t, p.node.Peers.Standalone())
+	require.Len(t, q.leadersSince(second), 1)
+}
