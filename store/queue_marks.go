@@ -18,10 +18,11 @@ const (
 
 // mark says that list commands use a queue.
 type mark struct {
-	until   int64  // milliseconds
-	round   uint64 // at the leader: in which round all followers have confirmed it; 0: in none
-	askedAt int64  // when that round began
-	renewed bool   // the next round has begun
+	until    int64  // milliseconds
+	round    uint64 // at the leader: in which round all followers have confirmed it; 0: in none
+	askedAt  int64  // when that round began
+	renewed  bool   // the next round has begun
+	jobsLeft bool   // in that round, a follower owned jobs that it could not hand over
 }
 
 // marks has the marks of a shard by the hashes of their names, because a queue need not exist to have one.
@@ -137,9 +138,10 @@ func (s *queueTable) ListState(now int64, firstRound uint64, name []byte) (inUse
 // MayMark reports whether the leader has space for further marks.
 func (s *queueTable) MayMark() bool { return len(s.marks.recent) < marksMax }
 
-// NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began.
-func (s *queueTable) NoteGathered(name []byte, round uint64, askedAt int64) {
-	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt})
+// NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began. jobsLeft says
+// that HasOtherJobs was true at one of them.
+func (s *queueTable) NoteGathered(name []byte, round uint64, askedAt int64, jobsLeft bool) {
+	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt, jobsLeft: jobsLeft})
 }
 
 // UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no

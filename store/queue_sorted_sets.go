@@ -44,12 +44,35 @@ func (q *queue) setBytes() int64 {
 // isSet reports whether a queue is a sorted set.
 func (q *queue) isSet() bool { return q.live && q.jobs.set != nil && q.jobs.set.queued > 0 }
 
-// hasOtherJobs reports whether a queue that is no sorted set has jobs that members would hide. Popped elements do not count, because
-// their clients take them for gone.
+// hasOtherJobs reports whether this node owns jobs of a queue that members would hide. Popped elements do not count, because
+// their clients take them for gone. q may be nil.
 func (q *queue) hasOtherJobs() bool {
+	if q == nil || q.isSet() {
+		return false
+	}
 	jobs := q.countsOf().Jobs
-	hasLeases := jobs[ClassActive] > 0 && q.list.elements == 0
+	hasLeases := q.leased > 0 && q.list.elements == 0
 	return hasLeases || jobs[ClassQueued]+jobs[ClassDelayed]+jobs[ClassDead]+jobs[ClassWaiting] > 0
+}
+
+// HasOtherJobs reports whether jobs at this node keep a queue from becoming a sorted set.
+func (s *queueTable) HasOtherJobs(name []byte) bool { return s.lookup(name).hasOtherJobs() }
+
+// followersHaveJobs reports whether HasOtherJobs was true at a follower when this node last gathered a queue.
+func (s *queueTable) followersHaveJobs(name []byte) bool {
+	m := s.markOf(name)
+	return m != nil && m.jobsLeft && s.view.Role.leads()
+}
+
+// FollowersMayHaveJobs reports whether the leader must gather a queue again before that can become a sorted set. Followers do not say
+// when their jobs end, and may have got new ones from this node.
+func (s *queueTable) FollowersMayHaveJobs(name []byte) bool {
+	q := s.lookup(name)
+	if q != nil && q.isSet() {
+		return false
+	}
+	hasCopies := q != nil && q.list.elements == 0 && q.countsOf().Jobs[ClassActive] > int(q.leased)
+	return hasCopies || s.followersHaveJobs(name)
 }
 
 // checkType returns ErrWrongType if a queue has queued jobs that are not of the kind that a command is for.

@@ -59,7 +59,8 @@ func (s *Shard) AddMembers(now int64, spec *Spec, members []Member, how Scoring,
 // admitMembers refuses a command before it has changed anything. The queue is nil if there is nothing to do.
 func (s *Shard) admitMembers(now int64, spec *Spec, members []Member, how Scoring) (*queue, error) {
 	switch q := s.lookup(spec.Queue); {
-	case q != nil && !q.isSet() && q.hasOtherJobs():
+	case q != nil && q.isSet():
+	case q.hasOtherJobs(), s.followersHaveJobs(spec.Queue):
 		return nil, ErrWrongType
 	case q == nil && how.OnlyKnown:
 		return nil, nil

@@ -24,6 +24,10 @@ func (w *Needs) Add(v *View, ordered bool, cmd *Traits, args [][]byte) {
 		if surveyed {
 			w.Reads = append(w.Reads, cmd.Reads(args)...)
 		}
+	case cmd.Lists == AddsMembers:
+		if !v.Leader.Gathered(args[1], true) {
+			w.Queues = append(w.Queues, args[1])
+		}
 	case cmd.Lists != NoLists, ordered && cmd.changesQueuedJobs():
 		queues, _ := cmd.QueuesIn(args, v.Config)
 		for _, name := range queues {
@@ -34,7 +38,7 @@ func (w *Needs) Add(v *View, ordered bool, cmd *Traits, args [][]byte) {
 
 // AddQueue adds a queue unless the leader has gathered it.
 func (w *Needs) AddQueue(l Leader, name []byte) {
-	if !l.Gathered(name) {
+	if !l.Gathered(name, false) {
 		w.Queues = append(w.Queues, name)
 	}
 }

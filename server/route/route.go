@@ -38,7 +38,7 @@ type Leader interface {
 	IsList(queue []byte) bool
 	InList(id *jobid.ID) (known, listed bool)
 	IsOrdered(queue []byte) bool
-	Gathered(queue []byte) bool
+	Gathered(queue []byte, forMembers bool) bool
 }
 
 // Surveys says how a node reads queues that are spread over the cluster.

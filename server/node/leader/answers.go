@@ -151,11 +151,12 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 }
 
 // yield goes on with handing over the queues of a question, and reports whether the leader has all that it can get.
+// It names the queues of which other jobs stay here.
 func (l *Leader) yield(t *task) bool {
 	if l.recovery.MayFindJobs() {
 		return false // the upkeep may find jobs to take over
 	}
-	var left [][]byte
+	var left, inUse [][]byte
 	for _, name := range t.question.Names {
 		done := true // also if the AOF has no space
 		_ = l.shards.Apply(l.shards.ByQueue(name), shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
@@ -164,10 +165,16 @@ func (l *Leader) yield(t *task) bool {
 				t.askedAt = now // the jobs are still to be given away
 			}
 			done = done && !(s.MayHaveJobsInTransit(now, name) && now < t.askedAt+transitWait)
+			if done && t.from != nodeset.Self && s.HasOtherJobs(name) {
+				inUse = append(inUse, name)
+			}
 		})
 		if !done {
 			left = append(left, name)
 		}
+	}
+	if len(inUse) > 0 {
+		l.sendToAsker(t, &wire.Gather{Step: wire.Named, Round: t.question.Round, Names: inUse}, nil)
 	}
 	t.question.Names = left
 	return len(left) == 0

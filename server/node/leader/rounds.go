@@ -38,12 +38,17 @@ func (r *Round) Failed() bool { return r.failed }
 func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
 
 // Gathered reports whether the leader has all queued jobs of a list. If not, call Gather.
-func (l *Leader) Gathered(name []byte) bool {
-	if l.rules.Book().For(name).Limited() { // the followers keep none of its jobs
-		return true
-	}
-	var ok, renew bool
-	l.shards.ByQueue(name).Read(func(s *store.Shard) { ok, renew = s.Gathered(l.clock.Now(), l.peers.View().FirstRound, name) })
+// forMembers says that a command may make it a sorted set.
+func (l *Leader) Gathered(name []byte, forMembers bool) bool {
+	limited := l.rules.Book().For(name).Limited() // the followers queue none of its jobs
+	ok, renew := true, false
+	l.shards.ByQueue(name).Read(func(s *store.Shard) {
+		if forMembers && s.FollowersMayHaveJobs(name) {
+			ok = false
+		} else if !limited {
+			ok, renew = s.Gathered(l.clock.Now(), l.peers.View().FirstRound, name)
+		}
+	})
 	if renew {
 		l.Gather([][]byte{name}, func() {})
 	}
@@ -58,7 +63,7 @@ func (l *Leader) Gather(names [][]byte, wake func()) *Round {
 		question.Names = append(question.Names, slices.Clone(name))
 		l.shards.ByQueue(name).Read(func(s *store.Shard) { question.Keep = question.Keep && s.MayMark() })
 	}
-	r := &Round{wake: wake, waiting: nodeset.Of(nodeset.Self)} // it may be taking over jobs itself
+	r := &Round{wake: wake, named: map[string]bool{}, waiting: nodeset.Of(nodeset.Self)} // it may be taking over jobs itself
 	if question.Keep {
 		r.names = question.Names
 	}
@@ -177,7 +182,9 @@ func (l *Leader) endIdleRounds() {
 
 func (l *Leader) endRound(r *Round) {
 	for i := 0; i < len(r.names) && !r.failed; i++ {
-		l.shards.ApplyUnlogged(l.shards.ByQueue(r.names[i]), func(s *store.Shard, _ int64, _ *store.Effects) { s.NoteGathered(r.names[i], r.number, r.askedAt) })
+		l.shards.ApplyUnlogged(l.shards.ByQueue(r.names[i]), func(s *store.Shard, _ int64, _ *store.Effects) {
+			s.NoteGathered(r.names[i], r.number, r.askedAt, r.named[string(r.names[i])])
+		})
 	}
 	r.done.Store(true)
 	r.wake()

@@ -43,6 +43,27 @@ var modelCases = map[string]string{
 		L QPEEK set 1
 		A ENQUEUE #m #j
 		L ENQUEUE #m #k`,
+	"ZADD sees the unqueued jobs of a follower": `
+		A ADDJOB delayed j 0 REPLICATE 1 DELAY 100
+		B ZADD delayed 1 m
+		A ADDJOB leased k 0 REPLICATE 1; GETJOB FROM leased
+		L ZADD leased 1 m
+		A ADDJOB dead l 0 REPLICATE 1; GETJOB FROM dead
+		A BURY #l
+		A MULTI; DEL dead; ZINCRBY dead 1 m; EXEC
+		A ADDJOB dequeued n 0 REPLICATE 1
+		A DEQUEUE #n
+		B ZADD dequeued 1 m
+		A ACKJOB #j #k #l #n
+		B ZADD delayed 1 m1; ZADD leased 1 m2; ZADD dead 1 m3; ZADD dequeued 1 m4`,
+	"ZADD sees a lease that is older than the limits": `
+		A ADDJOB q j 0; GETJOB FROM q
+		L QSET q ACTIVE 5
+		wait 1s
+		B ZADD q 1 m`,
+	"ZADD ignores the copies of deleted jobs": `
+		A ADDJOB q j 0
+		B MULTI; DEL q; ZADD q 1 m; EXEC`,
 	"WORKING for a queued job": `
 		A ADDJOB q j 0
 		B WORKING #j`,

@@ -360,10 +360,6 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 		m.avoidOpenTurns(c, cmd[1:])
 	case "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH":
 		m.avoidOpenTurns(c, cmd[1:2])
-	case "ZADD", "ZINCRBY": // of a new set, too, the leader has only the queued jobs
-		if name := string(c.fullName(cmd[1])); name != alwaysLimited && m.hasUnqueuedJobs(name) {
-			cmd[1] = setQueues[0]
-		}
 	case "NACK":
 		if cmd.has("BODY") || cmd.has("YIELD") { // the parts of a command reach their owners in any order
 			cmd = cmd.withOneJob()
@@ -384,15 +380,6 @@ func (m *comparison) withSetFirst(c *twin, get argv) argv {
 	first := slices.Index(get, "FROM") + 1
 	set := slices.IndexFunc(get[first:], func(queue string) bool { return m.one.procs[0].node.Shards.IsSortedSet(c.fullName(queue)) })
 	return slices.Delete(get, first, first+max(0, set))
-}
-
-// hasUnqueuedJobs reports whether a queue has leased, delayed or dead jobs.
-func (m *comparison) hasUnqueuedJobs(queue string) (has bool) {
-	m.one.procs[0].node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
-		has = has || j.Queue == queue && j.State != store.Queued && j.State != store.Acked
-		return !has
-	})
-	return has
 }
 
 // avoidOpenTurns replaces those sources of a pop in which several groups may wait for their turn. Groups whose timers have ended
