@@ -39,7 +39,9 @@ func Body(n int) []byte {
 			return (*b)[:n]
 		}
 	}
-	return make([]byte, n)
+	b := make([]byte, n)
+	mapHugePage(unsafe.Pointer(unsafe.SliceData(b)), uintptr(n))
+	return b
 }
 
 // FreeBody takes a result of Body that is not used any more.

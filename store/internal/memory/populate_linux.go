@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -8,5 +9,35 @@ import (
 
 // populate maps the pages of a block. If it fails, as before Linux 5.14, they are mapped at their first use.
 func populate(block unsafe.Pointer, size uintptr) {
-	_, _, _ = unix.RawSyscall(unix.SYS_MADVISE, uintptr(block), size, unix.MADV_POPULATE_WRITE)
+	mapHugePage(block, size)
+	advise(uintptr(block), size, unix.MADV_POPULATE_WRITE)
+}
+
+const (
+	hugePage = 2 << 20
+
+	// maxHugePages limits the addresses that get huge pages to 32 GiB. Each page may split a mapping, and Linux allows 65,530 of those.
+	maxHugePages = 1 << 14
+)
+
+// firstHugePage is where those addresses begin.
+var firstHugePage atomic.Uintptr
+
+// mapHugePage maps the huge page that begins in a new block, if one does and none of it is in use. The heap grows upwards, so the next
+// allocations fill it without page faults. The advice is withdrawn at once, or the kernel would map again what the runtime releases.
+func mapHugePage(block unsafe.Pointer, size uintptr) {
+	page := (uintptr(block) + size - 1) &^ (hugePage - 1)
+	if page < uintptr(block) {
+		return
+	}
+	if firstHugePage.CompareAndSwap(0, page); (page-firstHugePage.Load())/hugePage < maxHugePages {
+		advise(page, hugePage, unix.MADV_HUGEPAGE)
+		advise(page, 1, unix.MADV_POPULATE_WRITE)
+		advise(page, hugePage, unix.MADV_NOHUGEPAGE)
+	}
+}
+
+// advise ignores errors, because advice changes only the speed.
+func advise(start, size, advice uintptr) {
+	_, _, _ = unix.RawSyscall(unix.SYS_MADVISE, start, size, advice)
 }

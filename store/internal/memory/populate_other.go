@@ -5,3 +5,5 @@ package memory
 import "unsafe"
 
 func populate(unsafe.Pointer, uintptr) {}
+
+func mapHugePage(unsafe.Pointer, uintptr) {}
