@@ -22,6 +22,7 @@ const (
 	giverLasts   = 5000    // milliseconds; a node that gave its last job before that is asked for one job only
 	needLasts    = 5000    // milliseconds after the last consumer, in which a queue still needs jobs
 	refusedPause = 1000    // milliseconds until a node that refused a job may be given another one
+	askPause     = 50      // milliseconds between the requests of a queue whose own new jobs are about to serve its consumers
 	needIsFresh  = 500     // milliseconds after the last consumer, in which a queue takes jobs of other nodes
 	rateInterval = 1000    // milliseconds in which imports are counted together
 	rateLasts    = 5000
@@ -54,7 +55,9 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 	if im.polls && q.waiters.len > 0 {
 		im.told = nodeset.Set{} // a consumer that waits is more urgent
 	}
-	if now < im.notBefore {
+	// If each node has producers, its consumers would otherwise take the jobs of the others all the time. The upkeep asks for them later.
+	expectsOwn := q.counts.Jobs[ClassWaiting] >= max(1, q.waiters.len) && now-im.askedAt < askPause
+	if now < im.notBefore || expectsOwn {
 		s.askAgain(q)
 		return
 	}
@@ -62,6 +65,7 @@ func (s *protocol) requestJobs(now int64, q *queue, lastTaken bool, fx *Effects)
 		return
 	}
 	to := s.view.Linked.Minus(im.told)
+	im.askedAt = now
 	im.told, im.requested, im.polls = im.told.Or(to), im.requested.Or(to), q.waiters.len == 0
 	im.givers = slices.DeleteFunc(im.givers, func(g nodeTime) bool { return now-g.at > giverLasts })
 	var givers nodeset.Set

@@ -269,3 +269,26 @@ func TestDemandWhileUnreachable(t *testing.T) {
 	n.apply(func(s *Shard) { s.NewLink(1) })
 	require.Empty(t, n.s.demand)
 }
+
+// A node whose own new job is about to serve its consumer does not ask again at once. It does if the copies of that job are late.
+func TestDemandWaitsForOwnJobs(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	giver, taker := m.nodes[0], m.nodes[1]
+	giver.add(m.spec("q", "first", 1, 1, 60))
+	second, _ := giver.add(m.spec("q", "second", 1, 1, 60))
+	m.partition([]int{1}, []int{2})
+	_, waits := taker.add(m.spec("q", "own", 3, 3, 60))
+	require.True(t, waits)
+	require.Empty(t, taker.fetch("q", 1))
+	m.pass(5)
+	require.Equal(t, []string{"first"}, taker.fetch("q", 1))
+
+	taker.block("q")
+	m.pass(5)
+	require.Equal(t, []string{"queued", "", ""}, m.states(second))
+	m.pass(askPause)
+	taker.apply(func(s *Shard) { s.RequestForWaiters(m.now, &taker.fx) })
+	m.pass(5)
+	require.Equal(t, []string{"active", "active", ""}, m.states(second))
+}

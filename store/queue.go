@@ -309,6 +309,7 @@ func QueueBytes(name int) int64 { return queueFixed + directoryCost + int64(name
 
 // imports says how a queue gets jobs from other nodes.
 type imports struct {
+	askedAt         int64       // when the queue last sent a request
 	told            nodeset.Set // nodes that know that this queue needs a job
 	requested       nodeset.Set // nodes that may think so: also if a new link or a job from them has crossed the request
 	polls           bool        // what they know: no consumer waits, but some poll
