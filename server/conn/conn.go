@@ -60,6 +60,7 @@ type Conn struct {
 	receipt        receipt   // says whether sent jobs have arrived
 	receiptChecked time.Time // when checkReceipt or confirmPops last checked it
 	confirmAt      int       // flush checks the receipt if this many jobs are unconfirmed
+	skippedChecks  int       // replies since then; see wantsReceipt
 
 	behindSince time.Time // when the unread messages of a subscriber exceeded the soft limit; zero if they do not
 }
@@ -244,7 +245,7 @@ func (c *Conn) flush() bool {
 		_, pending = c.out.progress()
 	}
 	switch n := c.s.Unconfirmed(); {
-	case n >= c.confirmAt:
+	case c.wantsReceipt(n):
 		c.confirm(time.Now()) // the batch may have begun longer ago than client-write-timeout
 	case n > 0 && c.receipt.since.IsZero():
 		c.receipt.since = c.batchStart

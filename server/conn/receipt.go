@@ -39,11 +39,26 @@ func unacked(tcp syscall.RawConn) (n int) {
 // of unconfirmed jobs.
 const askFirst = 32
 
+// A client that fetches in batches reaches askFirst with every few replies. So up to maxSkipped checks are skipped below askAlways jobs.
+const (
+	maxSkipped = 12
+	askAlways  = 128
+)
+
+// wantsReceipt is called once for each write of replies. It reports whether to call confirm.
+func (c *Conn) wantsReceipt(unconfirmed int) bool {
+	if unconfirmed < c.confirmAt {
+		return false
+	}
+	c.skippedChecks++
+	return c.skippedChecks > maxSkipped || unconfirmed >= askAlways
+}
+
 // confirm removes the jobs that have arrived from the list of unconfirmed jobs.
 func (c *Conn) confirm(now time.Time) {
 	arrived := c.out.arrived()
 	c.s.Confirm(arrived)
-	c.confirmAt = max(askFirst, 2*c.s.Unconfirmed())
+	c.confirmAt, c.skippedChecks = max(askFirst, 2*c.s.Unconfirmed()), 0
 	c.receipt.note(now, arrived, c.s.Unconfirmed() > 0)
 }
 

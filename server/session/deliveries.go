@@ -59,7 +59,7 @@ func (s *Session) Confirm(arrived uint64) {
 	if k == 0 || !s.endPops(s.sent[:k]) {
 		return
 	}
-	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > 64 {
+	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > 160 {
 		s.sent = nil
 	}
 }
