@@ -84,14 +84,14 @@ func (l *Log) verifyHead() {
 }
 
 // verifyWrittenHead is verifyHead for a writer, which has the token. Opening a file costs more than writing a batch, so it reads
-// through its own file while the name still leads there.
+// through its own file while the name still leads there. The checksum of a batch identifies the segment as well as its header does.
 func (l *Log) verifyWrittenHead() {
 	head := l.head
-	path, size, earlier := l.path(segmentName(head.number)), head.size, head.verifiedBatch
+	path, size, earlier := head.path, head.size, head.verifiedBatch
 	if f, ok := head.file.(osFile); ok && earlier != 0 {
 		l.mu.Unlock()
 		p := probe{file: f, number: head.number, salt: l.salt}
-		intact := f.isAt(path, size) && p.hasHeader(l.epoch) && p.hasBatch(earlier, 0)
+		intact := f.isAt(path, size) && p.hasBatch(earlier, 0)
 		if l.mu.Lock(); intact {
 			head.verifiedBatch = head.lastBatch
 			return

@@ -5,7 +5,7 @@ import "time"
 // A write costs both nodes a system call and a wake-up, and a frame with a Waiter also a write to the AOF. So on a busy link, frames
 // that no client waits for leave with the next other frame of their lane, or together after batchTime. On a quiet link they leave at once.
 
-const batchTime = time.Millisecond
+const batchTime = 3 * time.Millisecond
 
 // batching is the state of that. It is under outbox.mu.
 type batching struct {
