@@ -121,6 +121,9 @@ func (f *frameReader) fill() (int, error) {
 	return 0, err
 }
 
+// isDrained reports whether the last read has ended with a whole frame, and left space in the buffer.
+func (f *frameReader) isDrained() bool { return f.head == f.tail && f.tail < len(f.buf) }
+
 // readSpace returns where to read to: the buffer, or a piece if the frame does not fit into the buffer.
 func (f *frameReader) readSpace() []byte {
 	if f.want <= len(f.buf) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
@@ -207,6 +208,9 @@ func (in *inboundLink) receive() error {
 		silent := inboundSilenceTimes * max(l.o.Timeout(), minSilence)
 		if err := in.nc.SetReadDeadline(time.Now().Add(silent)); err != nil {
 			return err
+		}
+		if in.frames.isDrained() { // a read would find nothing now, but often does after the others have run
+			runtime.Gosched()
 		}
 		if err := l.fill(in.frames); err != nil {
 			return err
