@@ -34,6 +34,7 @@ type pendingAdd struct {
 	err      error // of addFailed
 	unique   bool  // the job has a key, so it may have been added later than the command was executed
 	wake     func()
+	released atomic.Bool // Added no longer uses it
 
 	fenced bool // a removal has overtaken it; see fence.go
 	fence  fenceLink
@@ -69,7 +70,9 @@ func (a *pendingAdd) Added(err error) {
 		a.outcome.CompareAndSwap(addWaits, addFailed)
 	}
 	a.fence.take().pass()
-	a.wake()
+	wake := a.wake
+	a.released.Store(true)
+	wake()
 }
 
 // isInExec reports whether its reply is a part of the reply to EXEC.
@@ -91,7 +94,7 @@ func (s *Session) Add(spec *store.Spec, timeout int64, async bool) {
 	spec.Adder = a
 	id, waits, err := s.Node.Queues.Add(spec, async, &s.Logged)
 	if !waits {
-		s.sparePendingAdd = a
+		s.sparePendingAdd(a)
 	}
 	if err != nil {
 		if taken := asTaken(err); taken != nil {
@@ -111,13 +114,27 @@ func (s *Session) Add(spec *store.Spec, timeout int64, async bool) {
 
 // takePendingAdd returns a pendingAdd for some jobs. If they do not wait for copies, it can be used again.
 func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
-	a := s.sparePendingAdd
-	if s.sparePendingAdd = nil; a == nil {
-		a = &pendingAdd{wake: s.wake}
+	if len(s.spareAdds) == 0 {
+		s.spareAdds = append(s.spareAdds, &pendingAdd{wake: s.wake})
+	}
+	last := len(s.spareAdds) - 1
+	a := s.spareAdds[last]
+	if s.spareAdds = s.spareAdds[:last]; a.released.Load() {
+		*a = pendingAdd{wake: s.wake}
 	}
 	a.left.Store(int32(jobs))
 	a.push = push
 	return a
+}
+
+// maxSpareAdds is enough for a usual pipeline.
+const maxSpareAdds = 16
+
+// sparePendingAdd keeps a pendingAdd for later commands. Added must not be called for it any more.
+func (s *Session) sparePendingAdd(a *pendingAdd) {
+	if len(s.spareAdds) < maxSpareAdds {
+		s.spareAdds = append(s.spareAdds, a)
+	}
 }
 
 // awaitCopies makes the reply that begins at the position at wait for copies.
@@ -176,6 +193,8 @@ func (s *Session) settlePendingAdds() bool {
 			}
 			if a.unique {
 				s.Logged.Add(s.Node.Shards.Logged())
+			} else if !a.push && a.released.Load() {
+				s.sparePendingAdd(a)
 			}
 		case addFailed:
 			if taken := asTaken(a.err); taken != nil {

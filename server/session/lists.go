@@ -288,7 +288,7 @@ func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err err
 		s.RefuseList(err)
 	}
 	if waiting == 0 {
-		s.sparePendingAdd = a
+		s.sparePendingAdd(a)
 		return
 	}
 	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {

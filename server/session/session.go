@@ -60,7 +60,7 @@ type Session struct {
 	execStart       int                      // where the reply to that EXEC begins in Reply.B
 	clientLeft      bool                     // it has closed its side of the connection
 	pendingAdds     []*pendingAdd            // the ADDJOBs that wait for copies, in order
-	sparePendingAdd *pendingAdd              // reused for the next ADDJOB
+	spareAdds       []*pendingAdd            // reused for the next ADDJOBs
 	pendingAddBytes int                      // the size of their jobs
 	nextAddTimeout  int64                    // when the first of them times out; 0 if none does
 	fence           *fence                   // the latest one; may be nil
