@@ -13,7 +13,6 @@ import (
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -34,11 +33,12 @@ type directNetwork struct {
 type directPost struct {
 	from, to   nodeset.ID
 	begin, end int // in frames
+	taken      bool
 }
 
 func (l directLinks) Post(to nodeset.ID, frame []byte, _ replication.LogWait) bool {
 	n := l.network
-	n.posts = append(n.posts, directPost{l.id, to, len(n.frames), len(n.frames) + len(frame)})
+	n.posts = append(n.posts, directPost{l.id, to, len(n.frames), len(n.frames) + len(frame), false})
 	n.frames = append(n.frames, frame...)
 	return true
 }
@@ -47,19 +47,33 @@ func (l directLinks) PostBatched(to nodeset.ID, frame []byte, wait replication.L
 	return l.Post(to, frame, wait)
 }
 
-// deliver delivers all frames, and those that they cause.
+// deliver delivers all frames, and those that they cause. As on a link, frames of one kind arrive together.
 func (n *directNetwork) deliver() {
 	for i := 0; i < len(n.posts); i++ {
-		p := n.posts[i]
-		frame := n.frames[p.begin:p.end]
-		n.run = append(n.run[:0], frame[replication.FrameOverhead:])
-		n.nodes[p.to].Receive(p.from, 1, frame[replication.FrameOverhead-1], n.run...)
+		if p := n.posts[i]; !p.taken {
+			kind := n.frames[p.begin+replication.FrameOverhead-1]
+			n.nodes[p.to].Receive(p.from, 1, kind, n.takeRun(n.posts[i:], kind)...)
+		}
 	}
 	n.posts, n.frames = n.posts[:0], n.frames[:0]
 }
 
-// replicatedCycle returns the life of a job with three copies, at all nodes.
-func replicatedCycle(t testing.TB) (life func()) {
+// takeRun returns the payloads on the link of the first post, up to a frame of another kind.
+func (n *directNetwork) takeRun(posts []directPost, kind byte) [][]byte {
+	n.run = n.run[:0]
+	for i := range posts {
+		if p := &posts[i]; p.from == posts[0].from && p.to == posts[0].to {
+			if n.frames[p.begin+replication.FrameOverhead-1] != kind {
+				break
+			}
+			n.run, p.taken = append(n.run, n.frames[p.begin+replication.FrameOverhead:p.end]), true
+		}
+	}
+	return n.run
+}
+
+// replicatedCycle returns the life of a batch of jobs with three copies, at all nodes.
+func replicatedCycle(t testing.TB, batch int) (life func()) {
 	c := nodetest.NewCluster(t, 3)
 	c.Run(10 * time.Second)
 	network := &directNetwork{nodes: map[nodeset.ID]*nodetest.Node{}}
@@ -69,38 +83,52 @@ func replicatedCycle(t testing.TB) (life func()) {
 	}
 	first, queues, body := c.Nodes[0], [][]byte{[]byte("queue")}, make([]byte, 128)
 	var spec store.Spec
-	var id jobid.ID
+	var got []queueing.Delivered
 	var logged shards.AOFPos
-	take := func(j *store.Job) bool { id = j.ID; return true }
+	take := func(j *store.Job) bool { got = append(got, queueing.Delivered{ID: j.ID}); return true }
 	add := func() {
-		spec = store.Spec{Queue: queues[0], Body: body, Retry: 300, TTL: 3600, Repl: 3, Sync: 2}
-		_, _, _ = first.Queues.Add(&spec, false, &logged)
+		for range batch {
+			spec = store.Spec{Queue: queues[0], Body: body, Retry: 300, TTL: 3600, Repl: 3, Sync: 2}
+			_, _, _ = first.Queues.Add(&spec, false, &logged)
+		}
 		network.deliver()
 	}
 	add() // the queue is never empty
 	t.Cleanup(func() {
 		for _, m := range c.Nodes {
-			require.Equal(t, 1, m.Shards.Jobs())
+			require.Equal(t, batch, m.Shards.Jobs())
 		}
-		require.NotZero(t, id)
+		require.Len(t, got, batch)
 	})
 	return func() {
 		add()
-		_, _ = first.Queues.Fetch(queues, store.Taking{}, 1, &logged, take)
-		_, _ = first.Queues.AckAll([]queueing.Delivered{{ID: id}}, &logged)
+		got = got[:0]
+		_, _ = first.Queues.Fetch(queues, store.Taking{}, batch, &logged, take)
+		_, _ = first.Queues.AckAll(got, &logged)
 		network.deliver()
 	}
 }
 
 func BenchmarkReplicatedCycle(b *testing.B) {
-	life := replicatedCycle(b)
+	life := replicatedCycle(b, 1)
 	b.ReportAllocs()
 	for b.Loop() {
 		life()
 	}
 }
 
+// An operation is one job.
+func BenchmarkReplicatedBatch(b *testing.B) {
+	const batch = 16
+	life := replicatedCycle(b, batch)
+	for i := 0; b.Loop(); i++ {
+		if i%batch == 0 {
+			life()
+		}
+	}
+}
+
 func TestReplicatedCycleAllocatesNothing(t *testing.T) {
-	life := replicatedCycle(t)
+	life := replicatedCycle(t, 1)
 	require.Zero(t, testing.AllocsPerRun(1000, life))
 }
