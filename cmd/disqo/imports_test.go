@@ -143,7 +143,7 @@ var rules = map[string]rule{
 	"server/tests/compose":   {tests: []string{"bench", "client", goRedis}},
 	"server/tests/torture":   {tests: []string{"store/wire", "store/jobid", testServer, "bench", "store", sys, "github.com/anishathalye/porcupine"}},
 
-	"store":                 {ours: []string{"store/finished", "store/keyspace", "store/internal/alarm", "store/planted", "store/internal/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/internal/arena", "store/internal/index", "store/internal/line", "store/named", "store/internal/ranked", "store/internal/tree", "store/replacement", "store/record", "store/unique"}, others: []string{btree}, never: ioPackages},
+	"store":                 {ours: []string{"store/finished", "store/keyspace", "store/internal/alarm", "store/planted", "store/internal/memory", "store/jobid", "store/nodeset", "store/wire", "store/settings", "store/internal/arena", "store/internal/index", "store/internal/line", "store/named", "store/internal/ranked", "store/internal/tree", "store/replacement", "store/record", "store/unique"}, never: ioPackages},
 	"store/record":          {ours: []string{"store/jobid", "store/nodeset", "store/wire", "store/settings"}, never: ioPackages},
 	"store/keyspace":        {never: ioPackages},
 	"store/unique":          {ours: []string{"store/jobid", "store/internal/memory", "store/internal/tree"}, never: ioPackages},
@@ -315,13 +315,13 @@ func TestForbiddenImportsAreFound(t *testing.T) {
 		pkg  pkg
 		want []string
 	}{
-		"nothing wrong":         {pkg{ours("store"), []string{"fmt", btree}, []string{"testing", testify + "/require"}, []string{ours("store"), "time"}}, nil},
+		"nothing wrong":         {pkg{ours("store/named"), []string{"fmt", btree}, []string{"testing", testify + "/require"}, []string{ours("store/named"), "time"}}, nil},
 		"below a module":        {pkg{ours("aof"), []string{sys + "/unix"}, nil, nil}, nil},
 		"unknown package":       {pkg{ours("scripting"), nil, nil, nil}, []string{ours("scripting") + " is not in the table of rules"}},
 		"not in the rule":       {pkg{ours("store"), []string{ours("replication")}, nil, nil}, []string{"store must not import " + ours("replication")}},
 		"nobody imports server": {pkg{ours("server/node"), []string{ours("server")}, nil, nil}, []string{"server/node must not import " + ours("server")}},
 		"another's module":      {pkg{ours("aof"), []string{memberlist}, nil, nil}, []string{"aof must not import " + memberlist}},
-		"a longer name":         {pkg{ours("store"), []string{btree + "-extra"}, nil, nil}, []string{"store must not import " + btree + "-extra"}},
+		"a longer name":         {pkg{ours("store/named"), []string{btree + "-extra"}, nil, nil}, []string{"store/named must not import " + btree + "-extra"}},
 		"testify in the product": {pkg{ours("server"), []string{testify + "/require"}, nil, nil},
 			[]string{"server must not import " + testify + "/require"}},
 		"impure store": {pkg{ours("store"), []string{"time", "net/http"}, nil, nil}, []string{"store must not import time", "store must not import net/http"}},
