@@ -3,6 +3,7 @@
 package bench_test
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -61,4 +62,19 @@ func TestKillThatCannotGoOn(t *testing.T) {
 			require.ErrorContains(t, err, test.want)
 		})
 	}
+}
+
+// With a log, a broker loses nothing when it is killed.
+func TestKill(t *testing.T) {
+	t.Parallel()
+	var progress bytes.Buffer
+	r, err := bench.Kill(context.Background(), bench.KillOptions{
+		Server: servertest.Binary(t), Dir: t.TempDir(), Cycles: 2, Progress: &progress,
+	})
+	require.NoError(t, err, "%s", &progress)
+	require.NoError(t, r.Err(), "%s", &r)
+	require.GreaterOrEqual(t, len(r.Runs[0].Rounds), 2)
+	require.Empty(t, r.Runs[0].Kept)
+	require.GreaterOrEqual(t, r.Added(), 1000)
+	require.Contains(t, progress.String(), "cycle 2")
 }

@@ -179,6 +179,6 @@ const noSpace = `^-NOREPL (no other node can hold a copy now: they have no memor
 // jobID returns the ID from the reply to ADDJOB.
 func jobID(t testing.TB, reply string) string {
 	t.Helper()
-	require.Regexp(t, `^\+D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}\r\n$`, reply)
+	require.Regexp(t, servertest.IDReply, reply)
 	return reply[1 : len(reply)-2]
 }

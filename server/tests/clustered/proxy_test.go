@@ -235,8 +235,8 @@ func (p *proxy) forward(to, from net.Conn, who netip.Addr) {
 			}
 		}
 	}()
+	b := make([]byte, 64<<10)
 	for {
-		b := make([]byte, 64<<10)
 		n, err := from.Read(b)
 		if n > 0 {
 			p.bytes.Add(int64(n))
@@ -245,7 +245,7 @@ func (p *proxy) forward(to, from net.Conn, who netip.Addr) {
 			delay := p.delay
 			p.mu.Unlock()
 			select {
-			case line <- delayed{b[:n], time.Now().Add(delay)}:
+			case line <- delayed{slices.Clone(b[:n]), time.Now().Add(delay)}:
 			case <-done:
 				return
 			}

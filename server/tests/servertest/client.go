@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -128,8 +129,11 @@ func (c *Client) Info(section, key string) string {
 	return ""
 }
 
-// pollEvery is the time between two checks of Until.
-const pollEvery = 3 * time.Millisecond
+// The time between two checks of Until grows from pollEvery to pollSlowest.
+const (
+	pollEvery   = 3 * time.Millisecond
+	pollSlowest = 12 * time.Millisecond
+)
 
 // Until waits until holds returns true. It fails the test after the given time. Unlike require.Eventually, it calls
 // holds in the test's goroutine, so holds can use a Client.
@@ -142,19 +146,24 @@ func Until(t testing.TB, what string, within time.Duration, holds func() bool) {
 func Within(limit time.Duration, holds func() bool) bool {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	for end := time.Now().Add(limit); !holds(); <-tick.C {
-		if time.Now().After(end) {
+	for began := time.Now(); !holds(); <-tick.C {
+		waited := time.Since(began)
+		if waited > limit {
 			return false
 		}
+		tick.Reset(min(pollEvery+waited/16, pollSlowest))
 	}
 	return true
 }
+
+// IDReply matches the reply to ADDJOB.
+var IDReply = regexp.MustCompile(`^\+D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}\r\n$`)
 
 // Job adds a job and returns its id.
 func (c *Client) Job(queue, body string, options ...string) string {
 	c.t.Helper()
 	r := c.Do(append([]string{"ADDJOB", queue, body, "0"}, options...)...)
-	require.Regexp(c.t, `^\+D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}\r\n$`, r)
+	require.Regexp(c.t, IDReply, r)
 	return r[1 : len(r)-2]
 }
 

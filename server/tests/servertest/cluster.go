@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,8 @@ type Row struct {
 // Is reports whether the row has this flag.
 func (r Row) Is(flag string) bool { return slices.Contains(r.Flags, flag) }
 
+var rowPattern = regexp.MustCompile(`^[0-9a-f]{40} \S*:\d+(@\d+)? [a-z?,]+ \d+ \d+ (dis)?connected\n$`)
+
 // Rows returns the lines of CLUSTER NODES. It fails the test if a line has a wrong format.
 func (c *Client) Rows() (rows []Row) {
 	c.t.Helper()
@@ -32,7 +35,7 @@ func (c *Client) Rows() (rows []Row) {
 	for line := range strings.Lines(text) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), " ")
 		require.Len(c.t, f, 6, "CLUSTER NODES: %q", text)
-		require.Regexp(c.t, `^[0-9a-f]{40} \S*:\d+(@\d+)? [a-z?,]+ \d+ \d+ (dis)?connected\n$`, line)
+		require.Regexp(c.t, rowPattern, line)
 		r := Row{ID: f[0], Flags: strings.Split(f[2], ","), Connected: f[5] == "connected"}
 		address, bus, _ := strings.Cut(f[1], "@")
 		at := strings.LastIndexByte(address, ':')

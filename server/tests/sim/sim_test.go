@@ -16,7 +16,7 @@ import (
 var (
 	simSeed  = flag.Uint64("sim.seed", 1, "TestSeed: the seed; TestSeeds: the first seed, or 0 for new seeds")
 	simCount = flag.Int("sim.count", 3, "TestSeeds: number of seeds")
-	simTime  = flag.Duration("sim.time", 10*time.Minute, "simulated time of load and faults")
+	simTime  = flag.Duration("sim.time", 0, "simulated time of load and faults; default 10m with -sim.seed, otherwise 1m")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
 	simJob   = flag.Int("sim.job", 0, "TestSeed: print the history of this job, counted from 1; -1: all messages and replies")
@@ -24,6 +24,12 @@ var (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // simulations make much garbage and keep little
+	flag.Parse()
+	chosen := false
+	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "sim.seed" })
+	if !chosen && *simTime == 0 {
+		*simTime = time.Minute // CI also runs these seeds at full length
+	}
 	m.Run()
 }
 
