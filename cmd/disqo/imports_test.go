@@ -250,6 +250,9 @@ func TestHandlersChangeNoShard(t *testing.T) {
 	files, err := filepath.Glob("../../server/command/*/*.go")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
+	tubes, err := filepath.Glob("../../server/beanstalk/*.go")
+	require.NoError(t, err)
+	files = append(files, tubes...)
 	changes := regexp.MustCompile(`Shards\.(Apply|ChangeTwo|OnEach|OnJob|Walk)\w*\(`)
 	for _, file := range files {
 		source, err := os.ReadFile(file)

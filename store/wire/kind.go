@@ -28,7 +28,7 @@ const (
 	KindSurplus
 	KindStats // package server/stats encodes it
 	KindMoved
-	KindPublish // package server/node encodes it
+	KindPublish // package server/node/publish encodes it
 	KindClaim
 	KindClaimed
 	KindWatch
@@ -47,8 +47,8 @@ const (
 	KindForward // package server/forward encodes it
 	KindList
 	KindGiveBack
-	KindSubscribers // package server/node encodes it
-	KindAsk         // package server/node encodes it
+	KindSubscribers // package server/node/publish encodes it
+	KindAsk         // package server/node/ask encodes it
 	KindFinished
 	KindRules
 	KindSurvey   // see Survey
