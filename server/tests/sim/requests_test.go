@@ -85,3 +85,17 @@ func TestAckAtALeavingNodeWaitsForTheOnlyCopy(t *testing.T) {
 	require.True(t, owner.hasLive(id))
 	require.True(t, s.waitUntil(recoveryTime, func() bool { return !owner.hasLive(id) }))
 }
+
+// A command may get its turn while the replies of a session are sent, and then wait for other nodes.
+func TestSessionMayWaitWhileItAnswers(t *testing.T) {
+	t.Parallel()
+	s := threeVoters(t)
+	p, answered := s.procs[0], false
+	c := p.connect()
+	c.whenLogged(c.s.WaitLogged, func() bool {
+		p.await(func() bool { return false }, p.clock()+newsTime)
+		answered = true
+		return false
+	}, c.s.Due)
+	require.True(t, s.waitUntil(second, func() bool { return answered }))
+}

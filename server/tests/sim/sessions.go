@@ -121,7 +121,7 @@ func (r *routine) wake() {
 // whenLogged ends a round when its replies may be sent. answer sends them, and reports whether the next round can begin at
 // once. due returns when it must begin at the latest.
 func (r *routine) whenLogged(wait func() error, answer func() (more bool), due func() int64) {
-	r.p.in(r.p.diskLatency(), func() {
+	end := func() {
 		if wait() != nil {
 			return // the process is about to end
 		}
@@ -132,7 +132,8 @@ func (r *routine) whenLogged(wait func() error, answer func() (more bool), due f
 			r.alarm = at
 			r.p.in(max(0, r.p.simTime(at)-r.p.s.now)+2, r.wake)
 		}
-	})
+	}
+	r.p.in(r.p.diskLatency(), func() { r.p.spawn(end) }) // answer may run a command whose turn has come
 }
 
 // guest runs the commands that another node forwards.
