@@ -81,18 +81,21 @@ func (n *Node) RunDue() time.Duration {
 	return wait
 }
 
+// movedUpkeepEvery is how often MoveClock does the upkeep, in milliseconds. At the usual pace, moving by a day would take seconds.
+const movedUpkeepEvery = 2000
+
 // MoveClock runs all timers that end up to a time, in their order. set sets the clock, which must be the node's own. It
 // is for tests that do not want to wait. It returns false if the node is stopped.
 func (n *Node) MoveClock(to int64, set func(now int64)) bool {
 	done := make(chan struct{})
 	move := func() {
 		defer close(done)
-		for due := n.Due(); due < to; due = n.Due() {
+		for due := int64(0); due < to; {
+			due = min(to, n.firstTimer(), max(n.Due(), n.timers.lastUpkeep+movedUpkeepEvery))
 			set(max(due, n.Clock.Now()))
+			n.timers.nextRun = 0 // this was no stall
 			n.RunDue()
 		}
-		set(to)
-		n.RunDue()
 	}
 	select {
 	case n.timers.calls <- move:
