@@ -54,10 +54,21 @@ func (c *clients) expectKept(p *proc, j *job) (check func()) {
 		enough = min(j.repl, max(2, j.sync))
 	}
 	return func() {
-		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p) < enough) {
+		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p)+j.crashedCopies(p) < enough) {
 			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
 		}
 	}
+}
+
+// crashedCopies returns how many other nodes have got a copy since the last move, and have crashed with it. Those copies were made, so
+// replacing them is up to the repair.
+func (j *job) crashedCopies(but *proc) (n int) {
+	for _, h := range j.holders {
+		if h.p != but && h.copyAt >= j.movedAt && h.p.since > h.copyAt && !h.p.holds(j) {
+			n++
+		}
+	}
+	return n
 }
 
 // ids returns all ids that a job has had.

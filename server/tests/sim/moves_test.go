@@ -32,3 +32,12 @@ func TestNackBehindAMove(t *testing.T) {
 	require.True(t, j.newBodies[0].behind)
 	require.False(t, j.newBodies[1].behind)
 }
+
+// A crashed holder counts for a move only if it had the new id.
+func TestCrashedCopiesOfAMove(t *testing.T) {
+	t.Parallel()
+	crashed := &proc{since: 30}
+	j := &job{movedAt: 20, holders: []holder{{p: crashed, copyAt: 25}, {p: &proc{since: 30}, copyAt: 10}, {p: &proc{since: 15}, copyAt: 25}}}
+	require.Equal(t, 1, j.crashedCopies(nil))
+	require.Zero(t, j.crashedCopies(crashed))
+}
