@@ -43,7 +43,7 @@ const (
 // expireJob ends a job whose list has expired.
 func (s *protocol) expireJob(now int64, h uint32, q *queue, fx *Effects) {
 	if s.others(h).In(s.gatheredHolders(now)) || planted.Is(planted.StaleExpiry) {
-		s.purgeJob(now, h, q, fx)
+		s.purgeJob(now, h, q, Purgeable, fx)
 		return
 	}
 	list, ok := s.expired.byName.Get(q.name)

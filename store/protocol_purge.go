@@ -103,7 +103,7 @@ func (s *protocol) purgeJobs(now int64, p *Purging, n int, fx *Effects) (next in
 		if h == 0 {
 			break
 		}
-		s.purgeJob(now, h, q, fx)
+		s.purgeJob(now, h, q, p.Classes, fx)
 	}
 	switch q = s.lookup(name); {
 	case q == nil:
@@ -119,7 +119,7 @@ func (s *protocol) purgeJobs(now int64, p *Purging, n int, fx *Effects) (next in
 	num := q.num
 	next = s.walk(pos, n-deleted, func(h uint32) {
 		if s.slots.get(h).queue == num && matches(h) {
-			s.purgeJob(now, h, s.queues[num], fx)
+			s.purgeJob(now, h, s.queues[num], p.Classes, fx)
 			deleted++
 		}
 	})
@@ -153,9 +153,16 @@ func oldestInOrder(q *queue, matches func(h uint32) bool) uint32 {
 }
 
 // purgeJob deletes one of possibly very many jobs.
-func (s *protocol) purgeJob(now int64, h uint32, q *queue, fx *Effects) {
+//
+// Invariant: if the purge covers finished jobs, SETACK has no end. So no holder keeps the job, even if its copy came after its own purge.
+func (s *protocol) purgeJob(now int64, h uint32, q *queue, which Classes, fx *Effects) {
 	s.countEvent(q, EventPurged)
-	if s.markDiscarded(now, h, fx) {
+	id := s.slots.get(h).id
+	hasHolders := s.markDiscarded(now, h, fx)
+	if which&PurgeKeys != 0 {
+		s.deleteFinished(&id, fx)
+	}
+	if hasHolders {
 		s.collectInTurn(now, h, fx)
 	}
 }

@@ -67,10 +67,7 @@ func (s *protocol) endMove(now int64, id *jobid.ID, queuedAt int64, fx *Effects)
 	switch missed := s.missedPurges(now, j, queuedAt); {
 	case queuedAt == 0:
 	case missed != 0:
-		purged := *id // id may point into the job's slot
-		if s.purgeJob(now, h, q, fx); missed&PurgeKeys != 0 {
-			s.deleteFinished(&purged, fx)
-		}
+		s.purgeJob(now, h, q, missed, fx)
 		return
 	case j.retry > 0: // a purge may be on its way, too; see inStateSince
 		s.reschedule(h, func() { j.qtime = min(j.qtime, max(s.fromClusterTime(queuedAt), now-transitTime)+int64(j.retry)*1000) })

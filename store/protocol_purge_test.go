@@ -116,3 +116,21 @@ func TestPurgeFreesKeptKeys(t *testing.T) {
 	}
 	require.ElementsMatch(t, []string{"before", "after", "later"}, left)
 }
+
+// A holder whose copy came after its own purge hears only SETACK. It must not keep the job as a finished one.
+func TestPurgedJobIsKeptByNoHolder(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	owner, sp := m.nodes[0], m.spec("q", "body", 2, 2, 60)
+	sp.Attributes = &wire.Attributes{Keep: 100}
+	id, _ := owner.add(sp)
+	m.pass(10)
+	owner.apply(func(s *Shard) {
+		require.True(t, s.PurgeStep(m.now, s.BeginPurge(m.now, []byte("q"), Purgeable|PurgeKeys), 100, &owner.fx))
+	})
+	m.pass(10)
+	require.Equal(t, []string{"", ""}, m.states(id))
+	for _, n := range m.nodes {
+		require.Nil(t, n.s.finished.Find(&id))
+	}
+}

@@ -151,7 +151,7 @@ func TestOnlyAcknowledgedJobsAreDone(t *testing.T) {
 		"QPURGE": {func(n *meshNode, _ jobid.ID) { n.apply(func(*Shard) { n.purge("q", Purgeable) }) }, wire.Gone},
 		"LREM": {func(n *meshNode, _ jobid.ID) {
 			n.apply(func(s *Shard) {
-				s.purgeJob(n.mesh.now, s.toBeMoved(0, &Move{From: []byte("q")}, &n.fx), s.names["q"], &n.fx)
+				s.purgeJob(n.mesh.now, s.toBeMoved(0, &Move{From: []byte("q")}, &n.fx), s.names["q"], Purgeable, &n.fx)
 			})
 		}, wire.Gone},
 		"LMOVE":       {func(n *meshNode, _ jobid.ID) { require.True(t, n.move("q", "b")) }, wire.Gone},

@@ -87,7 +87,7 @@ func (s *Shard) Remove(now int64, name []byte, side Side, at, total int, fx *Eff
 // removeJob is Remove for a certain job.
 func (s *Shard) removeJob(now int64, q *queue, h uint32, total int, fx *Effects) {
 	if total > paceBurst {
-		s.purgeJob(now, h, q, fx)
+		s.purgeJob(now, h, q, Purgeable, fx)
 		return
 	}
 	s.countEvent(q, EventPurged)
