@@ -27,7 +27,7 @@ type directNetwork struct {
 	nodes  map[nodeset.ID]*nodetest.Node
 	frames []byte
 	posts  []directPost
-	run    [][]byte
+	run    [][]byte // its capacity is the longest run
 }
 
 type directPost struct {
@@ -35,6 +35,8 @@ type directPost struct {
 	begin, end int // in frames
 	taken      bool
 }
+
+func (p *directPost) sharesLink(o *directPost) bool { return p.from == o.from && p.to == o.to }
 
 func (l directLinks) Post(to nodeset.ID, frame []byte, _ replication.LogWait) bool {
 	n := l.network
@@ -61,8 +63,8 @@ func (n *directNetwork) deliver() {
 // takeRun returns the payloads on the link of the first post, up to a frame of another kind.
 func (n *directNetwork) takeRun(posts []directPost, kind byte) [][]byte {
 	n.run = n.run[:0]
-	for i := range posts {
-		if p := &posts[i]; p.from == posts[0].from && p.to == posts[0].to {
+	for i := 0; i < len(posts) && len(n.run) < cap(n.run); i++ {
+		if p := &posts[i]; i == 0 || p.sharesLink(&posts[0]) {
 			if n.frames[p.begin+replication.FrameOverhead-1] != kind {
 				break
 			}
@@ -76,7 +78,7 @@ func (n *directNetwork) takeRun(posts []directPost, kind byte) [][]byte {
 func replicatedCycle(t testing.TB, batch int) (life func()) {
 	c := nodetest.NewCluster(t, 3)
 	c.Run(10 * time.Second)
-	network := &directNetwork{nodes: map[nodeset.ID]*nodetest.Node{}}
+	network := &directNetwork{nodes: map[nodeset.ID]*nodetest.Node{}, run: make([][]byte, 0, batch)}
 	for _, m := range c.Nodes {
 		id := m.Self.NodeID()
 		network.nodes[id], m.Peers.Links = m, directLinks{nodetest.Links{Node: m}, id, network}
