@@ -226,8 +226,12 @@ func (s *protocol) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Ef
 // SendWanted sends the leader copies of the first few of these elements, and returns of how many. They must be in this shard.
 // It writes nothing to the AOF.
 func (s *protocol) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int) {
-	for ; done < len(ids) && len(fx.Outbox.Buf) < bulkBytes; done++ {
-		if leader := s.view.Leader; s.follows(leader) && s.lives(&ids[done]) {
+	leader, room := s.view.Leader, bulkBytes
+	if s.follows(leader) {
+		room = min(room, max(1, s.links().Room(leader))) // a link that overflows is closed, and the gathering begins again
+	}
+	for ; done < len(ids) && len(fx.Outbox.Buf) < room; done++ {
+		if s.follows(leader) && s.lives(&ids[done]) {
 			switch h := s.index.Find(&ids[done]); {
 			case !s.holders(h).Has(leader):
 			case s.movesToLeader(h):

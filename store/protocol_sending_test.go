@@ -197,3 +197,22 @@ func TestLastCopyAfterHandoverHasNoBody(t *testing.T) {
 	require.Equal(t, []string{"body"}, taker.fetch("q", 1))
 	require.Equal(t, sent, m.bodies)
 }
+
+// The copies that a new leader wants wait for room, too. Each change sends at least one.
+func TestWantedCopiesWaitForRoom(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	follower := m.nodes[1]
+	var ids []jobid.ID
+	for range 10 {
+		id, _ := follower.add(m.spec("q", string(make([]byte, 1000)), 2, 2, 60))
+		ids = append(ids, id)
+	}
+	m.pass(10)
+	m.lead(0)
+	for room, sent := range map[int]int{0: 1, 2500: 3, 1 << 20: 10} {
+		follower.s.limits.Links = &busyLinks{room: room}
+		follower.apply(func(s *Shard) { require.Equal(t, sent, s.SendWanted(m.now, ids, &follower.fx)) })
+		m.pass(10)
+	}
+}
