@@ -41,6 +41,9 @@ func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
 // forMembers says that a command may make it a sorted set.
 func (l *Leader) Gathered(name []byte, forMembers bool) bool {
 	limited := l.rules.Book().For(name).Limited() // the followers queue none of its jobs
+	if limited && !forMembers {
+		return true
+	}
 	ok, renew := true, false
 	l.shards.ByQueue(name).Read(func(s *store.Shard) {
 		if forMembers && s.FollowersMayHaveJobs(name) {
