@@ -16,12 +16,12 @@ import (
 	"github.com/disqo/disqo/client/disqotest"
 )
 
-// Moving the clock ends a delay and a back-off.
+// One hour later the job is retried.
 func TestAdvance(t *testing.T) {
 	t.Parallel()
 	b := disqotest.Start(t)
 	c := b.Client(t)
-	_, err := c.Add(t.Context(), "mail", []byte("to ann"), client.Delay(24*time.Minute), client.TTL(48*time.Minute), client.Backoff(time.Minute, time.Minute))
+	_, err := c.Add(t.Context(), "mail", []byte("to ann"), client.Delay(24*time.Hour), client.TTL(48*time.Hour), client.Backoff(time.Hour, time.Hour))
 	require.NoError(t, err)
 	tries := make(chan int, 2)
 	w := client.Worker{Client: c, Queues: []string{"mail"}, Handle: func(_ context.Context, j *client.Job) error {
@@ -33,18 +33,20 @@ func TestAdvance(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- w.Run(ctx) }()
-	b.Advance(23 * time.Minute)
+	before := time.Now()
+	b.Advance(23 * time.Hour)
 	select {
 	case <-tries:
 		t.Fatal("the job came too early")
 	default:
 	}
-	b.Advance(time.Minute)
+	b.Advance(time.Hour)
 	require.Equal(t, 0, <-tries)
-	b.Advance(2 * time.Minute)
+	b.Advance(2 * time.Hour)
 	require.Equal(t, 1, <-tries)
 	stop()
 	require.NoError(t, <-done)
+	t.Log(time.Since(before))
 }
 
 // Start returns when the start is over. Its last step, the start of gossip, reads os.Stderr, which go test -json sets
