@@ -86,40 +86,47 @@ func TestEvents(t *testing.T) {
 	e.waitForQueue(func(q map[string]any) bool { return q["pause"] == "out" })
 }
 
-// Queues in the list are not replaced by others while they exist.
+// A listed queue is not replaced by one that needs no attention.
 func TestListedQueuesStay(t *testing.T) {
 	t.Parallel()
 	const most, more = 1000, 500
 	s := start(t)
-	add := func(from, to int) {
-		var b strings.Builder
+	createEmpty := func(from, to int) {
+		get := []string{"GETJOB", "TIMEOUT", "1", "FROM"}
 		for i := from; i < to; i++ {
-			b.Write(servertest.Command("ADDJOB", fmt.Sprint("q", i), "b", "0"))
+			get = append(get, fmt.Sprint("q", i))
 		}
-		s.c.Send(b.String())
-		for i := from; i < to; i++ {
-			require.Regexp(t, `^\+D-`, s.c.Raw())
-		}
+		require.Equal(t, "*-1\r\n", s.c.Do(get...))
 	}
-	add(0, most+more)
+	createEmpty(0, most+more)
 	e := s.events()
-	_, data, ok := e.next()
-	require.True(t, ok)
-	listed := data["queues"].([]any)
-	require.Len(t, listed, most)
-	add(most+more, most+3*more)
-	gone := field(listed[0], "name").(string)
-	require.Equal(t, "+in\r\n", s.c.Do("PAUSE", field(listed[1], "name").(string), "in")) // this causes another event
-	e.waitForQueue(func(q map[string]any) bool { return q["pause"] == "in" })
-	require.Equal(t, "+OK\r\n", s.c.Do("DEBUG", "FLUSHALL"))
-	for {
-		_, data, ok = e.next()
+	listed := map[any]bool{}
+	var gone []any
+	readEvent := func() (queueCount any) {
+		_, data, ok := e.next()
 		require.True(t, ok)
-		if list, _ := data["gone"].([]any); len(list) > 0 {
-			require.Contains(t, list, gone)
-			require.Len(t, list, most, "no listed queue was replaced before")
-			break
+		for _, q := range data["queues"].([]any) {
+			listed[field(q, "key")] = true
 		}
+		keys, _ := data["gone"].([]any)
+		gone = append(gone, keys...)
+		return field(data["node"], "queueCount")
+	}
+	for len(listed) < most {
+		readEvent()
+	}
+	createEmpty(most+more, most+3*more)
+	for readEvent() != float64(most+3*more) {
+	}
+	require.Empty(t, gone)
+	require.Len(t, listed, most)
+
+	require.Equal(t, "+OK\r\n", s.c.Do("DEBUG", "FLUSHALL"))
+	for len(gone) < len(listed) {
+		readEvent()
+	}
+	for _, key := range gone {
+		require.True(t, listed[key], key)
 	}
 }
 
