@@ -61,7 +61,8 @@ func TestReadsMoveNoJobs(t *testing.T) {
 	require.Equal(t, int64(10_248), replies[0][0])
 
 	requireReplies(t, s.c[0], "0", "LREM q 1 x")
-	require.Equal(t, []any{int64(10_248), int64(10_248), int64(10_248)}, s.shares("q"), "a write gives the queue to the leader")
+	// A follower counts its own jobs while the leader is too busy to answer pings.
+	s.eventually("a write gives the queue to the leader", func() bool { return fmt.Sprint(s.shares("q")) == "[10248 10248 10248]" })
 	for i, gathered := range do(t, s.c[0], reads...) {
 		for node := range replies {
 			require.Equal(t, gathered, replies[node][i], "%s at node %d", reads[i], node)
