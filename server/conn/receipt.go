@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/session"
 )
 
 // receipt records since when a client's kernel has acknowledged no data. TCP_USER_TIMEOUT cannot do this, because it
@@ -42,7 +43,7 @@ const askFirst = 32
 // A client that fetches in batches reaches askFirst with every few replies. So up to maxSkipped checks are skipped below askAlways jobs.
 const (
 	maxSkipped = 12
-	askAlways  = 128
+	askAlways  = session.UsualUnconfirmed
 )
 
 // wantsReceipt is called once for each write of replies. It reports whether to call confirm.

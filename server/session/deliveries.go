@@ -50,6 +50,13 @@ func (s *Session) TakeUnconfirmed() []Delivery {
 	return sent
 }
 
+// UsualUnconfirmed is how many deliveries a connection may collect before it must call Confirm. A session keeps the memory for
+// that many and one more reply.
+const (
+	UsualUnconfirmed = 128
+	sentKept         = UsualUnconfirmed + 32
+)
+
 // Confirm records how many bytes of the replies have arrived at the client.
 func (s *Session) Confirm(arrived uint64) {
 	k := 0
@@ -59,7 +66,7 @@ func (s *Session) Confirm(arrived uint64) {
 	if k == 0 || !s.endPops(s.sent[:k]) {
 		return
 	}
-	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > 160 {
+	if s.sent = s.sent[:copy(s.sent, s.sent[k:])]; len(s.sent) == 0 && cap(s.sent) > sentKept {
 		s.sent = nil
 	}
 }
