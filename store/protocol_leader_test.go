@@ -350,3 +350,24 @@ func TestElementsWithAttributesAreGathered(t *testing.T) {
 	next.apply(func(s *Shard) { s.Claim(m.now, 0, 100, &next.fx) })
 	require.Equal(t, 1, next.s.Len(listName))
 }
+
+// An earlier leader's delivery comes back when a follower has already delivered the job again.
+func TestLateGiveBackKeepsTheLeaseOfAFollower(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	m.lead(0)
+	leader, follower := m.nodes[0], m.nodes[1]
+	id, _ := leader.add(m.spec("q", "b", 3, 3, 10))
+	m.pass(100)
+	m.moveJob("q", 0, 1)
+	m.pass(10)
+	require.Len(t, follower.fetch("q", 1), 1)
+	m.pass(200)
+	leader.apply(func(s *Shard) { s.GiveBack(m.now, &id, m.now+1000, 1, &leader.fx) })
+	m.requireNotQueued(id, 2000)
+
+	j := follower.s.slots.get(follower.s.index.Find(&id))
+	leader.apply(func(s *Shard) { s.GiveBack(m.now, &id, j.qtime, j.flags>>seqShift, &leader.fx) })
+	m.pass(10)
+	require.Len(t, follower.fetch("q", 1), 1, "the follower's own delivery returns")
+}

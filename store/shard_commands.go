@@ -290,18 +290,24 @@ func (s *Shard) Return(now int64, id *jobid.ID, lease int64, turn uint8, fx *Eff
 
 // GiveBack is Return for a delivery that may be that of an earlier leader.
 //
-// Invariant: the delivery does not count as a try, and a later delivery by this node keeps its lease.
+// Invariant: the delivery does not count as a try, and a later delivery keeps its lease, here or at a follower.
 func (s *Shard) GiveBack(now int64, id *jobid.ID, lease int64, turn uint8, fx *Effects) {
 	if s.Return(now, id, lease, turn, fx) {
 		return
 	}
-	if h := s.index.Find(id); h != 0 && s.isStandby(h) && s.slots.copies(h).mayBeLeased(s.slots.get(h)) {
-		if s.observer != nil {
-			s.observer.Returns(*id)
-		}
-		s.addToHistory(now, h, fx, uncountDelivery)
-		s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
+	h := s.index.Find(id)
+	if h == 0 || !s.isStandby(h) || !s.slots.copies(h).mayBeLeased(s.slots.get(h)) {
+		return
 	}
+	if owner := s.slots.copies(h).node; s.view.Role.leads() && s.view.Gathered.Has(owner) { // only that follower knows which delivery it has
+		s.send(nodeset.Of(owner), &wire.GiveBack{ID: *id, Lease: lease, Turn: turn}, fx)
+		return
+	}
+	if s.observer != nil {
+		s.observer.Returns(*id)
+	}
+	s.addToHistory(now, h, fx, uncountDelivery)
+	s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
 }
 
 // Dequeue takes a job out of its queue without delivering it. An at-least-once job comes back after its retry time.
