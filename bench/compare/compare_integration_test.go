@@ -109,7 +109,8 @@ func TestAgainstRedis(t *testing.T) {
 	o.Systems = all[:1]
 	r, err := Run(t.Context(), o)
 	require.NoError(t, err)
-	require.Len(t, r.Redis, 4)
+	require.Len(t, r.Redis, 5)
+	require.True(t, r.Redis[4].Primary)
 	require.Contains(t, r.String(), "ZADD and ZPOPMIN")
 	require.Equal(t, []string{"disqo", "redis", "redis-wait"}, r.Redis[0].Systems)
 	require.Positive(t, r.Redis[0].Throughput[0].Cells[2].Ratio.Min)

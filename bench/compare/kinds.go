@@ -37,8 +37,9 @@ const (
 )
 
 var kinds = map[string]kind{
-	"disqo":  {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
-	"disque": {protocol: "disque", program: "disque-server", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
+	"disqo":         {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
+	"disqo-primary": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
+	"disque":        {protocol: "disque", program: "disque-server", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
 	"scraped": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, scraped: true, args: func(port int, dir, policy string) []string {
 		return append(ample(port, dir, policy), "--http-port", "0")
 	}},

@@ -10,8 +10,9 @@ import (
 type Setup struct {
 	Nodes      int          `json:"nodes"`
 	Policy     string       `json:"policy"`
-	Pops       bool         `json:"pops"`   // all systems get LPUSH and BRPOP
-	Sorted     bool         `json:"sorted"` // all systems get ZADD and ZPOPMIN
+	Pops       bool         `json:"pops"`    // all systems get LPUSH and BRPOP
+	Sorted     bool         `json:"sorted"`  // all systems get ZADD and ZPOPMIN
+	Primary    bool         `json:"primary"` // all clients of Disqo use one of its nodes, as those of Redis always do
 	Systems    []string     `json:"systems"`
 	Throughput []Throughput `json:"throughput"`
 }
@@ -28,6 +29,7 @@ var redisSetups = []struct {
 	{1, memory, 128, []int{1, 16}, "disqo", "redis:list"},
 	{1, memory, 128, []int{1}, "disqo-pops", "redis:pops"},
 	{1, memory, 128, []int{1, 16}, "disqo-zset", "redis:zset"},
+	{3, everySecond, 512, []int{1}, "disqo-primary", "redis:list,redis-wait:list-wait"},
 }
 
 // againstRedis measures the throughput of the given versions of Disqo, and of Redis, in each of redisSetups.
@@ -49,6 +51,7 @@ func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
 			o.Systems[i].kind = kinds[s.disqo]
 		}
 		setup := Setup{Nodes: s.nodes, Policy: s.policy, Pops: kinds[s.disqo].protocol == "pops", Sorted: sorted, Systems: names(o.Systems)}
+		setup.Primary = s.nodes > 1 && kinds[s.disqo].at == theLeader
 		m.progress("%s", setup.title())
 		if setup.Throughput, err = fixed.throughput(ctx); err != nil {
 			return setups, err
@@ -65,6 +68,9 @@ func (s *Setup) title() string {
 	}
 	if s.Sorted {
 		title += ", ZADD and ZPOPMIN"
+	}
+	if s.Primary {
+		title += ", clients at one node"
 	}
 	return title
 }

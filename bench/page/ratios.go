@@ -8,10 +8,11 @@ import (
 
 // The data file has the parts "redis" and "beanstalk" of package compare under these names.
 const (
-	redisPart       = "redis"
-	redisPopsPart   = "redis-pops"
-	redisSortedPart = "redis-zset"
-	beanstalkPart   = "beanstalk"
+	redisPart        = "redis"
+	redisPopsPart    = "redis-pops"
+	redisSortedPart  = "redis-zset"
+	redisPrimaryPart = "redis-primary"
+	beanstalkPart    = "beanstalk"
 )
 
 // ratioTable returns these parts in Markdown: the rates of the first system as multiples of the others. It returns "" if
@@ -22,7 +23,7 @@ func ratioTable(results []Result) (string, error) {
 	var last Result
 	ratios := map[cell]float64{}
 	for _, r := range results {
-		if !slices.Contains([]string{redisPart, redisPopsPart, redisSortedPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
+		if !slices.Contains([]string{redisPart, redisPopsPart, redisSortedPart, redisPrimaryPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
 			continue
 		}
 		ratio, err := strconv.ParseFloat(r.Median, 64)

@@ -14,7 +14,7 @@ import (
 type Result struct {
 	Began, Commit, Machine, Runs, Clients string // see compare.Report
 	Log, Nodes                            string // the policy of the log, and the size of the cluster
-	Part                                  string // one of compare.Parts, redisPopsPart or redisSortedPart
+	Part                                  string // one of compare.Parts, or of the names in ratios.go
 	Bytes, Depth                          string // size of a body, and jobs per request; only for throughput
 	Case                                  string // the phase of throughput, or the load of another part
 	System                                string
@@ -107,10 +107,13 @@ func Results(report *compare.Report) (results []Result) {
 	for _, s := range report.Redis {
 		r := common
 		r.Part, r.Log, r.Nodes = redisPart, s.Policy, strconv.Itoa(s.Nodes)
-		if s.Pops {
+		switch {
+		case s.Pops:
 			r.Part = redisPopsPart
-		} else if s.Sorted {
+		case s.Sorted:
 			r.Part = redisSortedPart
+		case s.Primary:
+			r.Part = redisPrimaryPart
 		}
 		addThroughput(r, s.Systems, s.Throughput)
 	}

@@ -34,6 +34,8 @@ func rowOf(r Result) row {
 		at.setup += ", LPUSH and BRPOP"
 	case redisSortedPart:
 		at.setup += ", ZADD and ZPOPMIN"
+	case redisPrimaryPart:
+		at.setup += ", clients at one"
 	case beanstalkPart:
 		at.setup += ", beanstalk-port"
 	}

@@ -24,8 +24,9 @@ the leader, and forwarded another node. Redis has a primary with replicas, and
 JetStream a stream with a replica on each node. What is not given a path is looked for in PATH.
 list-wait is list with WAIT 1 after each batch of jobs. zset (of Redis) and disqo-zset
 are ZADD with scattered scores, and ZPOPMIN; the first pop of a batch is BZPOPMIN.
+disqo-primary is disqo with all clients at one node.
 
-The part redis compares with Redis in seven fixed setups, so -as, -policy, -nodes,
+The part redis compares with Redis in eight fixed setups, so -as, -policy, -nodes,
 -sizes and -depths do not apply to it. With three nodes, it uses a third of -jobs.
 -against can add other versions of disqo: -parts redis -against old:disqo=path
 
