@@ -15,6 +15,7 @@ type holder struct {
 	p        *proc
 	since    int64
 	copyAt   int64    // when it got its present copy
+	dropped  bool     // a message has made it give up that copy of a moved job
 	passedAt int64    // when it last passed the job to another node, or ran a command for it
 	last     delivery // the latest one with a token that a client has received from this copy
 }
@@ -101,7 +102,7 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 	j, had := c.find(m.ID), p.hasLive(m.ID)
 	if bringsCopy(m.Kind) && !had {
 		h := j.holder(p)
-		h.copyAt, h.last = c.s.now, delivery{}
+		h.copyAt, h.dropped, h.last = c.s.now, false, delivery{}
 	}
 	checkStale := func(string, bool) {}
 	ack, orphan := m.Message.(*wire.OrphanAck)

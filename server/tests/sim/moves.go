@@ -54,7 +54,9 @@ func (c *clients) expectKept(p *proc, j *job) (check func()) {
 		enough = min(j.repl, max(2, j.sync))
 	}
 	return func() {
-		if c.s.violates("move keeps copies", j, !hasCopy() && c.copiesElsewhere(j, p)+j.crashedCopies(p) < enough) {
+		dropped := !hasCopy()
+		j.holder(p).dropped = dropped
+		if c.s.violates("move keeps copies", j, dropped && c.copiesElsewhere(j, p)+j.crashedCopies(p) < enough) {
 			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
 		}
 	}
@@ -64,7 +66,7 @@ func (c *clients) expectKept(p *proc, j *job) (check func()) {
 // replacing them is up to the repair.
 func (j *job) crashedCopies(but *proc) (n int) {
 	for _, h := range j.holders {
-		if h.p != but && h.copyAt >= j.movedAt && h.p.since > h.copyAt && !h.p.holds(j) {
+		if h.p != but && h.copyAt >= j.movedAt && h.p.since > h.copyAt && !h.dropped && !h.p.holds(j) {
 			n++
 		}
 	}

@@ -40,4 +40,6 @@ func TestCrashedCopiesOfAMove(t *testing.T) {
 	j := &job{movedAt: 20, holders: []holder{{p: crashed, copyAt: 25}, {p: &proc{since: 30}, copyAt: 10}, {p: &proc{since: 15}, copyAt: 25}}}
 	require.Equal(t, 1, j.crashedCopies(nil))
 	require.Zero(t, j.crashedCopies(crashed))
+	j.holders[0].dropped = true
+	require.Zero(t, j.crashedCopies(nil), "the crash has not taken that copy")
 }
