@@ -57,3 +57,18 @@ func TestSortedSetThroughAFailover(t *testing.T) {
 		return !slices.ContainsFunc(tasks, func(task any) bool { return !slices.Contains(later, task) && !slices.Contains(ready, task) })
 	})
 }
+
+// ZADD asks the followers for their jobs, also in a paused queue and for a limited user.
+func TestSortedSetBesideTheJobsOfAFollower(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	leader := s.leader()
+	owner, c := s.c[(leader+1)%3], s.c[(leader+2)%3]
+	id := owner.Job("q", "later", "REPLICATE", "1", "DELAY", "3600")
+	requireReplies(t, c, "out OK OK", "PAUSE q out bcast", "ACL SETUSER ann on nopass ~q +@produce", "AUTH ann x")
+	require.Contains(t, c.Do("ZADD", "q", "1", "m"), "-WRONGTYPE")
+	configSet(t, owner, "maxmemory", "1")
+	require.Contains(t, c.Do("ZADD", "q", "1", "m"), "-WRONGTYPE", "a full follower answers too")
+	requireReplies(t, owner, "1", "ACKJOB "+id)
+	requireReplies(t, c, "1", "ZADD q 1 m")
+}
