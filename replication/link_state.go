@@ -61,7 +61,7 @@ func (l *Links) Post(to nodeset.ID, frames []byte, wait LogWait) bool {
 	return k != nil && k.out.post(frames, wait)
 }
 
-// PostBatched is Post for frames that no client waits for. On a busy link they may wait for a millisecond, so that many share a write.
+// PostBatched is Post for frames that no client waits for. On a busy link they may wait for batchTime, so that many share a write.
 func (l *Links) PostBatched(to nodeset.ID, frames []byte, wait LogWait) bool {
 	k := l.link(to)
 	return k != nil && k.out.postBatched(frames, wait)
