@@ -34,21 +34,8 @@ var otherCommands = strings.Fields(`auth ping info shutdown monitor debug config
 // Each command of the catalog that reads or changes jobs is drawn, with each of its options.
 func TestEachCommandHasAGenerator(t *testing.T) {
 	t.Parallel()
-	m := newComparison(newSim(Options{Time: time.Millisecond}), rand.New(rand.NewPCG(1, 1)))
-	m.start()
-	m.advance(firstRound)
-	c, drawn := m.connect(false), map[string]bool{}
-	m.compare(c, argv{"QSET", "*:limited", "FAIR"}) // local commands are drawn only for the queues of the leader
-	for range 50_000 {
-		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere)) {
-			for _, word := range cmd {
-				drawn[cmd[0]+" "+word] = true
-			}
-		}
-	}
-	m.end()
-
-	unknown := maps.Clone(generators)
+	type use struct{ command, word string }
+	missing, unknown := map[use]bool{}, maps.Clone(generators)
 	for _, cmd := range catalog.Commands {
 		if delete(unknown, cmd.Name); slices.Contains(otherCommands, cmd.Name) {
 			continue
@@ -56,9 +43,24 @@ func TestEachCommandHasAGenerator(t *testing.T) {
 		name := strings.ToUpper(cmd.Name)
 		_, options := catalog.UsageOf(name)
 		for _, word := range append(options, name) {
-			isCrossReference := name == "SCHEDULE" && word == "ADDJOB"
-			require.True(t, drawn[name+" "+word] || isCrossReference, "%s is never drawn with %s; see model_commands.go", name, word)
+			missing[use{name, word}] = true
 		}
 	}
+	delete(missing, use{"SCHEDULE", "ADDJOB"}) // its usage only refers to that command
 	require.Empty(t, unknown, "the catalog lacks these")
+
+	m := newComparison(newSim(Options{Time: time.Millisecond}), rand.New(rand.NewPCG(1, 1)))
+	m.start()
+	m.advance(firstRound)
+	c := m.connect(false)
+	m.compare(c, argv{"QSET", "*:limited", "FAIR"}) // local commands are drawn only for the queues of the leader
+	for i := 0; i < 50_000 && len(missing) > 0; i++ {
+		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere)) {
+			for _, word := range cmd {
+				delete(missing, use{cmd[0], word})
+			}
+		}
+	}
+	m.end()
+	require.Empty(t, missing, "these are never drawn; see model_commands.go")
 }
