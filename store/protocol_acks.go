@@ -153,7 +153,7 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor jo
 	}
 	if h == 0 {
 		if successor.IsZero() {
-			s.earlyAcks.Add(&m.ID, 0)
+			s.earlyAcks.Add(&m.ID, ackSeen)
 		}
 		if !s.view.Ending { // otherwise it may have handed the job to a node that the sender does not know yet
 			s.dropOrphanAck(&m.ID)

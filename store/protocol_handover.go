@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -138,6 +139,22 @@ func (s *protocol) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *E
 // milliseconds. A job that is done by then costs no message.
 const introduceAfter = 100
 
+// The entries of protocol.earlyAcks.
+const (
+	ackSeen = iota
+	handoverRefused
+)
+
+// refusesAfterAck reports whether the acknowledgement of a job has overtaken its handover. It does so only once: a sender that
+// gives the job again has not heard of that acknowledgement, and the job must not block its queue.
+func (s *protocol) refusesAfterAck(id *jobid.ID) bool {
+	if !s.earlyAcks.Has(id, ackSeen) || s.earlyAcks.Has(id, handoverRefused) {
+		return false
+	}
+	s.earlyAcks.Add(id, handoverRefused)
+	return true
+}
+
 // takeJob queues the job of a YOURJOB, or returns why it does not.
 func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects) error {
 	q := s.lookup([]byte(m.Job.Queue))
@@ -160,6 +177,9 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 	if h == 0 {
 		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
 			return err
+		}
+		if s.refusesAfterAck(&m.ID) {
+			return errNotNeeded
 		}
 		holders := nodeset.Of(nodeset.Self)
 		if !once {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A job is handed from node to node, and acknowledged at any node while the answers are still on their way. No node or
@@ -143,6 +144,23 @@ func TestLateHandoverDoesNotDuplicate(t *testing.T) {
 	m.pass(5000)
 	require.Empty(t, waiter.body)
 	require.Equal(t, []string{"active", "active", "active"}, m.states(id))
+}
+
+// The acknowledgement from a third node overtakes a handover to a node without a copy.
+func TestAckOvertakesHandover(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	taker := m.nodes[1]
+	id, _ := m.nodes[0].add(m.spec("q", "x", 1, 1, 60))
+	taker.apply(func(s *Shard) { s.onSetAck(m.now, 1, &wire.SetAck{ID: id}, jobid.ID{}, &taker.fx) })
+	m.moveJob("q", 0, 1)
+	m.pass(10)
+	require.Equal(t, []string{"queued", ""}, m.states(id))
+
+	m.pass(2000)
+	m.moveJob("q", 0, 1)
+	m.pass(10)
+	require.Equal(t, []string{"x"}, taker.fetch("q", 1), "its sender never hears of the acknowledgement")
 }
 
 // holderAndStranger returns which of the nodes 1 and 2 has a copy of a job, and which has none.

@@ -376,7 +376,7 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	if !s.slots.has(h) {
 		return
 	}
-	if !m.Asked && s.onlyHolds(h) && s.earlyAcks.Has(&m.ID, 0) { // the sender has left the job, so it cannot repeat the SETACK
+	if !m.Asked && s.onlyHolds(h) && s.earlyAcks.Has(&m.ID, ackSeen) { // the sender has left the job, so it cannot repeat the SETACK
 		s.dropCopy(now, h, fx)
 		return
 	}
