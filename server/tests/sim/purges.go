@@ -38,6 +38,7 @@ func (c *clients) purgeAt(p *proc, step *Step, queue string, bcast bool) {
 	if waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesLists(); waitsForLeader || !p.accepts() {
 		return
 	}
+	c.identifyRuns()
 	if chance(70, step.Arg, 63) {
 		c.purgeState(p, queue, purgedStates[mix(step.Arg, 64)%uint64(len(purgedStates))], bcast)
 		return

@@ -86,6 +86,15 @@ func (c *clients) find(id jobid.ID) *job {
 	return nil
 }
 
+// identifyRuns gives their ids to the jobs of the schedule that no message has named yet, because their node has no link.
+func (c *clients) identifyRuns() {
+	for _, a := range c.schedule.attempts {
+		if id := a.j.spec.ID; a.run == 0 && !id.IsZero() {
+			c.find(id)
+		}
+	}
+}
+
 // Added implements store.Adder.
 func (a *attempt) Added(err error) {
 	c, j := &a.p.s.clients, a.j
