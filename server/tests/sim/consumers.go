@@ -182,7 +182,7 @@ func (c *clients) disconnect(w *consumer) {
 	w.hangUp()
 	for _, d := range w.got {
 		j := d.job
-		if !w.held || !c.hasLease(j, d) || j.atMostOnce {
+		if !w.held || !c.mustReturn(j, d) {
 			continue
 		}
 		c.writeHistory(j, "the connection of its consumer to node %d ends", w.p.num)
@@ -193,6 +193,13 @@ func (c *clients) disconnect(w *consumer) {
 			}
 		})
 	}
+}
+
+// mustReturn reports whether the end of a HELD connection must give a delivery back. One whose job was acknowledged has ended, even if a
+// separated node brings a copy later.
+func (c *clients) mustReturn(j *job, d *delivery) bool {
+	ended := j.ackSent && d.by.alive && !d.by.hasLive(d.id)
+	return c.hasLease(j, d) && !j.atMostOnce && !ended
 }
 
 // heldTime is how long a node may take to notice that a connection has ended.

@@ -130,6 +130,7 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 			p.faults.note(dataLoss, s.now+newsTime)
 		}
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
+			s.noteStranded(p, v.Body)
 			if j := s.clients.byID[v.ID]; j != nil {
 				j.faults.note(dataLoss, s.now+newsTime)
 			}

@@ -19,6 +19,8 @@ const (
 
 // element is what clients know about an element of these lists.
 type element struct {
+	stranded bool // see noteStranded
+
 	body     string
 	pushedAt int64
 	holders  []*proc // when its push was confirmed
@@ -175,7 +177,16 @@ func (s *sim) mayLose(e *element) excuse {
 	reached := e.withSuccessors()
 	damaged := slices.DeleteFunc(slices.Clone(reached), intact)
 	onlyLeftBehind := !slices.ContainsFunc(e.holders, keeps) && s.faultAmong(reached, anyFault, e.pushedAt) != ""
-	return copiesLost.when(len(damaged) >= min(sync, len(e.holders)) || onlyLeftBehind)
+	return copiesLost.when(len(damaged) >= min(sync, len(e.holders)) || onlyLeftBehind || e.stranded)
+}
+
+// noteStranded is called for each body that a node without an AOF still has at the end of its stop. It marks an element that has never
+// reached another node, if faults have stood between this node and each other one during the stop.
+func (s *sim) noteStranded(p *proc, body []byte) {
+	reachable := func(o *proc) bool { return o != p && s.faultAmong([]*proc{p, o}, anyFault, s.now-stopTimeout) == "" }
+	if e := s.clients.byBody[string(body)]; e != nil && len(e.reached) == 1 && !slices.ContainsFunc(s.procs, reachable) {
+		e.stranded = true
+	}
 }
 
 // withSuccessors returns the nodes that an element has reached, or one that has replaced it.

@@ -1,0 +1,45 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// quietCluster returns a running cluster without faults or jobs.
+func quietCluster(t *testing.T) *sim {
+	m := newComparison(newSim(Options{Time: time.Millisecond}), rand.New(rand.NewPCG(1, 1)))
+	m.start()
+	t.Cleanup(m.end)
+	m.advance(firstRound)
+	return m.cluster.sim
+}
+
+// A stopping node may lose its only copy only if it reaches no node at all.
+func TestStrandedElement(t *testing.T) {
+	t.Parallel()
+	s := quietCluster(t)
+	e := &element{reached: s.procs[:1]}
+	s.clients.byBody["x"] = e
+	for _, other := range s.procs[1:] {
+		s.noteStranded(s.procs[0], []byte("x"))
+		require.False(t, e.stranded)
+		other.faults.begin(frozen)
+	}
+	s.noteStranded(s.procs[0], []byte("x"))
+	require.True(t, e.stranded)
+}
+
+func TestAcknowledgedDeliveryNeedNotReturn(t *testing.T) {
+	t.Parallel()
+	s := quietCluster(t)
+	j, d := &job{}, &delivery{id: jobid.ID{1}, by: s.procs[0]}
+	j.lease.delivery, j.lease.until = d, s.now+minute
+	require.True(t, s.clients.mustReturn(j, d))
+	j.ackSent = true
+	require.False(t, s.clients.mustReturn(j, d))
+}
