@@ -183,8 +183,7 @@ func (s *sim) mayLose(e *element) excuse {
 // noteStranded is called for each body that a node without an AOF still has at the end of its stop. It marks an element that has never
 // reached another node, if faults have stood between this node and each other one during the stop.
 func (s *sim) noteStranded(p *proc, body []byte) {
-	reachable := func(o *proc) bool { return o != p && s.faultAmong([]*proc{p, o}, anyFault, s.now-stopTimeout) == "" }
-	if e := s.clients.byBody[string(body)]; e != nil && len(e.reached) == 1 && !slices.ContainsFunc(s.procs, reachable) {
+	if e := s.clients.byBody[string(body)]; e != nil && len(e.reached) == 1 && s.cutOff(p, anyFault, s.now-stopTimeout) {
 		e.stranded = true
 	}
 }

@@ -113,7 +113,7 @@ func (c *clients) checkAdded(p *proc, j *job, reply string) {
 	case j.spec == nil:
 		s.fail("lost", j, "node %d replies %s for %v, which no node has added", p.num, reply, j)
 	default:
-		if j.spec.Side != 0 && (j.droppedAt >= j.added || s.cutOff(j.holders[0].p, j.added)) { // the push succeeds if no node takes a copy
+		if j.spec.Side != 0 && (j.droppedAt >= j.added || s.cutOff(j.holders[0].p, anyFault|leaving|restarting, j.added)) { // the push succeeds if no node takes a copy
 			j.sync = 1
 		}
 		c.noteAnswered(j)
@@ -149,9 +149,9 @@ func (c *clients) checkCopies(j *job) {
 
 const copyLost excuse = "copy lost"
 
-// cutOff reports whether faults have stood between a node and each other one since a time.
-func (s *sim) cutOff(p *proc, since int64) bool {
+// cutOff reports whether faults of some kinds have stood between a node and each other one since a time.
+func (s *sim) cutOff(p *proc, kinds fault, since int64) bool {
 	return !slices.ContainsFunc(s.procs, func(o *proc) bool {
-		return o != p && s.faultAmong([]*proc{p, o}, anyFault|leaving|restarting, since) == ""
+		return o != p && s.faultAmong([]*proc{p, o}, kinds, since) == ""
 	})
 }
