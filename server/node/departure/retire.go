@@ -113,8 +113,8 @@ func (d *Departure) HandOver(ctx context.Context) (remaining int) {
 
 // HandOverSome does one round of HandOver. It stops earlier if the outbox of a peer is half full. The next call then
 // continues the round. It returns how many jobs of the round are not handed over yet, and whether the round is
-// complete. It is not while the node waits to hear which peers stay. The owner of a Manual node calls it until a complete
-// round has no remaining jobs.
+// complete. It is not while the node waits to hear which peers stay, or while jobs can be saved from loss. The owner of a
+// Manual node calls it until a complete round has no remaining jobs.
 func (d *Departure) HandOverSome() (remaining int, complete bool) {
 	r, keeps := &d.round, d.node.KeepsJobs()
 	if d.recovery.RunPeerPurges() { // the peers have purged already, and would keep these jobs
@@ -141,7 +141,14 @@ func (d *Departure) HandOverSome() (remaining int, complete bool) {
 		d.askedAgain, complete = d.askedAgain || remaining == 0, false
 	}
 	d.round, d.laterRound, d.keys.Sent = handOverRound{}, true, 0
-	return remaining, complete
+	return remaining, complete && !d.canSaveJobs(keeps)
+}
+
+// canSaveJobs reports whether the end of the process would lose jobs that a peer may still take, if only over a later link.
+func (d *Departure) canSaveJobs(keeps bool) bool {
+	v := d.peers.View()
+	living := v.Reachable.Minus(v.Gone).Minus(d.roll.stoppers())
+	return !keeps && !living.In(v.Full) && d.jobsNotAt(living) > 0
 }
 
 // awaitsLink reports whether the link to a peer that may stay has broken, and may come back in a moment. Keys have no
@@ -230,16 +237,20 @@ func (d *Departure) handOverKeys() bool {
 	return true
 }
 
-// onlyHereBatch is how many jobs JobsOnlyHere visits before it releases the shard's lock for a moment.
+// onlyHereBatch is how many jobs jobsNotAt visits before it releases the shard's lock for a moment.
 const onlyHereBatch = 4096
 
 // JobsOnlyHere returns how many jobs a node takes along when it stops: no peer that stays holds them. Call it after
 // HandOver, or in its place.
-func (d *Departure) JobsOnlyHere() (sum int) {
-	stay := d.stay
+func (d *Departure) JobsOnlyHere() int {
 	if !d.peers.Self.Ending() {
-		stay = d.peers.View().Reachable
+		return d.jobsNotAt(d.peers.View().Reachable)
 	}
+	return d.jobsNotAt(d.stay)
+}
+
+// jobsNotAt counts the jobs that none of the nodes in stay holds.
+func (d *Departure) jobsNotAt(stay nodeset.Set) (sum int) {
 	for _, sh := range d.shards.All() {
 		for pos, jobs := int64(0), 0; pos >= 0; sum += jobs {
 			sh.Read(func(s *store.Shard) { pos, jobs = s.OnlyHere(pos, onlyHereBatch, stay) })

@@ -303,6 +303,28 @@ func TestLinkBreaksDuringAStop(t *testing.T) {
 	}
 }
 
+// A node without an AOF waits for the link to a living peer, but only if it has the last copy of a job.
+func TestLastCopyWaitsForALink(t *testing.T) {
+	t.Parallel()
+	for _, copies := range []uint16{1, 2} {
+		c := nodetest.NewCluster(t, 2)
+		a, b := c.Nodes[0], c.Nodes[1]
+		c.Run(time.Second)
+		a.AddBacklog(5, 10, copies, 60)
+		c.Run(time.Second)
+		b.Cut = true
+		a.Departure.Retire()
+		var complete bool
+		for end := c.Now + 5000; c.Now <= end && !complete; c.Run(50 * time.Millisecond) {
+			_, complete = a.Departure.HandOverSome()
+		}
+		require.Equal(t, copies == 2, complete)
+		b.Cut, b.Resets = false, b.Resets+1
+		stop(c, a)
+		require.EqualValues(t, 5, b.Shards.Jobs())
+	}
+}
+
 // The key of a job that lives goes only where the job goes. So deleting the job frees it.
 func TestKeyOfADeletedJobStaysFree(t *testing.T) {
 	t.Parallel()

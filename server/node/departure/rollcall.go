@@ -75,6 +75,13 @@ func (r *rollCall) mayStay() nodeset.Set {
 	return r.asked.Minus(r.stopping)
 }
 
+// stoppers returns the peers that have said that they stop.
+func (r *rollCall) stoppers() nodeset.Set {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.stopping
+}
+
 // repeat makes callRoll ask all peers again. Those that stay then have read everything that was sent before.
 func (r *rollCall) repeat() {
 	r.mu.Lock()

@@ -104,6 +104,9 @@ func (n *faultInjector) handOver(p *proc, until, down int64, again func()) {
 			p.faults.begin(nodeDown)
 		}
 		p.node.Departure.TakeBack()
+		if !p.logged {
+			s.noteStranded(p, s.now >= until)
+		}
 		n.closeNode(p, down, again)
 	}
 	var retire func()
@@ -130,7 +133,6 @@ func (n *faultInjector) closeNode(p *proc, down int64, again func()) {
 			p.faults.note(dataLoss, s.now+newsTime)
 		}
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool { // no node has taken these
-			s.noteStranded(p, v.Body)
 			if j := s.clients.byID[v.ID]; j != nil {
 				j.faults.note(dataLoss, s.now+newsTime)
 			}

@@ -19,19 +19,16 @@ func quietCluster(t *testing.T) *sim {
 	return m.cluster.sim
 }
 
-// A stopping node may lose its only copy only if it reaches no node at all.
+// A stopping node may lose its only copy only if it reaches no node until its timeout.
 func TestStrandedElement(t *testing.T) {
 	t.Parallel()
 	s := quietCluster(t)
-	e := &element{reached: s.procs[:1]}
-	s.clients.byBody["x"] = e
 	for _, other := range s.procs[1:] {
-		s.noteStranded(s.procs[0], []byte("x"))
-		require.False(t, e.stranded)
-		other.faults.begin(frozen)
+		require.False(t, s.mayGiveUp(s.procs[0], true))
+		s.net.faultsOfLink(0, other.num).begin(resetLink)
 	}
-	s.noteStranded(s.procs[0], []byte("x"))
-	require.True(t, e.stranded)
+	require.False(t, s.mayGiveUp(s.procs[0], false))
+	require.True(t, s.mayGiveUp(s.procs[0], true))
 }
 
 func TestAcknowledgedDeliveryNeedNotReturn(t *testing.T) {

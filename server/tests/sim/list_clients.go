@@ -180,12 +180,28 @@ func (s *sim) mayLose(e *element) excuse {
 	return copiesLost.when(len(damaged) >= min(sync, len(e.holders)) || onlyLeftBehind || e.stranded)
 }
 
-// noteStranded is called for each body that a node without an AOF still has at the end of its stop. It marks an element that has never
-// reached another node, if faults have stood between this node and each other one during the stop.
-func (s *sim) noteStranded(p *proc, body []byte) {
-	if e := s.clients.byBody[string(body)]; e != nil && len(e.reached) == 1 && s.cutOff(p, anyFault, s.now-stopTimeout) {
-		e.stranded = true
+// noteStranded is called at the end of the stop of a node without an AOF. If the node had to give up, it marks the elements that have
+// never reached another node.
+func (s *sim) noteStranded(p *proc, timedOut bool) {
+	if !s.mayGiveUp(p, timedOut) {
+		return
 	}
+	p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
+		if e := s.clients.byBody[string(v.Body)]; e != nil && len(e.reached) == 1 {
+			e.stranded = true
+		}
+		return true
+	})
+}
+
+// mayGiveUp reports whether a stopping node may end with the last copy of a job. Faults must have stood between it and each other
+// node. A link that is only slow or reset counts if the node has waited for it until the timeout.
+func (s *sim) mayGiveUp(p *proc, timedOut bool) bool {
+	kinds := anyFault
+	if !timedOut {
+		kinds &^= slowLink | resetLink | slowDisk
+	}
+	return s.cutOff(p, kinds, s.now-stopTimeout)
 }
 
 // withSuccessors returns the nodes that an element has reached, or one that has replaced it.
