@@ -27,6 +27,9 @@ func (s *queueTable) yieldToEnd(now int64, h uint32) wire.Yield {
 	j := s.slots.get(h)
 	s.lastCtime = max(s.lastCtime+1, s.toClusterTime(now)*1e6)
 	place := s.lastCtime
+	if s.queues[j.queue].limiter != nil && s.view.lacksLeader() { // nobody has all jobs now, so allow for the clock of the last leader
+		place += 2 * wire.ClockTolerance * 1e6
+	}
 	for _, other := range [...]uint32{h, s.lastInQueue(h), s.lastInGroup(h)} {
 		if other != 0 {
 			place = max(place, s.slots.place(other)+1)

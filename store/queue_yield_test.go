@@ -74,6 +74,23 @@ func TestYieldOutlastsItsOwner(t *testing.T) {
 // A former leader still owns a lease. It lacks a later job of the group, and its clock is behind.
 func TestYieldAtAFollowerGoesBehindTheJobsOfTheLeader(t *testing.T) {
 	t.Parallel()
+	yieldAtFormerLeader(t, 1000, func(*mesh) {})
+}
+
+// During an election, no leader corrects the place.
+func TestYieldWithoutALeaderAllowsForItsClock(t *testing.T) {
+	t.Parallel()
+	yieldAtFormerLeader(t, 2*wire.ClockTolerance, func(m *mesh) {
+		for _, n := range m.nodes {
+			v := *n.s.view
+			v.Role = Undecided
+			n.s.SetView(&v)
+		}
+	})
+}
+
+// yieldAtFormerLeader requires that a job yields to one that a leader has added, whose clock is so many milliseconds ahead.
+func yieldAtFormerLeader(t *testing.T, ahead int64, beforeYield func(*mesh)) {
 	m := newMesh(t, 2)
 	m.lead(0)
 	former, leader := m.nodes[0], m.nodes[1]
@@ -91,9 +108,12 @@ func TestYieldAtAFollowerGoesBehindTheJobsOfTheLeader(t *testing.T) {
 	require.Equal(t, []string{"first"}, former.fetch("q", 1))
 	m.pass(200)
 	m.lead(1)
-	leader.s.lastCtime = (m.now + 1000) * 1e6
+	leader.s.lastCtime = (m.now + ahead) * 1e6
 	add(leader, "second", 1)
+	beforeYield(m)
 	require.True(t, former.nack(first, &Refusal{Free: true, Yield: true}))
+	m.pass(200)
+	m.lead(1)
 	m.pass(200)
 	require.Equal(t, []string{"second"}, leader.fetch("q", 1))
 }

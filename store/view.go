@@ -51,6 +51,12 @@ func (v *View) opensLimiter(r *Rules) bool {
 	return v.Role == Standalone || v.Role == Leader && r.Revision <= v.GatheredRules
 }
 
+// lacksLeader reports whether this node neither decides about lists nor reaches a leader that does.
+func (v *View) lacksLeader() bool {
+	follows := v.Role == Follower && v.Current.Has(v.Leader)
+	return !follows && !v.Role.decides()
+}
+
 // Role says what a node has to do with lists.
 type Role uint8
 

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// tolerance is how far a node's time may be from the median. So measuring errors never touch clocks that agree.
-	tolerance = 250
 	// memory is how long the clock of a silent peer still counts, so that a restart does not move the median.
 	memory = 600_000
 	// slowAnswer is the round trip above which an answer is ignored: a process or the network has stalled.
@@ -129,4 +127,6 @@ func (t *Table) median(now wire.Times) wire.Times {
 }
 
 // Follow returns the time that a node uses: its own, moved as little as needed to be close to the cluster's.
-func Follow(own, cluster int64) int64 { return min(max(own, cluster-tolerance), cluster+tolerance) }
+func Follow(own, cluster int64) int64 {
+	return min(max(own, cluster-wire.ClockTolerance), cluster+wire.ClockTolerance)
+}

@@ -1,5 +1,8 @@
 package wire
 
+// ClockTolerance is how many milliseconds a node's time may be from the median. So measuring errors never touch clocks that agree.
+const ClockTolerance = 250
+
 // Clock asks a peer for its clocks, or answers that. Bytes at its end are ignored.
 type Clock struct {
 	Asked int64 // when the question was sent, by the clock of the node that asks
