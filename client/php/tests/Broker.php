@@ -115,9 +115,9 @@ final class Broker
     private static function freePort(): int
     {
         static $next = null;
-        $next ??= random_int(0, 1999);
+        $next ??= random_int(0, 1299);
         do {
-            $port = 15_000 + $next++ % 2000;
+            $port = 15_000 + $next++ % 1300; // the bus ports stay below the Sentinel ports of Docker Compose
             $client = @stream_socket_server("tcp://127.0.0.1:$port");
             $bus = @stream_socket_server('tcp://127.0.0.1:' . ($port + 10_000));
         } while (!$client || !$bus);

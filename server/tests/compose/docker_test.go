@@ -30,8 +30,9 @@ const (
 	oldBuilder   = "DOCKER_BUILDKIT=0" // the old builder needs no plugin
 
 	// settings is a .env. Its ranges are wider than needed, because Docker uses the next port at each start.
-	settings = "DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS=21711-21760\nDISQO_HTTP_PORTS=22711-22760\nDISQO_SENTINEL_PORTS=23711-23760\n" +
-		"DISQO_BEANSTALK_PORTS=24711-24760\n"
+	// The tests of the client packages run at the same time, and use other ports.
+	settings = "DISQO_CLUSTER_SECRET=of a test\nDISQO_PORTS=27111-27160\nDISQO_HTTP_PORTS=27211-27260\nDISQO_SENTINEL_PORTS=27311-27360\n" +
+		"DISQO_BEANSTALK_PORTS=27411-27460\n"
 )
 
 // project is a user's copy of the repository, with the containers that Compose creates there. Compose runs without

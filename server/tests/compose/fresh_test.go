@@ -49,7 +49,7 @@ func TestFreshClone(t *testing.T) {
 	p.up()
 	k.check(t, f)
 	for _, c := range f.refresh() {
-		require.Regexp(t, `:217\d\d :227\d\d :247\d\d$`, strings.ReplaceAll(c.addr+" "+c.http+" "+c.tubes, "127.0.0.1", ""))
+		require.Regexp(t, `:271\d\d :272\d\d :274\d\d$`, strings.ReplaceAll(c.addr+" "+c.http+" "+c.tubes, "127.0.0.1", ""))
 		require.Contains(t, p.docker("inspect", "-f", "{{.Args}}", c.id), "--cluster-secret of a test")
 	}
 

@@ -2,7 +2,7 @@
 // broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
 // (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with nodes of the latest release (TestMixedCluster), and
 // the refusal of older ones (TestSkippedRelease). It also tests that the archives contain all licences.
-// The tests that need the Git history or other languages have the build tag integration.
+// All tests have the build tag integration. Most need the Git history or other languages.
 //
 // testdata has a folder for each release. Its lists have one line for each fact: a command and its reply, a directive
 // and its default, an option, an exit code, an HTTP path and its fields, a metric, a parameter of a client's method. A

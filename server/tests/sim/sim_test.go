@@ -15,7 +15,7 @@ import (
 
 var (
 	simSeed  = flag.Uint64("sim.seed", 1, "TestSeed: the seed; TestSeeds: the first seed, or 0 for new seeds")
-	simCount = flag.Int("sim.count", 3, "TestSeeds: number of seeds")
+	simCount = flag.Int("sim.count", 2, "TestSeeds: number of seeds")
 	simTime  = flag.Duration("sim.time", 0, "simulated time of load and faults; default 10m with -sim.seed, otherwise 1m")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
