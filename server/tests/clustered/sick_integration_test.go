@@ -129,7 +129,7 @@ func TestHungDisk(t *testing.T) {
 			if answersWait := c.policy == "always" || c.hangs == memfs.Write; answersWait {
 				producer.Send(string(servertest.Command("ADDJOB", "q", "b", "0", "REPLICATE", "1")))
 				require.Regexp(t, "^503 .*this node cannot work", strings.ToLower(web(t, s.c[2], "POST", "/v1/queues/q/jobs?replicate=1")))
-				producer.Closed()
+				producer.ClosedOrRefused("-MISCONF ") // if the hung write leaves no space for the record, the command does not begin
 			}
 			requireSick(t, s.c[2], "disk-hangs", "does not respond")
 			require.Contains(t, worker.Raw(), cannotWork)

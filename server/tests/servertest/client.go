@@ -98,6 +98,15 @@ func (c *Client) Closed() {
 	require.NotErrorIs(c.t, err, errTimeout, "the connection is still open")
 }
 
+// ClosedOrRefused is like Closed, but also accepts an error reply that begins with prefix.
+func (c *Client) ClosedOrRefused(prefix string) {
+	c.t.Helper()
+	var b bytes.Buffer
+	err := c.read(&b)
+	require.NotErrorIs(c.t, err, errTimeout, "the connection is still open")
+	require.True(c.t, err != nil || bytes.HasPrefix(b.Bytes(), []byte(prefix)), "unexpected reply %q", b.String())
+}
+
 // Silent checks that no data arrives for this time. A longer time makes the check stricter.
 func (c *Client) Silent(d time.Duration) {
 	c.t.Helper()
