@@ -17,6 +17,9 @@ type newBody struct {
 	at     int64
 	id     jobid.ID // that the NACK has named
 	behind bool     // a separated node had moved the job by then, and given it another id
+
+	by        *proc // that ran the NACK
+	confirmed bool  // its client has a reply that is no error
 }
 
 // drawRevision draws the options BODY and TTL of a NACK for one job. Each body is new, and begins with the number of the job.
@@ -36,7 +39,7 @@ func (c *clients) drawRevision(j *job) (words []string) {
 func (o observer) beginRevision(j *job, id jobid.ID, c wire.Command) (finish func(changed bool)) {
 	bodies, ttl := j.newBodies, j.renewedTTL
 	if c.Body != nil {
-		j.newBodies = append(bodies, newBody{string(c.Body), o.s.now, id, j.movedAt > 0 && id != j.movedTo})
+		j.newBodies = append(bodies, newBody{text: string(c.Body), at: o.s.now, id: id, behind: j.movedAt > 0 && id != j.movedTo, by: o.p})
 		o.writeHistory(j, "with the body %.20s", c.Body)
 	}
 	if c.TTL > 0 {
@@ -54,12 +57,31 @@ func (j *job) hasHad(body string) bool {
 	return body == j.body || slices.ContainsFunc(j.newBodies, func(b newBody) bool { return b.text == body })
 }
 
+// confirmBody is called when a command with these options has succeeded.
+func (j *job) confirmBody(options []string) {
+	for i := range j.newBodies {
+		b := &j.newBodies[i]
+		b.confirmed = b.confirmed || slices.Contains(options, b.text)
+	}
+}
+
+// dueBody returns the latest new body that a delivery with this text must respect, or nil. A NACK may have had no effect if its node
+// crashed and its client got no confirmation.
+func (j *job) dueBody(text string) *newBody {
+	for i, b := range slices.Backward(j.newBodies) {
+		if b.confirmed || b.text == text || b.by.faults.since(nodeDown, b.at) == "" {
+			return &j.newBodies[i]
+		}
+	}
+	return nil
+}
+
 // checkBody checks that a delivery has the body of the latest NACK that has changed the job.
 func (c *clients) checkBody(j *job, d *delivery, body string) {
-	if len(j.newBodies) == 0 {
+	s, latest := c.s, j.dueBody(body)
+	if latest == nil {
 		return
 	}
-	s, latest := c.s, j.newBodies[len(j.newBodies)-1]
 	if latest.behind && d.id != latest.id { // like an acknowledgement, a NACK concerns only its id and later ones
 		return
 	}

@@ -40,3 +40,16 @@ func TestAcknowledgedDeliveryNeedNotReturn(t *testing.T) {
 	j.ackSent = true
 	require.False(t, s.clients.mustReturn(j, d))
 }
+
+func TestCrashMayUndoOnlyAnUnconfirmedBody(t *testing.T) {
+	t.Parallel()
+	s := quietCluster(t)
+	p := s.procs[0]
+	j := &job{newBodies: []newBody{{text: "a", at: s.now, by: p, confirmed: true}, {text: "b", at: s.now, by: p}}}
+	require.Equal(t, "b", j.dueBody("a").text)
+	p.faults.begin(nodeDown)
+	require.Equal(t, "a", j.dueBody("first").text)
+	require.Equal(t, "b", j.dueBody("b").text)
+	j.confirmBody([]string{"BODY", "b"})
+	require.Equal(t, "b", j.dueBody("a").text)
+}

@@ -206,6 +206,8 @@ func (r *request) hasRival() bool {
 func (c *clients) noteReply(r *request, reply string) {
 	s, j := c.s, r.j
 	switch {
+	case r.op == wire.OpNack && !isError(reply):
+		j.confirmBody(r.options)
 	case r.op == wire.OpAck && isError(reply):
 		s.in(second, func() { c.command(r.at, wire.OpAck, r.d) })
 	case r.op == wire.OpDiscard && reply == "1":
