@@ -148,6 +148,13 @@ func (q *queue) keepsLast(now int64) bool {
 	return im != nil && im.untaken && q.jobs.Len() == 1 && now-im.needed <= im.patience
 }
 
+// ExpectFetch says that a consumer is about to empty a queue. So the jobs that were kept for it do not go to other nodes that poll.
+func (s *protocol) ExpectFetch(now int64, name []byte) {
+	if q := s.lookup(name); q != nil && q.imports != nil {
+		q.imports.needed = now
+	}
+}
+
 // refuseImport is called when this node refuses a job that another one gave. If the queue needs jobs, this node can
 // take none at the moment.
 func (s *protocol) refuseImport(now int64, name string) {

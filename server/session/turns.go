@@ -79,6 +79,11 @@ func (s *Session) leadersPart(r *request) []byte {
 	if r.split = get.NoHang || slices.Max(shares) > 0; !r.split {
 		return r.words
 	}
+	for i, share := range shares {
+		if share > 0 && share <= get.Count/len(shares) {
+			s.Node.Shards.ExpectFetch(get.Queues[i])
+		}
+	}
 	args := [][]byte{[]byte("NOHANG")}
 	if !s.Node.Leader.IsOutdated() { // a leader of version 0.3 takes as many jobs as it has
 		var text []byte

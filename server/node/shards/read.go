@@ -52,6 +52,11 @@ func (ss *Shards) QueueLen(name []byte) (l int) {
 	return l
 }
 
+// ExpectFetch says that a consumer is about to empty a queue.
+func (ss *Shards) ExpectFetch(name []byte) {
+	ss.ApplyUnlogged(ss.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { s.ExpectFetch(now, name) })
+}
+
 // Watch lets the end of a job be reported to node.Options.OnEnd. It returns at once how the job ended if that is known. ok is
 // false if clients wait for too many jobs.
 func (ss *Shards) Watch(id *jobid.ID) (outcome wire.Outcome, ok bool) {

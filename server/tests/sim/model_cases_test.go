@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -285,6 +286,8 @@ func compareScript(t *testing.T, s *sim, script string) {
 			d, err := time.ParseDuration(what)
 			require.NoError(t, err)
 			m.advance(m.cluster.now + d.Milliseconds())
+		case strings.HasPrefix(what, "polls "): // the jobs may be at another node
+			m.compareGet(m.clients[i], strings.Fields("GETJOB NOHANG"+what[len("polls"):]))
 		case what == "reconnects":
 			m.hangUp(m.clients[i])
 			m.clients[i] = connect(i)
@@ -298,4 +301,23 @@ func compareScript(t *testing.T, s *sim, script string) {
 	}
 	m.totalsAreLate = true
 	m.compareAllJobs()
+}
+
+// A follower keeps a job for its polling consumers for half a second. That must not end while a part of their GETJOB is at the leader.
+func TestSplitGetJobKeepsItsShare(t *testing.T) {
+	t.Parallel()
+	for wait := 480; wait < 620; wait += 3 {
+		s := newSim(Options{Seed: 1, Time: time.Millisecond})
+		s.recoverPanics(func() {
+			compareScript(t, s, fmt.Sprintf(`
+				L QSET limited ACTIVE 5
+				B GETJOB NOHANG FROM plain
+				wait 20ms
+				A GETJOB NOHANG FROM plain
+				A ADDJOB plain j 0
+				wait %dms
+				A polls COUNT 2 FROM plain limited`, wait))
+		})
+		require.Nil(t, s.failure, "after %d ms: %v", wait, s.failure)
+	}
 }
