@@ -141,3 +141,14 @@ func TestSendLeavesOutPeersThatLackTheKind(t *testing.T) {
 	require.False(t, p.Send(p.View().Known, wire.KindClock, (&wire.Clock{}).Append, nil))
 	require.Len(t, c.Wire, 1)
 }
+
+func TestBrokenLinkIsNoOldVersion(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 2)
+	a, b := c.Nodes[0], c.Nodes[1]
+	c.Run(time.Second)
+	b.Kinds = uint8(wire.CommonKinds)
+	require.True(t, a.Peers.SomeLackSurveys())
+	b.Kinds, b.Cut = 0, true
+	require.False(t, a.Peers.SomeLackSurveys())
+}

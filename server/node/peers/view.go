@@ -195,8 +195,12 @@ func (p *Peers) HasOutdated() bool { return !p.view.Load().Outdated.Empty() }
 
 // SomeLackSurveys reports whether a node of version 0.3 is linked. It shows its jobs only by handing them over.
 func (p *Peers) SomeLackSurveys() bool {
-	nodes := Working(p.view.Load())
-	return !nodes.In(p.Knowing(nodes, wire.KindSurvey))
+	for number := range Working(p.view.Load()).Each {
+		if p.lacks(number, wire.KindSurvey) { // the link may have ended since the view was made
+			return true
+		}
+	}
+	return false
 }
 
 // Working returns the peers whose links answer.
