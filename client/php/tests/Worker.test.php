@@ -213,7 +213,7 @@ return [
                 posix_kill((int) file_get_contents("/proc/$id/task/$id/children"), SIGKILL);
             }
             $first->end(SIGKILL);
-            Check::until('the job runs again', fn (): bool => $record->count("begin $body") === 2, 2);
+            Check::until('the job runs again', fn (): bool => $record->count("begin $body") === 2);
         }
     },
 
