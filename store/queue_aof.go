@@ -84,8 +84,8 @@ func (s *queueTable) describe(j *slot, v *record.Job) {
 	if j.flags&flagDelay != 0 {
 		v.Delay, v.Body = binary.LittleEndian.Uint32(v.Body), v.Body[delayBytes:]
 	}
-	if s.shift != 0 && !s.keepsPosition(j) {
-		v.Created, v.Expires = max(0, j.ctime-s.shift*1e6), s.aofTime(j.etime)
+	if s.shift != 0 && !s.keepsExpiry(j) {
+		v.Created, v.Expires = max(0, j.ctime-s.creationShift()), s.aofTime(j.etime)
 	}
 }
 

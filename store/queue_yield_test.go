@@ -117,3 +117,19 @@ func yieldAtFormerLeader(t *testing.T, ahead int64, beforeYield func(*mesh)) {
 	m.pass(200)
 	require.Equal(t, []string{"second"}, leader.fetch("q", 1))
 }
+
+// A new leader may get the jobs of one group from several holders.
+func TestRestartWithAnotherClockKeepsPlaces(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	id, _ := m.nodes[0].add(m.spec("q", "x", 2, 2, 5))
+	m.pass(200)
+	n := m.nodes[1]
+	before := *n.s.slots.get(n.s.index.Find(&id))
+	for _, shift := range []int64{3000, -2000} {
+		restartFromLog(n, Trust{Complete: true, Peers: true, Shift: shift}, logSnapshot(n)...)
+		j := n.s.slots.get(n.s.index.Find(&id))
+		require.Equal(t, before.ctime, j.ctime)
+		require.Equal(t, before.etime+shift, j.etime)
+	}
+}

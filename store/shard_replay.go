@@ -281,7 +281,7 @@ func (t *Settled) Add(o Settled) {
 func (s *Shard) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *Settled) (next int64) {
 	if pos == 0 && trust.Shift != 0 {
 		s.shift, s.keepsPositions = trust.Shift, trust.Peers
-		s.lastCtime = max(0, s.lastCtime+s.shift*1e6)
+		s.lastCtime = max(0, s.lastCtime+s.creationShift())
 	}
 	if pos == 0 {
 		s.settleFinished(now)
@@ -452,10 +452,11 @@ func (s *Shard) toNodeTime(h uint32) {
 	s.countElement(s.queues[j.queue], j, -1)
 	defer s.countElement(s.queues[j.queue], j, 1)
 	s.reschedule(h, func() {
-		if s.keepsPosition(j) {
+		if s.keepsPositions {
 			s.newest = max(s.newest, j.added())
-		} else {
-			j.ctime = max(0, j.ctime+s.shift*1e6)
+		}
+		if !s.keepsExpiry(j) {
+			j.ctime = max(0, j.ctime+s.creationShift())
 			j.etime = min(max(1, j.etime+s.shift), maxTime-1)
 		}
 		j.qtime = s.nodeTime(j.qtime)

@@ -45,7 +45,7 @@ type jobTable struct {
 	loading   bool   // from the first Replay to the end of Settle: queued jobs are not in their queue's order yet
 	shift     int64  // ms by which this node's clock is ahead of the AOF's
 
-	// keepsPositions says that shift does not apply to the creation time of an element. That is its position in its list, which
+	// keepsPositions says that shift does not apply to the creation time of a job. That is its position in its list or group, which
 	// must be the same at all holders.
 	keepsPositions bool
 

@@ -41,7 +41,16 @@ func (s *jobTable) nodeTime(ms int64) int64 {
 	return min(max(1, ms+s.shift), maxTime-1)
 }
 
-func (s *jobTable) keepsPosition(j *slot) bool { return s.keepsPositions && j.isElement() }
+// creationShift is shift for creation times, in nanoseconds.
+func (s *jobTable) creationShift() int64 {
+	if s.keepsPositions {
+		return 0
+	}
+	return s.shift * 1e6
+}
+
+// keepsExpiry reports whether shift does not apply to the end of a job's TTL. That of an element says when it was pushed.
+func (s *jobTable) keepsExpiry(j *slot) bool { return s.keepsPositions && j.isElement() }
 
 // Nodes compare the creation times of jobs and keys, and the times of purges. So these are in the cluster's time. With its own
 // clock, the jobs of a node that is ahead would wait behind all that other nodes add meanwhile. Deadlines stay in the node's time.
