@@ -16,6 +16,7 @@ import (
 //
 // Invariant: GOTJOB leaves only when the AOF has the copy. A job that this node knows to be acknowledged stays so.
 func (s *protocol) onReplJob(now int64, from uint16, m *wire.ReplJob, fx *Effects) error {
+	s.noteLateCopy(from, &m.ID)
 	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, copy: &m.Copy}, fx)
 	err := ErrPaused
 	if q := s.lookup([]byte(m.Job.Queue)); q == nil || q.pause&PauseIn == 0 || s.knows(&m.ID) || m.ForLeader {

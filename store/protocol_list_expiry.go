@@ -91,6 +91,14 @@ func (s *protocol) dropIfExpired(now int64, h uint32, fx *Effects) bool {
 	return list != nil
 }
 
+// noteLateCopy is called when a node sends a copy, which may have crossed the news that its job has expired. Then that news goes out
+// again, and ends this node's new copy too.
+func (s *protocol) noteLateCopy(from uint16, id *jobid.ID) {
+	if list := s.expired.jobs[*id]; list != nil {
+		list.untold = list.untold.With(from)
+	}
+}
+
 // untoldOfExpiry returns the holders that do not know yet that a list has expired. They must keep the time that they have.
 func (s *protocol) untoldOfExpiry(name string) nodeset.Set {
 	if list, ok := s.expired.byName.Get(name); ok {

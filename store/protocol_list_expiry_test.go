@@ -86,3 +86,27 @@ func TestRenewalByAnUnknownHolder(t *testing.T) {
 		require.Equal(t, c.renews, !leader.s.HasExpired(), name)
 	}
 }
+
+// A holder's copy crosses the news that its list has expired.
+func TestLateCopyOfAnExpiredElement(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(0)
+	leader, holder := m.nodes[0], m.nodes[1]
+	sp := m.spec("q", "element", 2, 2, 300)
+	sp.TTL = Forever
+	id, _ := leader.add(sp)
+	m.pass(10)
+	leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
+	leader.s.view.Gathered = nodeset.Set{}
+	m.pass(2000)
+	m.lead(0)
+
+	holder.apply(func(s *Shard) { s.sendCopy(m.now, s.index.Find(&id), s.view.Linked, &holder.fx) })
+	for _, arrived := range []bool{true, false} {
+		leader.apply(func(s *Shard) { s.TellExpired(m.now, &leader.fx) })
+		m.pass(10)
+		require.Equal(t, arrived, leader.s.lives(&id))
+	}
+	require.Zero(t, m.jobCount())
+}
