@@ -10,6 +10,16 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
+// addExpiringElement adds an element with two copies, and lets its list expire in a second.
+func (m *mesh) addExpiringElement(leader *meshNode) jobid.ID {
+	sp := m.spec("q", "element", 2, 2, 300)
+	sp.TTL = Forever
+	id, _ := leader.add(sp)
+	m.pass(10)
+	leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
+	return id
+}
+
 // The leader's time of a list passes while it cannot hear the other holder.
 func TestExpiryWhileAHolderIsAway(t *testing.T) {
 	t.Parallel()
@@ -17,11 +27,7 @@ func TestExpiryWhileAHolderIsAway(t *testing.T) {
 		m := newMesh(t, 2)
 		m.lead(0)
 		leader, away := m.nodes[0], m.nodes[1]
-		sp := m.spec("q", "element", 2, 2, 300)
-		sp.TTL = Forever
-		id, _ := leader.add(sp)
-		m.pass(10)
-		leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
+		id := m.addExpiringElement(leader)
 		m.pass(10)
 		m.partition([]int{0}, []int{1})
 		leader.s.view.Gathered = nodeset.Set{}
@@ -66,12 +72,8 @@ func TestRenewalByAnUnknownHolder(t *testing.T) {
 		m := newMesh(t, 3)
 		m.lead(0)
 		leader := m.nodes[0]
-		sp := m.spec("q", "element", 2, 2, 300)
-		sp.TTL = Forever
-		id, _ := leader.add(sp)
-		m.pass(10)
+		id := m.addExpiringElement(leader)
 		unknown := leader.s.view.Linked.Minus(leader.s.holders(leader.s.index.Find(&id)))
-		leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
 		if leader.s.view.Gathered = (nodeset.Set{}); c.gathered {
 			leader.s.view.Gathered = unknown
 		}
@@ -93,11 +95,7 @@ func TestLateCopyOfAnExpiredElement(t *testing.T) {
 	m := newMesh(t, 2)
 	m.lead(0)
 	leader, holder := m.nodes[0], m.nodes[1]
-	sp := m.spec("q", "element", 2, 2, 300)
-	sp.TTL = Forever
-	id, _ := leader.add(sp)
-	m.pass(10)
-	leader.apply(func(s *Shard) { s.SetExpiry(m.now, listName, m.now+1000, &leader.fx) })
+	id := m.addExpiringElement(leader)
 	leader.s.view.Gathered = nodeset.Set{}
 	m.pass(2000)
 	m.lead(0)
