@@ -427,3 +427,20 @@ func TestLateCommandAfterItHasRunElsewhere(t *testing.T) {
 		require.Zero(t, nack(owner, first).Value, "DELAY %d", delay)
 	}
 }
+
+func TestWorkingAfterAllClocksWereSetForward(t *testing.T) {
+	t.Parallel()
+	const hour = 3_600_000
+	m := newMesh(t, 2)
+	n, spec := m.nodes[0], m.spec("q", "x", 2, 2, 5)
+	spec.TTL = 86_400
+	id, _ := n.add(spec)
+	m.pass(200)
+	records := logSnapshot(n)
+	m.now += 100 * hour
+	restartFromLog(n, Trust{Complete: true, Peers: true, Shift: 100 * hour}, records...)
+	_, err := n.s.WorkingOn(m.now+11*hour, &id, 0, &n.fx)
+	require.NoError(t, err)
+	_, err = n.s.WorkingOn(m.now+13*hour, &id, 0, &n.fx)
+	require.ErrorIs(t, err, ErrTooLate)
+}

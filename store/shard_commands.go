@@ -330,6 +330,20 @@ func (s *Shard) Dequeue(now int64, id *jobid.ID, fx *Effects) bool {
 	return true
 }
 
+// deliverableSince returns when the part of a job's TTL began in which it can be delivered.
+func (s *Shard) deliverableSince(h uint32) int64 {
+	j := s.slots.get(h)
+	created, byID := s.fromClusterTime(j.ctime/1e6), j.etime-j.ttlAfterKick()
+	switch delay := int64(s.jobView(h).Delay) * 1000; {
+	case s.generation(h) > 0: // KICK has put it back
+		return max(created+delay, byID)
+	case s.revision(h) == 0 && !j.id.AllowsTTL((j.etime-created)/1000): // most nodes have restarted after their clocks were set forward
+		return byID + delay
+	default:
+		return created + delay
+	}
+}
+
 // WorkingOn starts the lease of a job again, and returns its retry time in seconds. A queued job leaves its queue, but
 // not an at-most-once job: that was not delivered yet, and would be lost. WorkingOn never brings a delivery forward. It
 // refuses with ErrNoJob or ErrTooLate.
@@ -345,10 +359,7 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 	if j.state == Acked || j.state == Dead {
 		return 0, ErrNoJob
 	}
-	begun := s.fromClusterTime(j.ctime/1e6) + int64(s.jobView(h).Delay)*1000
-	if s.generation(h) > 0 { // KICK has put it back
-		begun = max(begun, j.etime-j.ttlAfterKick())
-	}
+	begun := s.deliverableSince(h)
 	latest, hasToken := s.tokens[*id]
 	proven := hasToken && token >= latest.value
 	if life := j.etime - begun; life > 0 && now-begun > life/2 && !proven {

@@ -72,6 +72,11 @@ func (id *ID) AtMostOnce() bool { return id[idTTL+1]&1 == 0 }
 // TTLMinutes returns the TTL that the id names.
 func (id *ID) TTLMinutes() uint16 { return binary.BigEndian.Uint16(id[idTTL:]) }
 
+// AllowsTTL reports whether the job can have been added with a TTL this long, in seconds. The id names it to within two minutes.
+func (id *ID) AllowsTTL(ttl int64) bool {
+	return min(ttl/60, maxTTLMinutes) <= int64(id.TTLMinutes()|1)
+}
+
 // Sum returns a hash for tables. The id has enough random bits for that.
 func (id *ID) Sum() uint32 {
 	return binary.LittleEndian.Uint32(id[idRand+4:]) ^ binary.LittleEndian.Uint32(id[idRand+12:])
