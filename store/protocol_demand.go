@@ -89,7 +89,17 @@ func (s *protocol) endRequest(now int64, q *queue, fx *Effects) {
 	if im := q.imports; im != nil && q.waiters.len == 0 && now-im.needed > needLasts {
 		s.cancelRequest(q, fx)
 	}
-	if len(s.demand) > 0 && q.live && q.waiters.len == 0 && q.jobs.Len() > 0 && !q.hasIdleConsumer(now) {
+	if q.imports == nil || now >= q.imports.reservedUntil {
+		s.offerUnfetched(now, q, fx)
+	}
+}
+
+// offerUnfetched ends the reservation of a queue, and gives jobs that its consumers have left to the nodes that need them.
+func (s *protocol) offerUnfetched(now int64, q *queue, fx *Effects) {
+	if q.imports != nil {
+		q.imports.reservedUntil = 0
+	}
+	if len(s.demand) > 0 && q.live && q.jobs.Len() > 0 && !q.hasIdleConsumer(now) {
 		s.serveDemand(now, q, fx)
 	}
 }
@@ -148,10 +158,18 @@ func (q *queue) keepsLast(now int64) bool {
 	return im != nil && im.untaken && q.jobs.Len() == 1 && now-im.needed <= im.patience
 }
 
-// ExpectFetch says that a consumer is about to empty a queue. So the jobs that were kept for it do not go to other nodes that poll.
-func (s *protocol) ExpectFetch(now int64, name []byte) {
-	if q := s.lookup(name); q != nil && q.imports != nil {
-		q.imports.needed = now
+// BeginFetch says that a command has counted the jobs of a queue, and will fetch from it later. The upkeep does not give
+// them to other nodes until EndFetch, or for needIsFresh if that never comes.
+func (s *protocol) BeginFetch(now int64, name []byte) {
+	if q := s.lookup(name); q != nil && q.imports != nil && q.imports.reservedUntil == 0 {
+		q.imports.reservedUntil = now + needIsFresh
+	}
+}
+
+// EndFetch does what the upkeep has left out since BeginFetch. So a series of commands cannot keep jobs from other nodes.
+func (s *protocol) EndFetch(now int64, name []byte, fx *Effects) {
+	if q := s.lookup(name); q != nil {
+		s.offerUnfetched(now, q, fx)
 	}
 }
 

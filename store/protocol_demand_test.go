@@ -292,3 +292,30 @@ func TestDemandWaitsForOwnJobs(t *testing.T) {
 	m.pass(5)
 	require.Equal(t, []string{"active", "active", ""}, m.states(second))
 }
+
+func TestFetchKeepsJobsOnlyWhileItRuns(t *testing.T) {
+	t.Parallel()
+	for _, ends := range []bool{true, false} {
+		m := newMesh(t, 2)
+		n, queue := m.nodes[0], []byte("q")
+		n.fetch("q", 1)
+		m.nodes[1].fetch("q", 1)
+		m.pass(5)
+		id, _ := n.add(m.spec("q", "b", 1, 1, 300))
+		poll := func() {
+			n.s.BeginFetch(m.now, queue)
+			require.Empty(t, m.nodes[1].fetch("q", 1))
+			m.passSweeping(300)
+		}
+		m.passSweeping(400)
+		poll()
+		require.Equal(t, "queued", m.states(id)[0])
+		if ends {
+			n.apply(func(s *Shard) { s.EndFetch(m.now, queue, &n.fx) })
+		} else {
+			poll()
+		}
+		m.pass(5)
+		require.Equal(t, "queued", m.states(id)[1])
+	}
+}

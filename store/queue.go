@@ -316,6 +316,7 @@ type imports struct {
 	needed          int64       // when a consumer last needed one
 	untaken         bool        // a job came since then
 	patience        int64       // for how long after that the last job is kept from nodes whose consumers poll
+	reservedUntil   int64       // see BeginFetch; 0: no command has begun
 	notBefore       int64       // no requests before
 	givers          []nodeTime
 	start, previous int64 // when the present interval began, and the one before

@@ -80,8 +80,8 @@ func (s *Session) leadersPart(r *request) []byte {
 		return r.words
 	}
 	for i, share := range shares {
-		if share > 0 && share <= get.Count/len(shares) {
-			s.Node.Shards.ExpectFetch(get.Queues[i])
+		if share > 0 {
+			s.Node.Shards.BeginFetch(get.Queues[i])
 		}
 	}
 	args := [][]byte{[]byte("NOHANG")}
@@ -126,6 +126,9 @@ func (s *Session) joinTurns(r *request, theirs []byte) (replied bool) {
 	if own.Count -= max(0, count); own.Count > 0 {
 		own.Queues, _ = s.AdmitQueues(s.Node, own.Queues)
 		_, err = s.fetch(&own)
+	}
+	for _, name := range own.Queues {
+		s.Node.Shards.EndFetch(name)
 	}
 	switch {
 	case len(s.sent) > first:

@@ -52,9 +52,14 @@ func (ss *Shards) QueueLen(name []byte) (l int) {
 	return l
 }
 
-// ExpectFetch says that a consumer is about to empty a queue.
-func (ss *Shards) ExpectFetch(name []byte) {
-	ss.ApplyUnlogged(ss.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { s.ExpectFetch(now, name) })
+// BeginFetch keeps the jobs of a queue for a command that fetches from it later.
+func (ss *Shards) BeginFetch(name []byte) {
+	ss.ApplyUnlogged(ss.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { s.BeginFetch(now, name) })
+}
+
+// EndFetch releases the jobs that the command has left. If the AOF has no space, the upkeep does that later.
+func (ss *Shards) EndFetch(name []byte) {
+	_ = ss.Apply(ss.ByQueue(name), ForJobs(1), &AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.EndFetch(now, name, fx) })
 }
 
 // Watch lets the end of a job be reported to node.Options.OnEnd. It returns at once how the job ended if that is known. ok is

@@ -316,7 +316,7 @@ func TestSplitGetJobKeepsItsShare(t *testing.T) {
 				A GETJOB NOHANG FROM plain
 				A ADDJOB plain j 0
 				wait %dms
-				A polls COUNT 2 FROM plain limited`, wait))
+				A polls FROM limited plain`, wait))
 		})
 		require.Nil(t, s.failure, "after %d ms: %v", wait, s.failure)
 	}
