@@ -152,6 +152,7 @@ func TestClosedWhileFull(t *testing.T) {
 		fs := &faulty{FS: aof.OS()}
 		o.FS = fs
 		l, _, _ := open(t, o)
+		l.Tick() // makes the spare, so that only this record lacks space
 		fs.full.Store(true)
 		got := make(chan error, 1)
 		pos := l.Append(make([]byte, 100_000), []int{100_000}, 0)

@@ -71,6 +71,7 @@ type Log struct {
 
 	spares       []*segment
 	wantedSize   int64      // size of the first spare that a waiting record needs
+	awaitedSize  int64      // the same for the buffer, which cannot be refused
 	spareBlocked *FullError // why no spare can be made; nil if that is possible
 	writeBlocked *FullError // why the head cannot be written or synced; nil if that is possible
 	syncBlocked  *FullError // set if the last sync found no space: its data must be written again

@@ -56,6 +56,8 @@ func (l *Log) rotate(size int64, wait bool) error {
 
 // awaitNext waits until there is a next segment of at least size bytes. It needs the token and mu.
 func (l *Log) awaitNext(size int64, wait bool) error {
+	l.awaitedSize = size
+	defer func() { l.awaitedSize = 0 }()
 	for len(l.spares) == 0 || l.spares[0].size < size {
 		if l.err != nil {
 			return l.err

@@ -103,7 +103,7 @@ func (l *Log) makeOneSpare() bool {
 		l.spareBlocked = nil
 	case isFull(err):
 		l.spareBlocked = &FullError{Path: l.path(segmentName(number)), Need: size, Err: err}
-		l.wantedSize = 0 // a record that still needs it asks again
+		l.wantedSize = l.awaitedSize // a reservation that still needs more asks again
 		l.makeSmallerSpare(number)
 		l.callOnSpace()
 	default:
