@@ -84,9 +84,12 @@ func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
 }
 
 // mayPass reports whether the leader takes jobs now. A leader that is about to stop may not be able to refuse them any
-// more. If this node is about to stop, see canServe.
+// more. If this node is about to stop, see canServe. A former leader keeps its lists until its offer, because commands may still run on them.
 func (s *protocol) mayPass(now int64) bool {
 	v := s.view
+	if v.Role == Joining && s.changes.counting {
+		return false
+	}
 	linked, stopping := v.responsive().Has(v.Leader), v.Ending || v.LeaderEnds
 	return s.follows(v.Leader) && now >= s.passAt && linked && !stopping && !planted.Is(planted.KeptMisplaced)
 }

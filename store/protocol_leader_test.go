@@ -371,3 +371,25 @@ func TestLateGiveBackKeepsTheLeaseOfAFollower(t *testing.T) {
 	m.pass(10)
 	require.Len(t, follower.fetch("q", 1), 1, "the follower's own delivery returns")
 }
+
+// A leader may resign just after a command has asked it for a queue. WATCH would take the elements that leave for a change.
+func TestFormerLeaderPassesNothingBeforeItsOffer(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	m.lead(1)
+	n := m.nodes[0]
+	joining := *n.s.view
+	joining.Role = Joining
+	m.lead(0)
+	n.apply(func(s *Shard) { s.ServeLists(m.now, 1, &n.fx) })
+	n.push("q")
+	m.pass(5)
+	counts := n.s.ChangeCounts()
+	n.s.SetView(&joining)
+	n.apply(func(s *Shard) {
+		require.False(t, s.Yield(m.now, listName, true, &n.fx))
+		s.Offer(m.now, 0, 1<<20, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &n.fx)
+		require.True(t, s.Yield(m.now, listName, true, &n.fx))
+	})
+	require.Equal(t, counts, n.s.ChangeCounts())
+}
