@@ -27,7 +27,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	requireReplies(t, s.c[f], "1 a", "RPUSH other a", "LPOP other")
 	require.NoError(t, slow.Conn.Close())
 	s.eventually("all are back", func() bool { return leader.Do("LLEN", "q") == fmt.Sprintf(":%d\r\n", elements) })
-	for i, element := range do(t, s.c[f], "LRANGE q 0 -1")[0].([]any) {
-		require.Equal(t, fmt.Sprint(i%10), element.(string)[:1])
+	for i := range elements {
+		require.Equal(t, fmt.Sprint(i%10), do(t, s.c[f], fmt.Sprint("LINDEX q ", i))[0].(string)[:1])
 	}
 }
