@@ -306,6 +306,11 @@ func compareScript(t *testing.T, s *sim, script string) {
 // A follower keeps a job for its polling consumers for half a second. That must not end while a part of their GETJOB is at the leader.
 func TestSplitGetJobKeepsItsShare(t *testing.T) {
 	t.Parallel()
+	requireKeptShare(t, "COUNT 2 FROM plain limited")
+	requireKeptShare(t, "FROM limited plain")
+}
+
+func requireKeptShare(t *testing.T, options string) {
 	for wait := 480; wait < 620; wait += 3 {
 		s := newSim(Options{Seed: 1, Time: time.Millisecond})
 		s.recoverPanics(func() {
@@ -316,8 +321,8 @@ func TestSplitGetJobKeepsItsShare(t *testing.T) {
 				A GETJOB NOHANG FROM plain
 				A ADDJOB plain j 0
 				wait %dms
-				A polls FROM limited plain`, wait))
+				A polls %s`, wait, options))
 		})
-		require.Nil(t, s.failure, "after %d ms: %v", wait, s.failure)
+		require.Nil(t, s.failure, "%s after %d ms: %v", options, wait, s.failure)
 	}
 }
