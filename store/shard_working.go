@@ -1,0 +1,74 @@
+package store
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// deliverableSince returns when the part of a job's TTL began in which it can be delivered.
+func (s *Shard) deliverableSince(h uint32) int64 {
+	j := s.slots.get(h)
+	created, byID := s.fromClusterTime(j.ctime/1e6), j.etime-j.ttlAfterKick()
+	switch delay := int64(s.jobView(h).Delay) * 1000; {
+	case s.generation(h) > 0: // KICK has put it back
+		return max(created+delay, byID)
+	case s.revision(h) == 0 && !j.id.AllowsTTL((j.etime-created)/1000): // most nodes have restarted after their clocks were set forward
+		return byID + delay
+	default:
+		return created + delay
+	}
+}
+
+// WorkingOn starts the lease of a job again, and returns its retry time in seconds. A queued job leaves its queue, but
+// not an at-most-once job: that was not delivered yet, and would be lost. WorkingOn never brings a delivery forward. It
+// refuses with ErrNoJob or ErrTooLate.
+//
+// token is that of the delivery, or 0. ErrTooLate keeps a broken consumer from holding a job that it
+// does not have. The token of the latest delivery proves that it has the job, so it may go on until the TTL ends.
+func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (retry uint32, err error) {
+	h := s.index.Find(id)
+	if h == 0 {
+		return 0, ErrNoJob
+	}
+	j := s.slots.get(h)
+	if j.state == Acked || j.state == Dead {
+		return 0, ErrNoJob
+	}
+	begun := s.deliverableSince(h)
+	latest, hasToken := s.tokens[*id]
+	proven := hasToken && token >= latest.value
+	if life := j.etime - begun; life > 0 && now-begun > life/2 && !proven {
+		return 0, ErrTooLate
+	}
+	if j.retry == 0 || planted.Is(planted.IgnoredWorking) {
+		return j.retry, nil
+	}
+	c := s.slots.copies(h)
+	if s.keepRun(h, j); j.state == Queued {
+		if s.takeFromQueue(now, h, j); c != nil {
+			c.flags &^= flagLeaseIntact
+		}
+	}
+	onlyDelayed := c != nil && c.asked == askNever && j.flags&(flagDelay|flagQueuedOnce) == flagDelay // no consumer can have it
+	tell := c != nil && j.state == Active && !onlyDelayed
+	s.reschedule(h, func() {
+		j.qtime = max(j.qtime, now+int64(j.retry)*1000)
+		if j.flags&flagQueuedOnce != 0 { // a consumer has it, whichever node has delivered it
+			j.flags |= flagDelivered
+		}
+		if tell {
+			c.preferClient()
+			c.setOwn(locationLeased)
+			c.asked = askedNobody
+		}
+	})
+	if s.isLeaseCounted(h) {
+		s.journalStateAndAttributes(h, true, fx)
+	} else {
+		s.journalState(h, true, fx)
+	}
+	if tell {
+		s.sendLeased(now, h, s.others(h), true, fx)
+	}
+	return j.retry, nil
+}
