@@ -52,7 +52,7 @@ func (s *protocol) isGathered(h uint32) bool {
 // Invariant: an element that is offered for the leader's queue is in no queue here. The leader may claim it long after the offer,
 // so one that returns to its queue meanwhile is passed on.
 func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.ID, fx *Effects) (int64, []jobid.ID) {
-	s.changes.counting = false
+	s.changes.listsHere = false
 	if !s.HasLists() || !s.follows(s.view.Leader) || planted.Is(planted.NoGather) {
 		s.passesOn = s.follows(s.view.Leader)
 		return -1, ids
@@ -269,7 +269,7 @@ func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
 func (s *protocol) ServeLists(now int64, n int, fx *Effects) (more bool) {
-	s.changes.counting = true
+	s.changes.listsHere = true
 	return s.serveUnserved(now, n, fx)
 }
 

@@ -87,7 +87,7 @@ func (s *protocol) passToLeader(now int64, q *queue, fx *Effects) {
 // more. If this node is about to stop, see canServe. A former leader keeps its lists until its offer, because commands may still run on them.
 func (s *protocol) mayPass(now int64) bool {
 	v := s.view
-	if v.Role == Joining && s.changes.counting {
+	if v.Role == Joining && s.changes.listsHere {
 		return false
 	}
 	linked, stopping := v.responsive().Has(v.Leader), v.Ending || v.LeaderEnds

@@ -36,8 +36,8 @@ type changes struct {
 	last      uint64
 	forgotten uint64 // the latest change of any queue that was dropped
 
-	counts   [changeBuckets]uint64 // of the changes by all leaders so far
-	counting bool                  // the lists are here; gathering them is no change
+	counts    [changeBuckets]uint64 // of the changes by all leaders so far
+	listsHere bool                  // false while they are gathered, which is no change
 }
 
 // changeBuckets is the number of change counts of a shard. Lists share them by their hashes, because a list need not exist
@@ -45,7 +45,7 @@ type changes struct {
 const changeBuckets = 256
 
 func (c *changes) count(hash uint16) {
-	if c.counting {
+	if c.listsHere {
 		c.counts[hash%changeBuckets]++
 	}
 }
