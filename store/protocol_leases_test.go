@@ -444,3 +444,31 @@ func TestWorkingAfterAllClocksWereSetForward(t *testing.T) {
 	_, err = n.s.WorkingOn(m.now+13*hour, &id, 0, &n.fx)
 	require.ErrorIs(t, err, ErrTooLate)
 }
+
+// A step of the clocks never shortens the time in which WORKING is accepted. Later jobs have exactly half of their TTL.
+func TestClockStepLeavesWorkingHalfOfTheTTL(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []int64{30, 130, 600, 100 * 86_400} {
+		for _, step := range []int64{20_000, 100_000, 360_000_000} {
+			m := newMesh(t, 2)
+			n := m.nodes[0]
+			add := func() jobid.ID {
+				spec := m.spec("q", "x", 2, 2, 5)
+				spec.TTL = uint32(ttl)
+				spec.ID = jobid.New(spec.ID.Hash(), [2]uint64{spec.ID.Rank(), uint64(m.now)}, [4]byte{}, spec.TTL, false)
+				id, _ := n.add(spec)
+				return id
+			}
+			earlier := add()
+			m.pass(200)
+			records := logSnapshot(n)
+			m.now += step
+			restartFromLog(n, Trust{Complete: true, Peers: true, Shift: step}, records...)
+			later, half := add(), m.now+ttl*500
+			_, err := n.s.WorkingOn(half-1000, &earlier, 0, &n.fx)
+			require.NoError(t, err, "TTL %d, step %d", ttl, step)
+			_, err = n.s.WorkingOn(half+1000, &later, 0, &n.fx)
+			require.ErrorIs(t, err, ErrTooLate, "TTL %d, step %d", ttl, step)
+		}
+	}
+}

@@ -453,7 +453,7 @@ func (s *Shard) toNodeTime(h uint32) {
 	defer s.countElement(s.queues[j.queue], j, 1)
 	s.reschedule(h, func() {
 		if s.keepsPositions {
-			s.newest = max(s.newest, j.added())
+			s.newest, s.newestUnshifted = max(s.newest, j.added()), max(s.newestUnshifted, j.ctime)
 		}
 		if !s.keepsExpiry(j) {
 			j.ctime = max(0, j.ctime+s.creationShift())

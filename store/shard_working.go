@@ -8,15 +8,22 @@ import (
 // deliverableSince returns when the part of a job's TTL began in which it can be delivered.
 func (s *Shard) deliverableSince(h uint32) int64 {
 	j := s.slots.get(h)
-	created, byID := s.fromClusterTime(j.ctime/1e6), j.etime-j.ttlAfterKick()
-	switch delay := int64(s.jobView(h).Delay) * 1000; {
-	case s.generation(h) > 0: // KICK has put it back
-		return max(created+delay, byID)
-	case s.revision(h) == 0 && !j.id.AllowsTTL((j.etime-created)/1000): // most nodes have restarted after their clocks were set forward
-		return byID + delay
-	default:
-		return created + delay
+	created, delay := s.fromClusterTime(j.ctime/1e6), int64(s.jobView(h).Delay)*1000
+	if s.predatesClockStep(h) { // its age is unknown, so it counts as young as its id allows
+		created = max(created, j.etime-j.id.LeastTTL()*1000)
 	}
+	if s.generation(h) > 0 { // KICK has put it back
+		return max(created+delay, j.etime-j.ttlAfterKick())
+	}
+	return created + delay
+}
+
+// predatesClockStep reports whether the cluster's time may have jumped since a job was added. It does when most nodes restart after their
+// clocks were set. Either this node was one of them, or the job seems to have a longer TTL than it was added with.
+func (s *Shard) predatesClockStep(h uint32) bool {
+	j := s.slots.get(h)
+	seemsTooOld := s.revision(h) == 0 && s.generation(h) == 0 && !j.id.AllowsTTL((s.toClusterTime(j.etime)-j.ctime/1e6)/1000)
+	return j.ctime <= s.newestUnshifted || seemsTooOld
 }
 
 // WorkingOn starts the lease of a job again, and returns its retry time in seconds. A queued job leaves its queue, but

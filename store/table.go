@@ -47,7 +47,8 @@ type jobTable struct {
 
 	// keepsPositions says that shift does not apply to the creation time of a job. That is its position in its list or group, which
 	// must be the same at all holders.
-	keepsPositions bool
+	keepsPositions  bool
+	newestUnshifted int64 // the latest creation time that was loaded without the shift
 
 	clock recordedClock
 

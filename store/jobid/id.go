@@ -72,6 +72,9 @@ func (id *ID) AtMostOnce() bool { return id[idTTL+1]&1 == 0 }
 // TTLMinutes returns the TTL that the id names.
 func (id *ID) TTLMinutes() uint16 { return binary.BigEndian.Uint16(id[idTTL:]) }
 
+// LeastTTL returns the shortest TTL that the job can have been added with, in seconds.
+func (id *ID) LeastTTL() int64 { return int64(id.TTLMinutes()&^1) * 60 }
+
 // AllowsTTL reports whether the job can have been added with a TTL this long, in seconds. The id names it to within two minutes.
 func (id *ID) AllowsTTL(ttl int64) bool {
 	return min(ttl/60, maxTTLMinutes) <= int64(id.TTLMinutes()|1)
