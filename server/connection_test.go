@@ -56,6 +56,38 @@ func TestHalfCloseTogetherWithCommands(t *testing.T) {
 	}
 }
 
+// A consumer of a steady stream waits without watching its socket at first. It still gets its timeout and the replies to later
+// commands, and takes no job with it when it leaves.
+func TestConsumerOfASteadyStream(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	producer := srv.Dial(t)
+	for range 20 {
+		c := srv.Dial(t)
+		wait := func(options string) {
+			c.Send("PING\r\nGETJOB " + options + " FROM q\r\n")
+			require.Equal(t, pong, c.Raw())
+		}
+		consume := func() {
+			for range 5 {
+				wait("")
+				c.Send("PING\r\n")
+				id := producer.Job("q", "x")
+				require.Contains(t, c.Raw(), id)
+				require.Equal(t, pong, c.Raw())
+			}
+		}
+		consume()
+		wait("TIMEOUT 5")
+		require.Equal(t, "*-1\r\n", c.Raw())
+		consume()
+		wait("")
+		require.NoError(t, c.Conn.Close())
+		id := producer.Job("q", "x", "RETRY", "0")
+		require.Contains(t, producer.Do("GETJOB", "FROM", "q"), id)
+	}
+}
+
 func TestClientKillEmptyAddress(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t)

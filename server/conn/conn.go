@@ -45,12 +45,13 @@ type Conn struct {
 	lastReadNanos atomic.Int64 // the same time in Unix nanoseconds, for output
 	readDeadline  time.Time    // the current read deadline; pastDeadline if it has passed
 
-	onReadable  func(fd uintptr) bool // c.serveSocket; stored to avoid an allocation for each read
-	readErr     error                 // why serveSocket ended
-	readSome    bool                  // serveSocket has read input
-	busy        bool                  // the client sends one request after the other
-	alone       uint                  // batches since another connection ran in letOthersRun
-	mayBeClosed bool                  // the client may have closed its side, and this goroutine does not know yet
+	onReadable   func(fd uintptr) bool // c.serveSocket; stored to avoid an allocation for each read
+	readErr      error                 // why serveSocket ended
+	readSome     bool                  // serveSocket has read input
+	busy         bool                  // the client sends one request after the other
+	servedAtOnce bool                  // its last wait for a job ended within briefWait
+	alone        uint                  // batches since another connection ran in letOthersRun
+	mayBeClosed  bool                  // the client may have closed its side, and this goroutine does not know yet
 
 	state  atomic.Int32 // running, inRead or inWait
 	woken  atomic.Bool

@@ -10,6 +10,9 @@ import (
 	"github.com/disqo/disqo/cluster/socket"
 )
 
+// detectsHangups says that hungUp works on this system.
+const detectsHangups = true
+
 // hungUp reports whether the client has closed its side of the connection or reset it. It works even if there is unread
 // input.
 func hungUp(raw syscall.RawConn) (gone bool) {

@@ -18,9 +18,9 @@ const (
 	eofCheckAfter = 20 * time.Millisecond
 )
 
-// copiesWithin is how long a busy connection waits for copies without watching its socket. They usually come sooner, and watching costs
-// two reads that find nothing.
-const copiesWithin = 2 * time.Millisecond
+// briefWait is how long a busy connection waits without watching its socket, if it expects its wait to end sooner. Watching costs two
+// reads that find nothing.
+const briefWait = 2 * time.Millisecond
 
 // When the broker stops, each connection still reads what its client has already sent. It stops after drainQuiet
 // without input, and after drainMax at the latest.
@@ -116,7 +116,11 @@ func (c *Conn) settle() (progress bool, err error) {
 	}
 	progress = c.s.Settle()
 	waits := c.s.Waits()
-	leftBeforeReply := waited && !waits && hungUp(c.out.socket)
+	waitEnded := waited && !waits
+	if waitEnded {
+		c.servedAtOnce = time.Since(c.lastRead) < briefWait
+	}
+	leftBeforeReply := waitEnded && hungUp(c.out.socket)
 	leftWhileWaiting := waits && c.eof && !progress
 	if leftBeforeReply || leftWhileWaiting {
 		return false, errGone
@@ -322,9 +326,9 @@ func (c *Conn) runAndReply(drained bool) bool {
 			c.readErr = errGone
 			return false
 		}
-		waits := c.s.WaitsForCopies()
+		waits := c.waitsBriefly()
 		if waits && drained && c.busy {
-			c.waitForWakeup(c.lastRead.Add(copiesWithin))
+			c.waitForWakeup(c.lastRead.Add(briefWait))
 		}
 		if c.s.Closing || c.b.Stopping() || c.Client.Killed.Load() {
 			return false
@@ -334,6 +338,13 @@ func (c *Conn) runAndReply(drained bool) bool {
 			return c.readErr == nil && !waits
 		}
 	}
+}
+
+// waitsBriefly reports whether a command waits for something that is likely to come within briefWait: copies, or the next job of a steady
+// stream. If a consumer leaves meanwhile, settle notices it before the reply.
+func (c *Conn) waitsBriefly() bool {
+	expectsJob := detectsHangups && c.servedAtOnce && c.s.Waits()
+	return expectsJob || c.s.WaitsForCopies()
 }
 
 // drainInput reads what the client sent before the broker stopped. It returns false if there is no more.
