@@ -67,7 +67,7 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
 
-ratios: build ## measure only the table of ratios in docs/performance.md; OLDER=0.3:disqo=path/to/disqo (10 minutes)
+ratios: build ## measure only the table of ratios in docs/performance.md; OLDER=0.3:disqo=path/to/disqo (30 minutes)
 	bash .ci/performance --ratios "$(OLDER)"
 
 profile: build ## write bench/profile.tsv: where the CPU time of a job goes (3 minutes, root, perf)

@@ -46,7 +46,6 @@ func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
 		fixed := *m
 		o := &fixed.o
 		o.Nodes, o.Policy, o.Sizes, o.Depths, o.Systems = s.nodes, s.policy, []int{s.size}, s.depths, slices.Concat(versions, redis)
-		o.Jobs = max(1, o.Jobs/s.nodes) // so that the phases of all setups take about as long
 		for i := range versions {
 			o.Systems[i].kind = kinds[s.disqo]
 		}
