@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"net"
 
 	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/bench/load"
@@ -67,6 +68,11 @@ func (m *runner) appendCases(ctx context.Context, rows []Breadth, s System, dept
 					return err
 				}
 			}
+			idle, err := openIdle(ctx, o.Addrs[0], o.Idle)
+			defer closeAll(idle)
+			if o.Idle = 0; err != nil {
+				return err
+			}
 			added, err := b.run(ctx, o, "produce")
 			if err != nil {
 				return err
@@ -87,4 +93,25 @@ func (m *runner) appendCases(ctx context.Context, rows []Breadth, s System, dept
 		r.ProduceRatio, r.ConsumeRatio = ratio(r.Produce, rows[first].Produce), ratio(r.Consume, rows[first].Consume)
 	}
 	return rows, err
+}
+
+// openIdle opens connections that do nothing, and waits until the broker has accepted them. If each phase opened its own, it would
+// mostly measure how they are accepted and closed. The caller closes the result, also after an error.
+func openIdle(ctx context.Context, addr string, n int) (conns []net.Conn, err error) {
+	dialer := net.Dialer{Timeout: meetPatience}
+	for range n {
+		nc, err := dialer.DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return conns, err
+		}
+		conns = append(conns, nc)
+	}
+	_, err = bench.Ask(ctx, addr, "PING") // its connection is accepted last
+	return conns, err
+}
+
+func closeAll(conns []net.Conn) {
+	for _, nc := range conns {
+		_ = nc.Close() // nothing was written
+	}
 }
