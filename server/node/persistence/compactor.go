@@ -223,6 +223,8 @@ func (c *compactor) reclaim() bool {
 		return false
 	case log.Full() == nil && c.thinBehindBacklog(sealed):
 		return true
+	case c.isDraining(sealed[0].Number):
+		return true
 	}
 	return c.trackRewrite(func() error { return c.rewriteOldest(sealed) }) == nil
 }

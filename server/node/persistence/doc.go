@@ -8,6 +8,7 @@
 //	compactor.go    when old parts are rewritten and deleted
 //	rewrite.go      how they are rewritten
 //	thin.go         drop the garbage behind a backlog
+//	draining.go     wait for a backlog that is about to end
 //	guard.go        notice that another program has changed the files
 //	time.go         the time in the AOF
 //	info.go         statistics
