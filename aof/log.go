@@ -115,6 +115,8 @@ type Log struct {
 	hurrySyncer               chan struct{} // see hurryIfAwaited
 	stopSyncer, stopAllocator chan struct{}
 	syncerDone, allocatorDone chan struct{}
+
+	waiterPool sync.Pool // needs no lock; not global, because a channel cannot leave a test with virtual time
 }
 
 func newLog(o Options, lock io.Closer) *Log {

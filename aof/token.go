@@ -1,7 +1,5 @@
 package aof
 
-import "sync"
-
 // waiter is a goroutine that waits for a position to be written, or for the token.
 type waiter struct {
 	next     *waiter
@@ -11,8 +9,6 @@ type waiter struct {
 	err      error
 	wake     chan struct{} // capacity 1
 }
-
-var waiterPool = sync.Pool{New: func() any { return &waiter{wake: make(chan struct{}, 1)} }}
 
 // waiterList is a queue of waiters, the oldest first.
 type waiterList struct{ head, last *waiter }
@@ -48,7 +44,10 @@ func (l *Log) awaitTokenOrPos(pos Pos, durable bool) (gotToken bool, err error) 
 		l.tokenTaken = true
 		return true, nil
 	}
-	w := waiterPool.Get().(*waiter)
+	w, reused := l.waiterPool.Get().(*waiter)
+	if !reused {
+		w = &waiter{wake: make(chan struct{}, 1)}
+	}
 	w.pos, w.durable, w.gotToken, w.err = pos, durable, false, nil
 	l.waiters.push(w)
 	if durable {
@@ -57,7 +56,7 @@ func (l *Log) awaitTokenOrPos(pos Pos, durable bool) (gotToken bool, err error) 
 	l.mu.Unlock()
 	<-w.wake
 	gotToken, err = w.gotToken, w.err
-	waiterPool.Put(w)
+	l.waiterPool.Put(w)
 	if gotToken {
 		l.mu.Lock()
 	}
