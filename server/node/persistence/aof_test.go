@@ -216,7 +216,10 @@ func TestDoubtSurvivesCrashes(t *testing.T) {
 	killed := fs.Kill()
 	rnd := rand.New(rand.NewPCG(3, 4))
 	var states []*memfs.FS
+	var mu sync.Mutex // the AOF has several goroutines
 	killed.OnOp(func(memfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
 		states = append(states, killed.CrashAll(), killed.CrashNone(), killed.CrashRandom(rnd))
 		return nil
 	})
