@@ -174,7 +174,7 @@ func TestDirectoryIsLocked(t *testing.T) {
 	require.ErrorAs(t, err, &exit)
 	require.Equal(t, 1, exit.ExitCode())
 	require.Contains(t, string(out), why)
-	require.Equal(t, 1, strings.Count(string(out), "\n"), "the error must be one line: %s", out)
+	require.Equal(t, 1, strings.Count(servertest.TrimCgoNotice(string(out)), "\n"), "the error must be one line: %s", out)
 
 	require.Equal(t, pong, srv.Dial(t).Do("PING"))
 	srv.Stop(t)

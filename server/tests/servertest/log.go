@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"regexp"
 	"strings"
 	"sync"
 )
@@ -27,3 +28,8 @@ func (l *Log) String() string {
 
 // Has reports whether the log has a text.
 func (l *Log) Has(text string) bool { return strings.Contains(l.String(), text) }
+
+var cgoNotice = regexp.MustCompile(`^.*this program was built with cgo.*\n`)
+
+// TrimCgoNotice removes the line with which a broker that was built with cgo begins its log.
+func TrimCgoNotice(log string) string { return cgoNotice.ReplaceAllString(log, "") }
