@@ -177,7 +177,7 @@ func (h httpBroker) Stats() httpapi.Stats {
 		MemoryUsed: s.Node.Shards.Used(), MemoryMax: s.Config.Get().MaxMemory,
 		Log: s.Node.AOF.Info(), Loading: s.Loading(), Sick: s.Sickness() != nil,
 		Known: s.Node.Peers.Size(), Reachable: s.Node.Peers.Reachable(), LostCopies: s.Node.Recovery.Copies(), Leaving: s.Node.Self.Leaving(),
-		Leader: s.LeaderID(), Copies: histogram(&st.Copies), Now: s.Node.Time.Now(), HasOldPeer: s.Node.Peers.HasOutdated(),
+		Leader: s.LeaderID(), Copies: histogram(&st.Copies), Now: s.Node.Time.Now(),
 	}
 	out.ClientMemoryMax, out.Evicted = s.ClientMemory.Limit(), st.Evicted.Total()
 	for part, bytes := range s.ClientMemory.Usage().Parts {

@@ -11,7 +11,6 @@ var (
 	ErrNumberTaken   = errors.New("store: another job has the number of this id")
 	ErrWrongType     = errors.New("store: only one of the command and its queue is for a sorted set")
 	ErrNotANumber    = errors.New("store: the new score is not a number")
-	ErrOldNode       = errors.New("store: a node of version 0.3 would lose the scores")
 )
 
 // Errors of commands that would add to a table that is full. Their texts are for clients.

@@ -30,6 +30,4 @@ type Links interface {
 	Room(node uint16) int
 	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
 	Lag(node uint16) (ms int64, up bool)
-	// TakesBodiless reports whether a node understands wire.Copy.WithoutBody, wire.KindRevision and wire.KindFailure. Version 0.3 does not.
-	TakesBodiless(node uint16) bool
 }

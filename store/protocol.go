@@ -93,13 +93,6 @@ func (s *protocol) post(to nodeset.Set, m wire.Message, afterAOF bool, fx *Effec
 	if to = to.Without(nodeset.Self); to.Empty() {
 		return
 	}
-	if s.slots.annexes > 0 && !to.And(s.view.OldNodes).Empty() {
-		if plain, differs := wire.WithoutAnnex(m); differs {
-			s.post(to.And(s.view.OldNodes), plain, afterAOF, fx)
-			s.post(to.Minus(s.view.OldNodes), m, afterAOF, fx)
-			return
-		}
-	}
 	var kind wire.Kind
 	fx.Outbox.Buf, kind = wire.Append(fx.Outbox.Buf, m, sender{&s.jobTable})
 	fx.Outbox.Mail = append(fx.Outbox.Mail, Mail{to, kind, len(fx.Outbox.Buf), afterAOF})

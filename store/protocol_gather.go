@@ -40,10 +40,7 @@ func (s *protocol) hasChanged(h uint32) bool {
 // isGathered reports whether a job changes its node by gathering.
 func (s *protocol) isGathered(h uint32) bool {
 	j := s.slots.get(h)
-	if s.view.Role == Standalone || !j.isElement() || j.retry == 0 || j.flags&flagDelay != 0 {
-		return false
-	}
-	return s.view.Outdated.Empty() || s.slots.attributes(h) == nil && s.tokens[j.id].value == 0 // version 0.3 gathers no others
+	return s.view.Role != Standalone && j.isElement() && j.retry > 0 && j.flags&flagDelay == 0
 }
 
 // Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
@@ -137,7 +134,7 @@ func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
 // movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader's limits must count.
 func (s *protocol) movesToLeader(h uint32) bool {
 	j, v := s.slots.get(h), s.view
-	if j.retry > 0 || s.queues[j.queue].limiter == nil || !s.follows(v.Leader) || v.Outdated.Has(v.Leader) || v.Leaving || v.LeaderEnds {
+	if j.retry > 0 || s.queues[j.queue].limiter == nil || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
 		return false
 	}
 	return j.state == Dead || j.state == Active && !s.handedOver(h)
@@ -216,7 +213,7 @@ func (s *protocol) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Ef
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
 			if s.addHolders(h, nodeset.Of(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
-				s.markOwnerless(now, h) // Claim passes it over, unlike a follower of version 0.3 expects
+				s.markOwnerless(now, h) // Claim passes it over, but the follower may have left it to this node
 			}
 		}
 	}

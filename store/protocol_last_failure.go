@@ -72,7 +72,7 @@ func (s *protocol) spreadFailure(now int64, h uint32, f wire.Failure, fx *Effect
 // sendFailure sends the last failure of a job, if it has one. With afterAOF, it does not overtake a message that waits for the AOF.
 func (s *protocol) sendFailure(h uint32, to nodeset.Set, afterAOF bool, fx *Effects) {
 	if f := s.failure(h); f != nil {
-		s.post(s.upToDate(to), &wire.LastFailure{ID: s.slots.get(h).id, Failure: *f}, afterAOF, fx)
+		s.post(to, &wire.LastFailure{ID: s.slots.get(h).id, Failure: *f}, afterAOF, fx)
 	}
 }
 

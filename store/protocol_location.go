@@ -91,7 +91,7 @@ func (a *announcement) bringsNews(j *slot, c *copies) bool {
 }
 
 // concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
-// that a client has caused is passed on to that node. That is needed for nodes of version 0.3, and after a holder has taken over.
+// that a client has caused is passed on to that node. That is needed after a holder has taken over.
 func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
 	return c.node != nodeset.Self && c.node != a.from && c.node != a.Node && (c.until > now || c.flags&flagUnclaimed != 0)
 }
@@ -101,11 +101,7 @@ func (a *announcement) concernsThirdNode(now int64, c *copies) bool {
 // Invariant: an announcement of an earlier generation changes no location. receiveLocation has the rule for the others.
 func (s *protocol) onQueued(now int64, from uint16, m *wire.Queued, fx *Effects) {
 	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, freshReason: m.ByClient}
-	switch {
-	case !s.mergeReport(now, from, r, fx):
-	case m.Vouched:
-		s.onVouched(now, m)
-	default:
+	if s.mergeReport(now, from, r, fx) {
 		s.receiveLocation(now, &announcement{
 			Location: &m.Location, from: from, kind: locationQueued, byClient: m.ByClient, newFailures: r.newFailures,
 		}, fx)
@@ -196,7 +192,7 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 // would count on from there, and seem to be overruled by an old command.
 func (s *protocol) remindOwner(h uint32, a *announcement, fx *Effects) {
 	if c := s.slots.copies(h); a.firstHand() && c.node == a.Node && followsClient(c.number, a.Number) {
-		s.send(s.upToDate(nodeset.Of(a.Node)), &wire.Queued{Location: s.locationOf(h, a.Node, a.Left, s.attributesWithoutReason(h))}, fx)
+		s.send(nodeset.Of(a.Node), &wire.Queued{Location: s.locationOf(h, a.Node, a.Left, s.attributesWithoutReason(h))}, fx)
 	}
 }
 

@@ -91,9 +91,6 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		if atThirdNode {
 			s.forwardLocation(now, h, c, nodeset.Of(from), fx)
 		}
-		if m.Takeover && s.view.Outdated.Has(from) {
-			s.vouch(h, from, fx)
-		}
 		if !atThirdNode || !later(c.number, m.Number) { // otherwise the answer tells from something new, and it will wait
 			s.deferTo(now, h, from)
 			s.goFirst(now, h, from, fx)

@@ -72,7 +72,7 @@ func (s *protocol) checkBody(h uint32, body []byte) error {
 
 // sendRevised sends the body and the TTL of a job.
 func (s *protocol) sendRevised(now int64, h uint32, to nodeset.Set, fx *Effects) {
-	if to = s.upToDate(to); !to.Empty() {
+	if to = to.Without(nodeset.Self); !to.Empty() {
 		s.send(to, &wire.Revised{ID: s.slots.get(h).id, Revision: s.revision(h), Job: s.toWire(now, h), Told: to}, fx)
 	}
 }
@@ -80,7 +80,7 @@ func (s *protocol) sendRevised(now int64, h uint32, to nodeset.Set, fx *Effects)
 // offerRevision tells holders the revision of a job, if it has one.
 func (s *protocol) offerRevision(h uint32, to nodeset.Set, fx *Effects) {
 	if revision := s.revision(h); revision != 0 {
-		s.send(s.upToDate(to), &wire.HasRevision{ID: s.slots.get(h).id, Revision: revision}, fx)
+		s.send(to, &wire.HasRevision{ID: s.slots.get(h).id, Revision: revision}, fx)
 	}
 }
 
@@ -175,7 +175,7 @@ func (s *protocol) requestRevision(h uint32, from uint16, fx *Effects) {
 	if s.pressure == MemoryExceeded {
 		m.Revision = s.stale.latest[m.ID].revision // this only checks that the node still has it
 	}
-	s.send(s.upToDate(nodeset.Of(from)), m, fx)
+	s.send(nodeset.Of(from), m, fx)
 }
 
 // tickStale repeats some requests. If a node that is gone comes back, it offers its revisions again.
@@ -184,7 +184,7 @@ func (s *protocol) tickStale(now int64, fx *Effects) {
 	if t.latest == nil || now < t.next {
 		return
 	}
-	sources, asked := s.view.Known.Minus(s.view.Gone).Minus(s.view.Outdated), 0
+	sources, asked := s.view.Known.Minus(s.view.Gone), 0
 	for left := len(t.line); left > 0 && asked < staleBatch; left-- {
 		id := t.line[0]
 		t.line = t.line[1:]

@@ -23,7 +23,6 @@ const bulkBytes = 128 << 10
 // idleLinks stands in if Limits has no Links.
 type idleLinks struct{ table *jobTable }
 
-func (idleLinks) TakesBodiless(uint16) bool       { return true }
 func (idleLinks) Room(uint16) int                 { return maxOutbox }
 func (l idleLinks) Lag(node uint16) (int64, bool) { return 0, l.table.view.Linked.Has(node) }
 
@@ -96,17 +95,7 @@ func (s *protocol) bodiless(h uint32, likely nodeset.Set) (out nodeset.Set) {
 	if s.slots.get(h).retry == 0 { // only the order of messages keeps such a job at one node
 		return out
 	}
-	return s.upToDate(likely)
-}
-
-// upToDate returns those of some other nodes that are linked, and newer than version 0.3.
-func (s *protocol) upToDate(nodes nodeset.Set) (out nodeset.Set) {
-	for n := range nodes.Without(nodeset.Self).Each {
-		if s.links().TakesBodiless(n) {
-			out = out.With(n)
-		}
-	}
-	return out
+	return likely.Without(nodeset.Self)
 }
 
 // lacksBody reports whether a message comes without a body that this node needs.

@@ -15,12 +15,10 @@ import (
 type busyLinks struct {
 	room int
 	lag  int64
-	old  bool // the peers have version 0.3
 }
 
-func (l *busyLinks) TakesBodiless(uint16) bool { return !l.old }
-func (l *busyLinks) Room(uint16) int           { return l.room }
-func (l *busyLinks) Lag(uint16) (int64, bool)  { return l.lag, true }
+func (l *busyLinks) Room(uint16) int          { return l.room }
+func (l *busyLinks) Lag(uint16) (int64, bool) { return l.lag, true }
 
 // slowLinks makes all messages of a node take so many milliseconds. Its pings show that.
 func (n *meshNode) slowLinks(ms int64) *busyLinks {
@@ -152,15 +150,14 @@ func TestLeavingOverSlowLinksSendsEachJobOnce(t *testing.T) {
 	require.Zero(t, n.s.Jobs())
 }
 
-// A holder gets a job for its consumers, or from a node that leaves, without the body. It gets the body if it has lost its copy, or
-// has version 0.3.
+// A holder gets a job for its consumers, or from a node that leaves, without the body. It gets the body if it has lost its copy.
 func TestHoldersGetNoSecondBody(t *testing.T) {
 	t.Parallel()
 	for _, leaves := range []bool{false, true} {
-		for _, receiver := range []string{"holds", "lost", "old"} {
+		for _, receiver := range []string{"holds", "lost"} {
 			m := newMesh(t, 2)
 			giver, taker := m.nodes[0], m.nodes[1]
-			giver.slowLinks(0).old = receiver == "old"
+			giver.slowLinks(0)
 			giver.add(m.spec("q", "body", 2, 2, 300))
 			m.pass(10)
 			if receiver == "lost" {
@@ -171,7 +168,7 @@ func TestHoldersGetNoSecondBody(t *testing.T) {
 			giver.apply(func(s *Shard) { s.Retire(m.now, 0, 100, !leaves, true, &giver.fx) })
 			m.pass(100)
 			require.Equal(t, []string{"body"}, taker.fetch("q", 1))
-			require.Equal(t, map[string]int{"holds": 1, "lost": 2, "old": 2}[receiver], m.bodies, "%s, leaves: %v", receiver, leaves)
+			require.Equal(t, map[string]int{"holds": 1, "lost": 2}[receiver], m.bodies, "%s, leaves: %v", receiver, leaves)
 		}
 	}
 }

@@ -25,9 +25,7 @@ func (s *protocol) sendEntry(to nodeset.Set, e settings.Entry, fx *Effects) {
 		switch m.(type) {
 		case *wire.Pause:
 			s.send(to, m, fx)
-		case *wire.RateUse:
-			s.send(to.And(s.view.Current).Minus(s.view.OldNodes), m, fx)
-		case *wire.Rules:
+		case *wire.Rules, *wire.RateUse:
 			s.send(to.And(s.view.Current), m, fx)
 		default:
 			s.sendAfterAOF(to, m, fx)

@@ -8,7 +8,6 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // A job is ownerless if the node that had it is gone (View.Gone), has restarted, or says that it does not have it. Then
@@ -366,27 +365,6 @@ func (s *protocol) isHeldByPause(h uint32) bool {
 	}
 	wasQueued := c != nil && c.flags&flagUnclaimed != 0 && (c.location == locationQueued || j.flags&flagDelay == 0)
 	return !wasQueued || !s.isAbandoned(h)
-}
-
-// vouch answers a node that is about to take over a job, if this node can still reach the one that has it. Only nodes of
-// version 0.3 need that and do that, because they exchange no contacts.
-func (s *protocol) vouch(h uint32, to uint16, fx *Effects) {
-	if c := s.slots.copies(h); c.flags&flagUnclaimed != 0 && c.node != to && s.answers(c.node) {
-		s.send(nodeset.Of(to), &wire.Queued{Location: s.locationOf(h, c.node, 0, s.attributesWithoutReason(h)), Vouched: true}, fx)
-	}
-}
-
-// onVouched is called when another holder can reach the node that has a job. If this node cannot, it leaves the job there.
-//
-// Invariant: it only postpones a takeover, by one retry period, and only for the node that this one takes for the owner.
-func (s *protocol) onVouched(now int64, m *wire.Queued) {
-	h := s.index.Find(&m.ID)
-	if h == 0 || !s.isStandby(h) || !s.isAbandoned(h) {
-		return
-	}
-	if c := s.slots.copies(h); c.node == m.Node && c.waitsForAnswer() {
-		s.restartClock(now, h, flagUnclaimed)
-	}
 }
 
 // onDelayed is called when a node says that it will queue a job at the end of its delay.

@@ -152,19 +152,6 @@ func TestBackupTakesOverFromIdleFirstSuccessor(t *testing.T) {
 	}
 }
 
-// Only one holder, of version 0.3, has lost its link to the node. The other one vouches for it.
-func TestNoTakeoverWhileAnotherHolderReachesTheNode(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 3)
-	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 5))
-	m.pass(10)
-	m.partition([]int{0}, []int{1})
-	m.nodes[2].s.view.Outdated = m.nodes[2].s.view.Known
-	m.nodes[1].apply(func(s *Shard) { s.FindOwnerless(m.now, 0, 99, nodeset.Set{}) })
-	m.pass(30_000)
-	require.Equal(t, []string{"queued", "active", "active"}, m.states(id))
-}
-
 // A backlog that is paused in, to be drained, does not hide when its node dies.
 func TestTakeoverIntoPausedQueue(t *testing.T) {
 	t.Parallel()

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -165,23 +164,13 @@ func TestAnotherRateCountsFromTheLastDelivery(t *testing.T) {
 	require.Equal(t, "c", w.body, "without limits, a waiting consumer is served at once")
 }
 
-func TestNewLeaderWaitsForOneInterval(t *testing.T) {
+func TestNewLeaderWaitsAtMostAMinuteForTheRate(t *testing.T) {
 	t.Parallel()
-	r := limitedShard(t, Rules{Rate: Rate{1, 2}, Burst: 5, KnownSince: t0 - 1})
-	r.s.SetView(&View{TookOverAt: t0, OldNodes: nodeset.Of(1)})
-	for range 3 {
-		r.addTo("", "x")
-	}
-	r.pass(1.9)
-	require.Empty(t, r.takeAll())
-	r.pass(0.2)
-	require.Len(t, r.takeAll(), 1, "a leader of version 0.3 may have used the burst")
-
-	r = limitedShard(t, Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 86_400}}, KnownSince: t0 - 1})
+	r := limitedShard(t, Rules{Groups: GroupRules{Fair: true, Rate: Rate{1, 86_400}}, KnownSince: t0 - 1})
 	r.s.SetView(&View{TookOverAt: t0})
 	r.addTo("ann", "x")
 	r.pass(61)
-	require.Len(t, r.takeAll(), 1, "but not for a day")
+	require.Len(t, r.takeAll(), 1)
 }
 
 func TestFollowerDeliversNothing(t *testing.T) {

@@ -84,9 +84,5 @@ func (s *queueTable) nextByRate(g *limiter) int64 {
 	usedUp := tookOver*1e6 + r.Rate.interval() + r.Rate.tolerance()
 	unused := tookOver*1e6 - r.Rate.refillTime(tookOver, r.Burst)
 	recorded := min(s.fromClusterTime(s.settings.RateUseOf(g.queue.name).Next), ceilMillis(usedUp)) * 1e6
-	next := max(g.next, min(max(unused, recorded)+2*unrecordedUse, usedUp))
-	if !s.view.OldNodes.Empty() { // version 0.3 records nothing
-		return max(next, s.rateStart(r))
-	}
-	return next
+	return max(g.next, min(max(unused, recorded)+2*unrecordedUse, usedUp))
 }

@@ -225,7 +225,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 	}
 	from.sendAfterAOF(m.To, &wire.Moved{ID: m.New, OldID: m.Old, Job: job, Holders: from.holders(h)}, fx)
 	if revision := to.revision(newH); revision != 0 { // they keep the body that they have
-		to.sendAfterAOF(to.upToDate(m.To), &wire.HasRevision{ID: m.New, Revision: revision}, fx)
+		to.sendAfterAOF(m.To, &wire.HasRevision{ID: m.New, Revision: revision}, fx)
 	}
 	to.sendExpiryAfter(now, newH, m.To, fx)
 	if to.generation(newH) > 0 { // it has died since, and they did not know the new id then

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -82,16 +81,6 @@ func TestEachHolderHasTheAgenda(t *testing.T) {
 		require.Equal(t, namedConsumer.Consumer, n.status(ids[5]).History.Consumer)
 		n.check()
 	}
-}
-
-func TestOldNodesGetNoAnnex(t *testing.T) {
-	t.Parallel()
-	m := newMesh(t, 3)
-	m.nodes[0].s.view.OldNodes = nodeset.Of(m.nodes[0].numberOf(1))
-	id, _ := m.nodes[0].add(tracked(m.spec("q", "b", 3, 3, 60), 0))
-	m.pass(5)
-	require.Nil(t, m.attributes(id, 1).History)
-	require.NotNil(t, m.attributes(id, 2).History)
 }
 
 func TestLeaseObeysLimits(t *testing.T) {

@@ -31,8 +31,8 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 		return wire.Receipt{Role: wire.Owner, Value: 1}, nodeset.Self, nil
 	case refused != nil:
 		return r, nodeset.Self, refused
-	case h != 0 && !owns && o.TakeOver:
-		s.takeOverFor(now, h, o.Op)
+	case h != 0 && !owns && o.TakeOver && o.Op == wire.OpDequeue:
+		s.queueInPlaceOfOwner(now, h)
 	}
 	r.Role = wire.Owner
 	if s.observer == nil {
@@ -87,7 +87,7 @@ func (s *Shard) disown(h uint32, t *wire.Target) (r wire.Receipt, hint uint16) {
 	case j.state != Dead:
 		r.Number, hint = c.number, c.node
 	}
-	r.Expects = hint != nodeset.Self && s.answers(hint) && !s.view.Outdated.Has(hint)
+	r.Expects = hint != nodeset.Self && s.answers(hint)
 	return r, hint
 }
 
@@ -99,24 +99,11 @@ func (s *Shard) comesTooLate(h uint32, op wire.Op, t *wire.Target) bool {
 	return t.Lapsed && s.deliveredAgain(h, t.HasSeq)
 }
 
-// takeOverFor is called before a holder runs a command in place of an owner that does not answer.
-//
-// An owner says whether its delivery has yet to count as a try (followDelivery). One of version 0.3 does not, so there the report of
-// a consumer decides.
-func (s *Shard) takeOverFor(now int64, h uint32, op wire.Op) {
-	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
-	if !s.isStandby(h) {
-		return
-	}
-	switch leased := c.mayBeLeased(j); op {
-	case wire.OpNack, wire.OpWorking:
-		if untold := !s.others(h).And(s.view.Outdated).Empty(); untold && leased && a != nil && a.flags&attrsOfBackOff == 0 {
-			a.flags |= attrDelivered
-		}
-	case wire.OpDequeue:
-		if !leased && c.flags&flagUnclaimed != 0 && s.delayedUntil(now, h) == 0 {
-			s.putInQueue(now, h, j)
-		}
+// queueInPlaceOfOwner queues a copy whose job was queued at an owner that does not answer, so that DEQUEUE finds it.
+func (s *Shard) queueInPlaceOfOwner(now int64, h uint32) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	if s.isStandby(h) && !c.mayBeLeased(j) && c.flags&flagUnclaimed != 0 && s.delayedUntil(now, h) == 0 {
+		s.putInQueue(now, h, j)
 	}
 }
 

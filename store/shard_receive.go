@@ -88,8 +88,6 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onQueued(now, from, m, fx)
 	case *wire.Leased:
 		s.onLeased(now, from, m, fx)
-	case *wire.Renew:
-		s.onRenew(now, from, m, fx)
 	case *wire.Absent:
 		s.onAbsent(now, from, m, fx)
 	case *wire.Enqueue:
@@ -156,8 +154,6 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 		s.noteStale(now, from, &m.ID, m.Revision)
 	case *wire.HasRevision:
 		s.onHasRevision(now, from, m, fx)
-	case *wire.Renew:
-		s.send(nodeset.Of(from), &wire.Renewed{ID: m.ID, Request: m.Request, NoJob: true}, fx)
 	case *wire.WillQueue:
 		if m.Audit { // this node cannot deliver the job either
 			s.send(nodeset.Of(from), &wire.Absent{ID: m.ID, Number: m.Number}, fx)

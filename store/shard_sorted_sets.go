@@ -86,9 +86,6 @@ func (s *Shard) admitMembers(now int64, spec *Spec, members []Member, how Scorin
 
 // PrepareMembers is PreparePush for a sorted set, without its quotas.
 func (s *Shard) PrepareMembers(now int64, name []byte) error {
-	if !s.view.OldNodes.Empty() {
-		return ErrOldNode
-	}
 	err := s.PreparePush(now, name, Load{}, Load{})
 	if err == nil && s.lookup(name).rules().Ordered() {
 		return errSetInOrder

@@ -11,8 +11,6 @@ type View struct {
 	Linked    nodeset.Set // of these, the nodes whose link answers
 	Leavers   nodeset.Set // nodes whose link answers, but which leave and take no jobs
 	Congested nodeset.Set // nodes whose link answers, but has so much waiting that they count as neither of these two
-	Outdated  nodeset.Set // nodes of version 0.3, which run no commands for the clients of others
-	OldNodes  nodeset.Set // these, and nodes without a link that were of version 0.3 when they last had one
 	Known     nodeset.Set // all other nodes, reachable or not
 	Full      nodeset.Set // of these, nodes that are short of memory and take no copies
 	Gone      nodeset.Set // nodes whose process has ended, or that have been silent for too long: their jobs are taken over

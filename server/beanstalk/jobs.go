@@ -6,7 +6,6 @@ import (
 
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
-	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -16,18 +15,9 @@ import (
 
 // These commands run at the leader. A job in a queue that the user may not access is not found.
 
-const errOldNode fault.Reply = "OLDNODE a node of version 0.3 is a member, and cannot serve tubes: upgrade it first"
-
-func checkVersions(s *session.Session) error {
-	if !s.Node.Peers.View().OldNodes.Empty() {
-		return errOldNode
-	}
-	return nil
-}
-
 func (sv *Service) runPut(s *session.Session, args [][]byte) {
 	tube, cfg := args[1], s.Config.Get()
-	if err := cmp.Or(checkVersions(s), arg.CheckQueueName(tube, cfg), newjob.CheckSize(args[5], cfg)); err != nil {
+	if err := cmp.Or(arg.CheckQueueName(tube, cfg), newjob.CheckSize(args[5], cfg)); err != nil {
 		s.Fail(err)
 		return
 	}
@@ -207,10 +197,7 @@ func (sv *Service) runPauseTube(s *session.Session, args [][]byte) {
 	if _, ok := takeCensus(s, args[1]); !ok {
 		return
 	}
-	err := checkVersions(s)
-	if err == nil {
-		err = s.Node.Queues.PauseFor(args[1], uint32(numberIn(args[2])), &s.Logged)
-	}
+	err := s.Node.Queues.PauseFor(args[1], uint32(numberIn(args[2])), &s.Logged)
 	if err != nil {
 		s.Fail(err)
 		return

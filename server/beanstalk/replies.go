@@ -87,7 +87,7 @@ func (c *Conn) refusal(text string) (reply string) {
 	switch code {
 	case "OOM", "MISCONF", "MAXLEN", "NOREPL":
 		reply = OutOfMemory
-	case "LEAVING", "PAUSED", "OLDNODE":
+	case "LEAVING", "PAUSED":
 		reply = draining
 	default:
 		reply = InternalError

@@ -34,19 +34,19 @@ func New(renames []config.Rename) (*session.Commands, error) {
 func table() map[string]*session.Command {
 	return map[string]*session.Command{
 		// Jobs
-		"ackjob":  {Run: jobs.AckJob, Repeatable: true, Traits: route.Traits{AtOwner: true, IsNew: jobs.AckIsNew}},
+		"ackjob":  {Run: jobs.AckJob, Repeatable: true, Traits: route.Traits{AtOwner: true}},
 		"addjob":  {Run: jobs.AddJob, Timeout: jobs.TimeoutOfAddJob},
-		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true, IsNew: jobs.BuryIsNew}},
+		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"deljob":  {Run: jobs.DelJob, Traits: route.Traits{StaysHere: true}},
 		"dequeue": {Run: jobs.ForJobs(wire.OpDequeue), Traits: route.Traits{AtOwner: true}},
-		"enqueue": {Run: jobs.WithCluster(wire.OpEnqueue, "enqueue"), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"enqueue": {Run: jobs.WithCluster(wire.OpEnqueue), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"fastack": {Run: jobs.ForJobs(wire.OpFastAck), Repeatable: true, Traits: route.Traits{AtOwner: true}},
 		"getjob":  {Run: jobs.GetJob, Gets: jobs.ParseGetJob, Timeout: jobs.TimeoutOfGetJob, Repeatable: true, Traits: route.Traits{Queues: jobs.QueuesOfGetJob}},
 		"jscan":   {Run: jobs.JScan},
 		"kick":    {Run: jobs.Kick, Traits: route.Traits{AsksNodes: true}},
-		"kickjob": {Run: jobs.WithCluster(wire.OpKick, "kickjob"), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
+		"kickjob": {Run: jobs.WithCluster(wire.OpKick), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"loadjob": {Run: jobs.LoadJob},
-		"nack":    {Run: jobs.Nack, Traits: route.Traits{AtOwner: true, IsNew: jobs.NackIsNew}},
+		"nack":    {Run: jobs.Nack, Traits: route.Traits{AtOwner: true}},
 		"promote": {Run: jobs.Promote, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"show":    {Run: jobs.Show, Traits: route.Traits{AsksNodes: true}},
 		"waitjob": {Run: jobs.WaitJob, Traits: route.Traits{StaysHere: true}},
@@ -198,9 +198,11 @@ func parts() map[string]session.Part {
 		"sight-jobs":       {Run: inquiry.SightJobs, Arity: 2},
 		"show-jobs":        {Run: jobs.ShowJobs, Arity: 3},
 		jobs.DiscardPart:   {Run: jobs.DiscardJobs, Arity: 2},
-		"bury":             {Run: jobs.Bury, Arity: 2},
-		"promote":          {Run: jobs.Promote, Arity: 2},
-		"enqueue":          {Run: jobs.ForJobs(wire.OpEnqueue), Arity: 2, NeedsMemory: true},
-		"kickjob":          {Run: jobs.ForJobs(wire.OpKick), Arity: 2, NeedsMemory: true},
+
+		// A node of version 0.4 asks for these while it has an older peer.
+		"bury":    {Run: jobs.Bury, Arity: 2},
+		"promote": {Run: jobs.Promote, Arity: 2},
+		"enqueue": {Run: jobs.ForJobs(wire.OpEnqueue), Arity: 2, NeedsMemory: true},
+		"kickjob": {Run: jobs.ForJobs(wire.OpKick), Arity: 2, NeedsMemory: true},
 	}
 }

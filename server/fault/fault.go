@@ -70,7 +70,6 @@ var nodeErrors = []struct{ err, fault error }{
 	{jobid.ErrBadID, ErrBadID},
 	{store.ErrWrongType, Reply("WRONGTYPE Operation against a key holding the wrong kind of value")},
 	{store.ErrNotANumber, Reply("ERR resulting score is not a number (NaN)")},
-	{store.ErrOldNode, Limit("OLDNODE a node of version 0.3 is a member, and does not know sorted sets, so nothing was changed; upgrade it first")},
 }
 
 // Text returns the error reply for an error.

@@ -28,7 +28,7 @@ var statuses = map[string]int{
 	"PAUSED": http.StatusConflict, "MAXLEN": http.StatusConflict, "TOOLATE": http.StatusConflict, "OOM": http.StatusServiceUnavailable,
 	"MISCONF": http.StatusServiceUnavailable, "NOREPL": http.StatusServiceUnavailable, "LOADING": http.StatusServiceUnavailable,
 	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable, "INCOMPLETE": http.StatusServiceUnavailable,
-	"OLDNODE": http.StatusConflict, "WRONGTYPE": http.StatusConflict,
+	"WRONGTYPE": http.StatusConflict,
 }
 
 func (f Fault) problem() *problem {

@@ -81,10 +81,9 @@ type nodeFrame struct {
 	Expired      []expiryFrame  `json:"expired,omitempty"`    // the latest first
 	Cluster      clusterFrame   `json:"cluster,omitzero"`     // all queues together
 
-	Retrying   int     `json:"retrying"` // in the cluster: the delayed jobs that have failed before
-	Done       float64 `json:"done"`     // in the cluster: deliveries per second, see rateSamples
-	Failed     float64 `json:"failed"`
-	HasOldPeer bool    `json:"hasOldPeer,omitempty"` // a node of version 0.3 is linked, so some searches are refused
+	Retrying int     `json:"retrying"` // in the cluster: the delayed jobs that have failed before
+	Done     float64 `json:"done"`     // in the cluster: deliveries per second, see rateSamples
+	Failed   float64 `json:"failed"`
 }
 
 // clusterFrame has the totals of a queue, or of all. It is missing if there is no other node.
@@ -151,7 +150,7 @@ func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
 		ID: f.ID, Address: f.Address, Zone: f.Zone, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),
-		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader, HasOldPeer: f.HasOldPeer,
+		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader,
 	}
 	for k, state := range states {
 		n.Jobs[state] = f.Jobs.Jobs[k]

@@ -42,7 +42,6 @@ type Stats struct {
 	Known, Reachable     int    // nodes of the cluster, including this one; peers that can take copies
 	Leader               string // its id; "" while there is none
 	Leaving              bool
-	HasOldPeer           bool  // a node of version 0.3 is linked
 	Sick                 bool  // the node cannot work
 	LinksSent, LinksRead int64 // bytes
 	BadMessages          int64

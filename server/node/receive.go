@@ -85,8 +85,6 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 		n.Queues.ReceiveMoved(from, m)
 	case *wire.Lookup:
 		n.Lookups.Answer(sh, from, m)
-	case *wire.Renewed:
-		n.Errands.ReceiveRenewed(m)
 	case *wire.Found:
 		n.Lookups.Receive(from, m)
 	case *wire.Stopping:

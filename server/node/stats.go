@@ -27,7 +27,7 @@ func (n statsNode) Now() int64 { return n.Clock.Now() }
 func (n statsNode) Members() (self stats.Member, peers []stats.Member) {
 	for _, m := range n.Peers.Members() {
 		if link := n.Peers.Links.State(m.ID); link.Up && !m.Suspect {
-			peers = append(peers, stats.Member{ID: m.ID, Session: link.Session, Leaving: m.Leaving, KnowsDigests: wire.Kind(link.Kinds) > wire.CommonKinds})
+			peers = append(peers, stats.Member{ID: m.ID, Session: link.Session, Leaving: m.Leaving})
 		}
 	}
 	return stats.Member{ID: n.Self.NodeID(), Leaving: n.Self.Leaving()}, peers

@@ -32,7 +32,6 @@ type View struct {
 // Leader is what a node knows about the leader and its queues.
 type Leader interface {
 	Leads() bool
-	IsOutdated() bool
 	HasLists() bool
 	HasFetched() bool
 	IsList(queue []byte) bool
@@ -62,9 +61,7 @@ func Of(v *View, cmd *Traits, args [][]byte) Route {
 		return AsksNodes
 	case cmd.Lists != NoLists:
 		return NeedsLeader
-	case cmd.StaysHere, !v.Leader.HasLists() && !v.Leader.HasFetched(), findsOwners(v, cmd), cmd.isClusterForm(args):
-		return Local
-	case cmd.IsNew != nil && cmd.IsNew(args):
+	case cmd.StaysHere, !v.Leader.HasLists() && !v.Leader.HasFetched(), cmd.AtOwner, cmd.isClusterForm(args):
 		return Local
 	case cmd.IsAddJob && v.Leader.IsOrdered(args[1]):
 		return NeedsLeader
@@ -76,9 +73,6 @@ func Of(v *View, cmd *Traits, args [][]byte) Route {
 	return Local
 }
 
-// findsOwners reports whether a command reaches the owners of its jobs from any node. A leader of version 0.3 takes no part in that.
-func findsOwners(v *View, cmd *Traits) bool { return cmd.AtOwner && !v.Leader.IsOutdated() }
-
 // readsOtherQueues reports whether a follower can try to answer a read of lists without the leader. WATCH needs one place for all
 // versions. Behind forwarded commands, the leader answers sooner.
 func readsOtherQueues(v *View, cmd *Traits, args [][]byte) bool {
@@ -89,8 +83,7 @@ func readsOtherQueues(v *View, cmd *Traits, args [][]byte) bool {
 	return !slices.ContainsFunc(queues, v.Leader.IsList) && v.Surveys.AsFollower()
 }
 
-// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node. Apart from SHOW, it is
-// needed only for a leader of version 0.3.
+// namesJobsOfLists reports whether the leader knows the jobs of a command at least as well as this node.
 func namesJobsOfLists(v *View, args [][]byte) (some bool) {
 	for _, word := range args[1:] {
 		id, _, valid, err := arg.ParseDelivery(word)
@@ -118,7 +111,7 @@ func Join(a, b Route) Route {
 // AtLeaderInExec reports whether a command of a transaction with the route r runs at the leader. ordered says that the transaction
 // writes a list or is conditional. If not, a command that depends on this node's jobs stays here, because the leader does not gather them.
 func AtLeaderInExec(v *View, r Route, ordered bool, cmd *Traits, args [][]byte) bool {
-	if findsOwners(v, cmd) { // the leader keeps the order
+	if cmd.AtOwner { // the leader keeps the order
 		return true
 	}
 	sameAnywhere := cmd.Reads != nil || cmd.IsAddJob || cmd.isClusterForm(args)

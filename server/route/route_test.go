@@ -15,12 +15,11 @@ import (
 type follower struct {
 	Leader
 	Surveys
-	oldLeader, forwarding bool
+	forwarding bool
 }
 
 func (follower) IsOrdered([]byte) bool                 { return false }
 func (follower) Leads() bool                           { return false }
-func (f follower) IsOutdated() bool                    { return f.oldLeader }
 func (follower) AsFollower() bool                      { return true }
 func (follower) HasLists() bool                        { return true }
 func (follower) HasFetched() bool                      { return false }
@@ -51,7 +50,6 @@ func TestOf(t *testing.T) {
 		{"pause list in", Traits{StaysHere: true}, follower{}, Local},
 		{"qpeek list 1 cluster", Traits{AsksNodes: true}, follower{}, Local},
 		{ack, Traits{AtOwner: true}, follower{}, Local},
-		{ack, Traits{AtOwner: true}, follower{oldLeader: true}, PrefersLeader},
 	} {
 		args := bytes.Fields([]byte(test.line))
 		row := slices.IndexFunc(catalog.Commands[:], func(c catalog.Command) bool { return c.Name == string(args[0]) })

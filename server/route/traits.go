@@ -21,8 +21,6 @@ type Traits struct {
 	AsksNodes bool
 	// AtOwner says that it runs at the owners of the jobs that it names; see session.Session.Change.
 	AtOwner bool
-	// IsNew reports whether such a command has an option that a leader of version 0.3 would refuse. It may be nil.
-	IsNew func(args [][]byte) bool
 
 	IsExec, IsAddJob, IsGetJob, IsWatch bool // set by For
 }

@@ -56,7 +56,7 @@ func (s *Session) forward(r *request) bool {
 	if r.heldBack = idle && s.avoidsLeader(r); r.heldBack || s.guest != nil || !s.openStream(idle) {
 		return false
 	}
-	if l.late > 0 || s.leaderLacks(r) || !s.markPushes(r) { // a leader that is late gets no further work
+	if l.late > 0 || !s.markPushes(r) { // a leader that is late gets no further work
 		return false
 	}
 	s.asksLeader(r)

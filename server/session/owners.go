@@ -116,16 +116,11 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 	for i := range o.Jobs {
 		w.ids[i] = o.Jobs[i].ID
 	}
-	if s.mustFinish(o.Op) {
+	if s.mustFinish() {
 		e.Finish(&s.Logged)
 	}
 	if s.holds() || !e.Step(&s.Logged) { // a step would wait for the shards that the hold has
 		s.awaitErrand(w, len(o.Text)+len(o.Body))
-		return
-	}
-	if o.Op == wire.OpWorking && e.Unknown > 0 && s.Node.Peers.HasOutdated() { // only for nodes of version 0.3
-		retry, err := s.Node.Errands.WorkingElsewhere(&o.Jobs[0].ID, o.Jobs[0].Token)
-		s.replyTally(int(retry), err)
 		return
 	}
 	s.replyTally(e.Sum, w.fault())
@@ -133,9 +128,8 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 
 // mustFinish reports whether the session must wait for an errand right now, because it could not keep later commands back.
 // In a hold it cannot: there the owners get the command after the list commands of the EXEC.
-func (s *Session) mustFinish(op wire.Op) bool {
-	asksOldNodes := op == wire.OpWorking && s.Node.Peers.HasOutdated()
-	return !s.holds() && (s.InExec || s.replyMode >= skipping || asksOldNodes)
+func (s *Session) mustFinish() bool {
+	return !s.holds() && (s.InExec || s.replyMode >= skipping)
 }
 
 // finishErrands runs the errands that have begun in a hold, so that the rest of the EXEC sees their changes.

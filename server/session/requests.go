@@ -3,7 +3,6 @@ package session
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/disqo/disqo/server/catalog"
 	"github.com/disqo/disqo/server/fault"
@@ -12,7 +11,6 @@ import (
 	"github.com/disqo/disqo/server/node/survey"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/route"
-	"github.com/disqo/disqo/store"
 )
 
 // A command for the leader that cannot run at once becomes a request. The requests of a session stand in a line. Each is
@@ -310,9 +308,7 @@ func (s *Session) tryRequest(r *request) bool {
 		s.failRequest(sickError(sick))
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && s.givesUpOnLeader(over):
 		s.runRequest(r)
-	case s.leaderLacks(r):
-		s.failRequest(fault.Text(store.ErrOldNode))
-	case over, r.mayHavePushed() && s.Node.Leader.IsOutdated():
+	case over:
 		s.failRequest(string(errNoLeader))
 	case r.heldBack:
 		s.requests.until = now + holdBackStep
@@ -321,23 +317,6 @@ func (s *Session) tryRequest(r *request) bool {
 		return false
 	}
 	return true
-}
-
-// leaderLacks reports whether a request needs sorted sets from a leader of version 0.3. That would reply ERR, for which phpredis throws
-// no exception.
-func (s *Session) leaderLacks(r *request) bool {
-	if !s.Node.Leader.IsOutdated() {
-		return false
-	}
-	forSets := func(cmd *Command) bool { return strings.HasPrefix(cmd.Name, "z") || strings.HasPrefix(cmd.Name, "bz") }
-	if r.tx != nil {
-		for cmd := range s.commandsOf(r.tx) {
-			if forSets(cmd) {
-				return true
-			}
-		}
-	}
-	return forSets(r.cmd)
 }
 
 // leaderWait returns for how many milliseconds a list command waits.

@@ -84,14 +84,11 @@ func (s *Session) leadersPart(r *request) []byte {
 			s.Node.Shards.BeginFetch(get.Queues[i])
 		}
 	}
-	args := [][]byte{[]byte("NOHANG")}
-	if !s.Node.Leader.IsOutdated() { // a leader of version 0.3 takes as many jobs as it has
-		var text []byte
-		for _, n := range shares {
-			text = append(strconv.AppendInt(text, int64(n), 10), ' ')
-		}
-		args = append(args, []byte(SharesOption), text)
+	var text []byte
+	for _, n := range shares {
+		text = append(strconv.AppendInt(text, int64(n), 10), ' ')
 	}
+	args := [][]byte{[]byte("NOHANG"), []byte(SharesOption), text}
 	return resp.AppendArgs(nil, r.cmd.Name, append(args, s.wordsOf(r)[1:]...))
 }
 

@@ -54,8 +54,6 @@ type Member struct {
 	ID      nodeset.ID
 	Session uint64 // of the link. A new one means that messages may be lost, or that the node has restarted
 	Leaving bool   // it is no collector
-
-	KnowsDigests bool
 }
 
 // Cluster has what one node knows about the queues of its cluster. It is safe for concurrent use, but only one goroutine
@@ -71,7 +69,6 @@ type Cluster struct {
 	self       *source
 	peers      []*source // in ascending order of their ids
 	collectors []*source // the members that can be collectors, in the same order
-	hasOldPeer bool      // one that knows no digests
 	view       uint32    // counts the changes of the members
 	settlesAt  int64     // from when on this node sends new totals
 	sentView   uint32    // the view in which it last sent all its totals
@@ -184,7 +181,6 @@ func (c *Cluster) setMembers(now int64, self Member, peers []Member, anew bool) 
 		s.Member, s.isMember, members = m, true, append(members, s)
 	}
 	c.self, c.peers = members[0], members[1:]
-	c.hasOldPeer = slices.ContainsFunc(peers, func(m Member) bool { return !m.KnowsDigests })
 	c.collectors = slices.DeleteFunc(slices.Clone(members), func(s *source) bool { return s.Leaving })
 	slices.SortFunc(c.collectors, func(a, b *source) int { return compareIDs(a.Member, b.Member) })
 	c.view++

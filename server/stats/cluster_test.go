@@ -41,7 +41,7 @@ type fakeNode struct {
 func newNetwork(t *testing.T, size int) *network {
 	net := &network{t: t, now: 1_700_000_000_000}
 	for i := range size {
-		n := &fakeNode{net: net, member: Member{ID: nodeset.ID{byte(i + 1)}, KnowsDigests: true}, maxQueues: 1 << 20}
+		n := &fakeNode{net: net, member: Member{ID: nodeset.ID{byte(i + 1)}}, maxQueues: 1 << 20}
 		n.queued, n.read = map[string]int{}, map[string]int{}
 		n.Cluster = New(n)
 		net.nodes = append(net.nodes, n)
@@ -83,9 +83,7 @@ func (n *fakeNode) SetCountingPeers(peers []Member) { n.counting = peers }
 func (n *fakeNode) Members() (self Member, peers []Member) {
 	for _, o := range n.net.nodes {
 		if o != n && !o.down {
-			m := o.member
-			m.KnowsDigests = m.KnowsDigests && n.member.KnowsDigests
-			peers = append(peers, m)
+			peers = append(peers, o.member)
 		}
 	}
 	return n.member, peers
@@ -112,9 +110,6 @@ func (n *fakeNode) OneQueue(name []byte) (st store.QueueStat, ok bool) {
 
 func (n *fakeNode) Send(to nodeset.ID, payload []byte) {
 	net, data := n.net, slices.Clone(payload)
-	if _, _, isControl := decodeControl(data); isControl && n.member.KnowsDigests {
-		require.True(net.t, net.nodes[to[0]-1].member.KnowsDigests)
-	}
 	net.bytes += len(data)
 	if net.messages++; !net.lossy {
 		net.wire = append(net.wire, func() { require.NoError(net.t, net.nodes[to[0]-1].Receive(n.member.ID, data)) })
@@ -218,31 +213,25 @@ func TestManyQueues(t *testing.T) {
 		require.Equal(t, []any{Queue{Queued: queues}, queues, 2, false}, []any{all.Sum, all.Queues, all.Nodes, all.Incomplete})
 		require.Len(t, all.Totals, ShownMax)
 	}
-	net.nodes[1].member.KnowsDigests = false
-	net.run(interval)
-	require.True(t, net.nodes[0].Incomplete([]byte("other")))
 }
 
-func TestIdleQueuesAreRepeatedOnlyForOldNodes(t *testing.T) {
+func TestIdleQueuesAreNotRepeated(t *testing.T) {
 	t.Parallel()
-	for _, allNew := range []bool{true, false} {
-		net := newNetwork(t, 3)
-		net.nodes[0].member.KnowsDigests = allNew
-		for i := range 90 {
-			net.nodes[i%3].queued[fmt.Sprint("q", i/2)] = 1
-		}
-		for _, down := range []bool{false, true, false} { // the collectors change
-			net.nodes[1].down = down
-			net.run(repeatAfter)
-		}
-		net.run(2 * expireAfter)
-		before, shown := net.bytes, net.nodes[2].Overview(nil)
-		net.run(10 * repeatAfter)
-		require.Equal(t, allNew, net.bytes-before == 10*6*controlSize)
-		require.Same(t, shown, net.nodes[2].Overview(nil))
-		for i := range 45 {
-			net.requireQueued(fmt.Sprint("q", i), 2)
-		}
+	net := newNetwork(t, 3)
+	for i := range 90 {
+		net.nodes[i%3].queued[fmt.Sprint("q", i/2)] = 1
+	}
+	for _, down := range []bool{false, true, false} { // the collectors change
+		net.nodes[1].down = down
+		net.run(repeatAfter)
+	}
+	net.run(2 * expireAfter)
+	before, shown := net.bytes, net.nodes[2].Overview(nil)
+	net.run(10 * repeatAfter)
+	require.Equal(t, 10*6*controlSize, net.bytes-before)
+	require.Same(t, shown, net.nodes[2].Overview(nil))
+	for i := range 45 {
+		net.requireQueued(fmt.Sprint("q", i), 2)
 	}
 }
 

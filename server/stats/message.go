@@ -13,7 +13,7 @@ import (
 //
 //	count of numbers 1 | queues: 2*length of the name, + 1 for a total | name | the numbers of Queue, signed
 //
-// Later versions may add more numbers to each queue, which are ignored. Peers that know digests also get control messages:
+// Later versions may add more numbers to each queue, which are ignored. There are also control messages:
 //
 //	controlDigest or controlRepeat 1 | digest 8, little-endian
 
@@ -88,7 +88,7 @@ func (w *writer) flush() {
 
 // decode reads a payload, and calls yield with each queue. The name is valid during the call.
 func decode(src []byte, yield func(name []byte, total bool, q Queue)) error {
-	if len(src) == 0 || src[0] < oldFields {
+	if len(src) == 0 || src[0] < numFields {
 		return fmt.Errorf("stats: STATS of %d bytes has too few numbers", len(src))
 	}
 	numbers := int(src[0])

@@ -26,12 +26,11 @@ func TestPayload(t *testing.T) {
 	q.Expired, q.Copies, q.CopyBytes, q.Groups, q.Obstacle = 11, 12, 13, 14, 15
 	entries := []entry{{"q", false, q}, {name: "ab", total: true}}
 	released := []byte{
-		15,
-		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20, 22, 24, 26, 28, 30,
-		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+		25,
+		2, 'q', 2, 4, 6, 8, 10, 12, 0xd8, 4, 15, 18, 20, 22, 24, 26, 28, 30, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+		5, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 	}
-	added := make([]byte, numFields-oldFields) // they ignore these
-	require.Equal(t, [][]byte{slices.Concat([]byte{numFields}, released[1:19], added, released[19:], added)}, encode(entries...))
+	require.Equal(t, [][]byte{released}, encode(entries...))
 	read, err := decodeAll(released)
 	require.NoError(t, err)
 	require.Equal(t, entries, read)

@@ -24,11 +24,8 @@ type Queue struct {
 	Sorted int64 // above 0 if it is a sorted set
 }
 
-// numFields is how many numbers a Queue has in a message. Version 0.3 has only the first oldFields.
-const (
-	numFields = 25
-	oldFields = 15
-)
+// numFields is how many numbers a Queue has in a message.
+const numFields = 25
 
 // Jobs returns the number of unfinished jobs.
 func (q *Queue) Jobs() int64 { return q.Queued + q.Active + q.Delayed + q.Dead }

@@ -30,9 +30,6 @@ func (c *Cluster) Queue(name []byte) (q Queue, nodes int, ok bool) {
 	return q.atLeastZero(), 1, ok
 }
 
-// oldQueuesMax is how many queues version 0.3 counts.
-const oldQueuesMax = 50_000
-
 // Incomplete reports whether the result of Queue may lack jobs of reachable nodes, however long the caller waits.
 func (c *Cluster) Incomplete(name []byte) bool {
 	c.mu.Lock()
@@ -42,8 +39,7 @@ func (c *Cluster) Incomplete(name []byte) bool {
 
 // omits is Incomplete for a name of some length. The caller holds c.mu.
 func (c *Cluster) omits(nameLen int) bool {
-	oldPeerIsFull := c.hasOldPeer && len(c.byName) >= oldQueuesMax*9/10 // some of its totals may be on their way
-	omitted := oldPeerIsFull || c.fullAt != 0 || nameLen > store.LongName
+	omitted := c.fullAt != 0 || nameLen > store.LongName
 	return omitted && len(c.peers) > 0
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Messages can be lost, so statistics expire unless their sender confirms them. It does that with one digest of all that the
 // receiver should have from it. If the receiver has something else, it asks the sender to repeat everything, and what is not
-// repeated expires. Version 0.3 knows no digests, so everything is repeated for it.
+// repeated expires.
 //
 // The callers of the methods in this file hold Cluster.mu.
 
@@ -50,12 +50,8 @@ func (c *Cluster) repair(now int64) {
 // confirm tells the peers that their statistics are still valid, and checks whether any of this node may have expired.
 func (c *Cluster) confirm(now int64) {
 	for _, p := range c.peers {
-		switch d := p.ownSent + c.self.held; {
-		case d == 0, p.needsRepeat, p.repeating:
-		case p.KnowsDigests:
+		if d := p.ownSent + c.self.held; d != 0 && !p.needsRepeat && !p.repeating {
 			p.out.sendControl(controlDigest, d)
-		default:
-			c.repeatFor(p)
 		}
 	}
 	c.walk.wanted = c.walk.wanted || c.nobody.held != 0

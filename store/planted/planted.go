@@ -91,7 +91,6 @@ const (
 	PurgeOnArrival       // a late QPURGE STATE goes by the states that jobs have when it arrives
 	PurgedCopies         // QPURGE STATE takes the copy of another node's job for an active job
 	OwnClock             // a node ignores the clocks of its peers
-	UnknownKind          // a node sends new kinds of messages to a peer of the previous version
 	StaleBody            // a holder keeps its body when NACK has replaced it
 	StaleHistory         // a holder keeps the history with which its copy began
 	numBugs
@@ -112,7 +111,7 @@ var names = [numBugs]string{
 	"early pop ack", "no yield", "usurper", "dropped move", "kept misplaced",
 	"unseen lease", "leaked slot", "sleepy limiter", "fast rate", "greedy group", "overtaking", "resend",
 	"uncounted try", "purge on arrival", "purged copies",
-	"own clock", "unknown kind", "stale body", "stale history",
+	"own clock", "stale body", "stale history",
 }
 
 // String returns the fault in a few words.

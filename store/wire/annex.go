@@ -5,18 +5,18 @@ import (
 	"math"
 )
 
-// The annex of a packet has the attributes for which version 0.3 has no place. It ends the packet, and a flag of the attributes
+// The annex of a packet has the attributes that few jobs have. It ends the packet, and a flag of the attributes
 // announces it:
 //
 //	annexGuard 8 | parts 1 | history | score 8 | length of all this 1
 //
-// Version 0.3 gets packets without it; see WithoutAnnex. Later versions may add parts before the length.
+// Later versions may add parts before the length.
 const (
 	annexHistory = 1 << iota
 	annexScore
 )
 
-// annexGuard is no valid time. So if a peer has just restarted as version 0.3, it drops the packet instead of misreading it.
+// annexGuard begins each annex. Readers skip it.
 const annexGuard uint64 = math.MaxUint64
 
 // hasAnnex reports whether attributes need an annex.
@@ -60,16 +60,3 @@ func (r *reader) cutAnnex(a *Attributes) {
 	}
 	r.fail(annex.err)
 }
-
-// WithoutAnnex returns a message as version 0.3 can read it. differs is false if that can read m itself.
-func WithoutAnnex(m Message) (plain Message, differs bool) {
-	p := m.pack()
-	if p.attributes == nil || !p.attributes.hasAnnex() {
-		return m, false
-	}
-	p.attributes = new(*p.attributes)
-	p.attributes.DropAnnex()
-	return p, true
-}
-
-func (p packet) pack() packet { return p }

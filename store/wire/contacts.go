@@ -24,7 +24,6 @@ const (
 )
 
 // Contacts has a node's contact with each of its peers. For each peer, in ascending order: FNV-1a hash of its id 8 | contact 1.
-// Nodes of version 0.3 report none.
 type Contacts string
 
 const contactSize = 9

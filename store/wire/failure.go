@@ -11,7 +11,7 @@ import (
 // Limits of the texts of a failure, in bytes.
 const (
 	MaxTrace  = 8 << 10 // a whole reason
-	MaxReason = 512     // its beginning, which is all that Attributes have, and all that version 0.3 takes
+	MaxReason = 512     // its beginning, which is all that Attributes have
 	MaxWorker = 255
 )
 

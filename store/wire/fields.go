@@ -91,7 +91,7 @@ const (
 	encodedBackingOff     = 1 << 0
 	encodedWaitsElsewhere = 1 << 1
 	encodedRestsGroup     = 1 << 2
-	encodedLeaseCounted   = 1 << 3 // version 0.3 ignores it
+	encodedLeaseCounted   = 1 << 3
 	encodedAnnex          = 1 << 4 // only in packets; see annex.go
 
 	attributeFlagsAt = 4*4 + 3*2

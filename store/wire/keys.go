@@ -5,7 +5,7 @@ import "github.com/disqo/disqo/store/jobid"
 // Claim asks whether a key is free, because the sender wants to add a job with it. The answer is Claimed.
 type Claim struct {
 	ID    jobid.ID // of the new job
-	Round uint8    // the answer repeats it; never 0, which version 0.3 always answers with "free"
+	Round uint8    // the answer repeats it; never 0
 	Queue []byte
 	Key   string
 	Owner jobid.ID // the job that had the key in the round before, if any

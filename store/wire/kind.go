@@ -38,8 +38,8 @@ const (
 	KindFound
 	KindNeedEarlier
 	KindBundle // see Bundle
-	KindRenew
-	KindRenewed
+	_          // 43 and 44 are retired
+	_
 	KindStop
 	KindKey
 	KindLead
@@ -104,8 +104,6 @@ var kinds = [endOfKinds]struct {
 	KindFound:       {"FOUND", partName},
 	KindNeedEarlier: {"NEEDEARLIER", partTime | partNumber | partName},
 	KindBundle:      {"BUNDLE", 0},
-	KindRenew:       {"RENEW", partTime | partNumber},
-	KindRenewed:     {"RENEWED", partNumber | partName},
 	KindStop:        {"STOP", 0},
 	KindKey:         {"KEY", partTime | partName},
 	KindLead:        {"LEAD", 0},
@@ -126,7 +124,7 @@ var kinds = [endOfKinds]struct {
 }
 
 // Known reports whether this version knows the kind.
-func (k Kind) Known() bool { return k >= KindReplJob && k < endOfKinds }
+func (k Kind) Known() bool { return k < endOfKinds && kinds[k].name != "" }
 
 // String returns the name of the kind in the protocol.
 func (k Kind) String() string {

@@ -43,7 +43,7 @@ type Lead struct {
 
 const (
 	leadSearching = 1 << iota
-	_             // version 0.3 sets it while it has an outdated peer, and follows nobody then
+	_             // retired
 	leadServes
 	leadAsks
 	leadSlow
@@ -51,7 +51,7 @@ const (
 )
 
 // Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1 | length 4 | contacts |
-// length 4 | voters. Version 0.3 ends after the flags.
+// length 4 | voters. Without contacts and voters, it ends after the flags.
 func (m *Lead) Append(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
 	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks) | bit(m.Slow, leadSlow)
@@ -96,7 +96,7 @@ const (
 	Named                        // the queues in Names have jobs here
 	Answered
 	Counted // Names has the change counts of each shard, for WATCH
-	Past    // Names has the elements that have lately ended in each shard; version 0.3 does not know this step
+	Past    // Names has the elements that have lately ended in each shard
 	steps
 )
 

@@ -27,17 +27,13 @@ func (p *packet) location() Location {
 type Queued struct {
 	Location
 	ByClient bool // a command put it there, which ends a lease
-	Vouched  bool // this answers a Takeover, and says only that the sender can reach that node
 }
 
-const (
-	queuedByClient = 1 << 1
-	queuedVouched  = 1 << 2
-)
+const queuedByClient = 1 << 1 // version 0.4 also reads 1 << 2, so that must get no other meaning
 
 func (m *Queued) pack() packet {
 	p := m.packAs(KindQueued)
-	p.flags = bit(m.ByClient, queuedByClient) | bit(m.Vouched, queuedVouched)
+	p.flags = bit(m.ByClient, queuedByClient)
 	return p
 }
 
@@ -47,7 +43,7 @@ type Leased struct {
 	Holders    nodeset.Set
 	ByClient   bool // a command has just begun or renewed the lease; the kind is WORKING then
 	BackingOff bool // no consumer has the job: it waits after a failure
-	Uncounted  bool // the failure of this delivery would be a new try; version 0.3 does not say so
+	Uncounted  bool // the failure of this delivery would be a new try
 }
 
 const (
@@ -75,7 +71,7 @@ type WillQueue struct {
 	Attributes  *Attributes
 	Locate      bool // the sender has restarted: also answer Absent
 	AOFComplete bool // with Locate: the sender has lost no job, so also answer Dropped
-	Takeover    bool // the sender cannot reach the node that had the job: say so if you can
+	Takeover    bool // the sender cannot reach the node that had the job
 	Audit       bool // the sender only checks that the job is still there: also answer Absent
 }
 

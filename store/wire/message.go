@@ -115,7 +115,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindMoved:
 		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.job, Holders: p.holders}
 	case KindQueued:
-		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient), Vouched: p.has(queuedVouched)}
+		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient)}
 	case KindLeased, KindWorking:
 		return &Leased{
 			Location: p.location(), Holders: p.holders, ByClient: p.kind == KindWorking,
@@ -142,10 +142,6 @@ func (p *packet) unpack(r *Reused) Message {
 		return &Lookup{ID: p.id, Round: p.serial}
 	case KindFound:
 		return &Found{ID: p.id, Round: p.serial, Known: p.has(foundKnown), Queue: p.name}
-	case KindRenew:
-		return &Renew{ID: p.id, Request: p.number, Token: p.time}
-	case KindRenewed:
-		return &Renewed{ID: p.id, Request: p.number, Retry: p.amount, NoJob: p.has(renewedNoJob), TooLate: p.has(renewedTooLate)}
 	case KindSetAck:
 		if p.holders.Empty() {
 			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep), End: p.end}

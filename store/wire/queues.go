@@ -7,7 +7,7 @@ type NeedJobs struct {
 	Polls bool   // no consumer waits at the sender, but some poll
 }
 
-const needJobsPolls = 1 << 0 // version 0.3 also sets 1 << 2, so that must get no other meaning
+const needJobsPolls = 1 << 0
 
 func (m *NeedJobs) pack() packet {
 	return packet{kind: KindNeedJobs, name: m.Queue, amount: m.Count, flags: bit(m.Polls, needJobsPolls)}
@@ -32,7 +32,7 @@ type Pause struct {
 	Queue []byte
 	State uint8  // a store.Pause
 	At    int64  // milliseconds, by the clock of the node that got the command
-	For   uint32 // see settings.Queue.PausedFor; version 0.3 ignores it
+	For   uint32 // see settings.Queue.PausedFor
 }
 
 func (m *Pause) pack() packet {

@@ -22,7 +22,7 @@ type HasRevision struct {
 
 const revisionAsks = 1 << 0
 
-// revisionAt is where the other id of a packet has the revision, in REVISION and after attributes. Version 0.3 ignores these bytes.
+// revisionAt is where the other id of a packet has the revision, in REVISION and after attributes.
 const revisionAt = len(jobid.ID{}) - 8
 
 func (p *packet) setRevision(revision uint64) { le.PutUint64(p.otherID[revisionAt:], revision) }

@@ -68,9 +68,8 @@ func examples() []Message {
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},
 		&NeedEarlier{Queue: queue, Count: 29, Priority: 10, Created: 39, Round: 40},
-		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}}, &Queued{Location: lease, Vouched: true},
+		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Leased: true}},
 		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Audit: true}, &Delayed{ID: id},
-		&Renew{ID: id, Request: 39, Token: 40}, &Renewed{ID: id, Request: 39, Retry: 21, NoJob: true}, &Renewed{ID: id, TooLate: true},
 		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
 		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
 		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
@@ -106,7 +105,9 @@ func TestMessagesArriveAsSent(t *testing.T) {
 			seen[kind] = true
 		}
 	}
-	require.Len(t, seen, int(endOfKinds-KindReplJob), "each kind has an example")
+	for kind := range endOfKinds {
+		require.Equal(t, kind.Known(), seen[kind], "kind %d has an example", kind)
+	}
 }
 
 // Nodes of the previous release read these bytes, so no line of the file may change.

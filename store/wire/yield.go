@@ -18,7 +18,7 @@ func (y Yield) Fresh() bool { return y != 0 && y&1 == 0 }
 // Delivered returns what a fresh Yield becomes with the next delivery.
 func (y Yield) Delivered() Yield { return y | 1 }
 
-// setYield puts a Yield where version 0.3 ignores it: one half behind the extension of the attributes, and one into the amount.
+// setYield puts a Yield into two spare fields: one half behind the extension of the attributes, and one into the amount.
 func (p *packet) setYield(y Yield) {
 	le.PutUint32(p.otherID[ExtensionSize:], uint32(y))
 	p.amount = uint32(y >> 32)

@@ -33,7 +33,6 @@ type Job struct {
 	sighting
 	Owner  string // "" if no node knows the job
 	Reason []byte
-	Word   []byte // the id as the client has written it, perhaps with a token; nil if it has not named the job
 }
 
 // shownExtra is about what SHOW FULL has besides the texts of a job, in bytes.

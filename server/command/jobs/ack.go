@@ -36,9 +36,6 @@ func AckJob(s *session.Session, args [][]byte) {
 	}
 }
 
-// AckIsNew is route.Traits.IsNew for ACKJOB. A leader of version 0.3 hears of a failure like any other holder.
-func AckIsNew(args [][]byte) bool { return len(args) > 2 && arg.Is(args[2], "FAILED") }
-
 // WAITJOB id ms-timeout [WITHRESULT]
 func WaitJob(s *session.Session, args [][]byte) {
 	id, ok, err := jobid.Parse(args[1])

@@ -25,29 +25,9 @@ func Nack(s *session.Session, args [][]byte) {
 		s.Reply.Error("ERR BODY belongs to one job: send a NACK for each")
 	case int64(len(c.Body)) > limit:
 		s.Errorf("ERR job of %d bytes exceeds max-job-size %d", len(c.Body), limit)
-	case needsUpgrade(&c) && !s.Node.Peers.View().OldNodes.Empty():
-		s.Reply.Error("OLDNODE a node of version 0.3 is a member, and does not know BODY, TTL or YIELD, so nothing was changed; upgrade it, or add a new job instead")
 	default:
 		s.Change(&session.Change{Command: c, IDs: ids})
 	}
-}
-
-// needsUpgrade reports whether a NACK has an option that all holders must know.
-func needsUpgrade(c *wire.Command) bool { return c.Body != nil || c.TTL > 0 || c.Yield }
-
-// NackIsNew is route.Traits.IsNew for NACK.
-func NackIsNew(args [][]byte) bool {
-	c := wire.Command{Op: wire.OpNack}
-	_, err := splitOptions("NACK", args, &c)
-	return err == nil && (needsUpgrade(&c) || c.Trace() != nil)
-}
-
-// BuryIsNew is route.Traits.IsNew for BURY.
-func BuryIsNew(args [][]byte) bool {
-	args, _ = arg.CutCluster(args)
-	c := wire.Command{Op: wire.OpBury}
-	_, err := splitOptions("BURY", args, &c)
-	return err == nil && c.Trace() != nil
 }
 
 // BURY id[:token] [id[:token] ...] [REASON text] [CLUSTER]
@@ -59,7 +39,7 @@ func Bury(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	changeJobs(s, &session.Change{Command: c, IDs: ids, Cluster: cluster}, "bury", args[1+len(ids):])
+	s.Change(&session.Change{Command: c, IDs: ids, Cluster: cluster})
 }
 
 // splitOptions returns the job IDs of NACK or BURY, and puts the options into c, which then shares the memory of the arguments.
@@ -157,5 +137,5 @@ func Promote(s *session.Session, args [][]byte) {
 		return
 	}
 	c := wire.Command{Op: wire.OpPromote, Priority: uint32(priority)}
-	changeJobs(s, &session.Change{Command: c, IDs: args[1:2], Cluster: cluster}, "promote", args[2:])
+	s.Change(&session.Change{Command: c, IDs: args[1:2], Cluster: cluster})
 }

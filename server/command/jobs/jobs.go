@@ -11,7 +11,7 @@ import (
 // DELJOB id [id ...] [CLUSTER]
 func DelJob(s *session.Session, args [][]byte) {
 	if rest, cluster := arg.CutCluster(args); cluster {
-		changeInCluster(s, change{op: wire.OpDiscard, ids: rest[1:], direct: s.Node.Peers.HasOutdated(), part: DiscardPart})
+		deleteInCluster(s, rest[1:])
 	} else {
 		s.DeleteJobs(args[1:])
 	}
@@ -24,11 +24,11 @@ func ForJobs(op wire.Op) func(*session.Session, [][]byte) {
 	}
 }
 
-// WithCluster is ForJobs for a command that may have the option CLUSTER: ENQUEUE or KICKJOB. part is its name.
-func WithCluster(op wire.Op, part string) func(*session.Session, [][]byte) {
+// WithCluster is ForJobs for a command that may have the option CLUSTER: ENQUEUE or KICKJOB.
+func WithCluster(op wire.Op) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
 		args, cluster := arg.CutCluster(args)
-		changeJobs(s, &session.Change{Command: wire.Command{Op: op}, IDs: args[1:], Cluster: cluster}, part, nil)
+		s.Change(&session.Change{Command: wire.Command{Op: op}, IDs: args[1:], Cluster: cluster})
 	}
 }
 

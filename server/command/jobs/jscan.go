@@ -135,11 +135,6 @@ func (a *jScanArgs) search(s *session.Session) *search.Query {
 	return q
 }
 
-// isNew reports whether the arguments have an option that version 0.3 does not know.
-func (a *jScanArgs) isNew() bool {
-	return a.latest || a.text != nil || a.filter.NotRetrying || a.filter.NotScheduled
-}
-
 // JSCAN shows the jobs in the queues that the user may access.
 //
 // JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern | SEARCH text] [UNIQUE key] [REASON text] [LATEST]
@@ -149,8 +144,6 @@ func JScan(s *session.Session, args [][]byte) {
 	switch {
 	case err != nil:
 		s.Fail(err)
-	case a.Cluster && a.isNew() && s.Node.Peers.HasOutdated():
-		s.Reply.Error("OLDNODE a node of version 0.3 does not know SEARCH, LATEST, or the states retrying and scheduled: leave them out")
 	case a.Cluster, a.latest:
 		jScanCluster(s, &a, args)
 	case a.reply == replyReasons:

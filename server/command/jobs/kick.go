@@ -147,7 +147,7 @@ func (a *kickArgs) kickBatch(s *session.Session, q *session.Inquiry, ids []jobid
 		otherReason := a.reason != nil && !store.ReasonIs(j.Reason, a.reason)
 		return j.State != store.Dead || otherReason
 	})
-	kicked, _, err = change{op: wire.OpKick, direct: s.Node.Peers.HasOutdated(), part: "kickjob"}.runAtOwners(q, jobs)
+	kicked, _, err = runAtOwners(q, wire.OpKick, jobs)
 	return kicked, err
 }
 

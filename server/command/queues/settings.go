@@ -44,18 +44,10 @@ func QSet(s *session.Session, args [][]byte) {
 	s.Reply.Status("OK")
 }
 
-const errOldBrackets fault.Reply = `OLDNODE a node of version 0.3 cannot read brackets in a glob: upgrade it first, or write \[ for a literal bracket`
-
 // set decides what the brackets of a pattern mean, and stores its setting. They are literal if the user's own rule has them, as ~t[1]:*.
 func set(s *session.Session, setting *rules.Setting) error {
 	setting.Classes = s.Node.Rules.Book().MeansClasses(setting.Pattern)
 	setting.Classes = setting.Classes && mayReach(s, setting)
-	switch old := !s.Node.Peers.View().OldNodes.Empty(); {
-	case old && setting.Classes:
-		return errOldBrackets
-	case old && setting.MaxCrashes > 0:
-		return fault.Reply("OLDNODE a node of version 0.3 does not know MAXCRASHES: upgrade it first")
-	}
 	return s.Node.Rules.Set(setting, &s.Logged)
 }
 

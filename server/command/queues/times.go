@@ -27,7 +27,7 @@ func QTimes(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	answers, _ := q.AskAll(TimesPart, args[1]) // nodes of version 0.3 measure nothing, and reply with an error
+	answers, _ := q.AskAll(TimesPart, args[1]) // a node that replies with an error adds no times
 	var waiting, running durations
 	for _, a := range answers {
 		times, _, err := inquiry.ReadRecords[recentTimes](a, 0, 0)

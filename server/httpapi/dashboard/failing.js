@@ -35,7 +35,7 @@ export function failingQueues() {
 // latestFailure returns the job of a queue that has failed last, as far as a few jobs tell. A job without a back-off is queued again at
 // once. Such jobs are read apart, because new ones would hide all others.
 async function latestFailure(k, leaving) {
-  const lists = live.node.hasOldPeer ? ['delayed,dead', 'queued,active'] : ['retrying,dead&latest=true', 'queued,active,finished&latest=true']
+  const lists = ['retrying,dead&latest=true', 'queued,active,finished&latest=true']
   const jobs = []
   for (const query of lists) jobs.push(...(await get(`/v1/queues/${k}/jobs?cluster=true&count=20&state=${query}`, leaving)).jobs)
   return jobs.filter(lastError).sort((a, b) => (b.failedAt ?? 0) - (a.failedAt ?? 0))[0]

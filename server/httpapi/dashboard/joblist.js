@@ -4,7 +4,7 @@ import { button, h, keyed, say, table, text } from './dom.js'
 import { count, plural } from './format.js'
 import { jobQuery } from './jobquery.js'
 import { columnsFor, dueAt, jobRow, updateJobRow } from './jobrow.js'
-import { live, now } from './live.js'
+import { now } from './live.js'
 import { progress } from './progress.js'
 import { Page, Scan, restAfter } from './scan.js'
 import { selection } from './selection.js'
@@ -42,9 +42,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   const warning = h('p', { class: 'problem warn', role: 'status', hidden: true })
   const empty = h('p', { class: 'empty' })
   const more = button('Show more', showMore, 'browse')
-  const lacks = h('p', { class: 'muted', hidden: true })
   let pass = null // the one in the table; null until the first event
-  let hadOldPeer = false // when the list was last read from its start
   let limit = pageSize // of the rows
   let outcome = null // of the last reading that the user started; null while it runs
   let changing = false // an action or "Select all matches" is running
@@ -58,7 +56,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   // read continues a pass until it has enough jobs, or all.
   async function read(p, enough, signal, afterStep) {
     while (!p.scan.done && p.found.size <= enough) {
-      for (const job of (await p.scan.next(signal)).filter(p.keeps)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
+      for (const job of await p.scan.next(signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
       afterStep?.()
     }
     if (!p.scan.done || peek || limit > pageSize) return // rows must not move after "Show more"
@@ -100,7 +98,6 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   }
 
   function reload() {
-    hadOldPeer = live.node.hasOldPeer
     pass = newPass()
     limit = pageSize
     chosen.replace(new Map())
@@ -127,7 +124,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
       const states = new Map()
       while (!scan.done && states.size < selectedMax) {
         show(`Selecting: ${count(states.size)} found`)
-        for (const job of (await scan.next(signal)).filter(pass.keeps)) states.set(job.id, job.state)
+        for (const job of await scan.next(signal)) states.set(job.id, job.state)
       }
       if (!scan.done) notice(`Only the first ${count(states.size)} matches are selected.`, 'bad')
       if (scan.silentNodes.size > 0) notice(`The selection may lack jobs. ${incomplete(scan.silentNodes)}`, 'bad')
@@ -181,7 +178,6 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
     say(empty, rows.length === 0 ? emptyText() : '')
     card.hidden = jobs.el.hidden && empty.hidden
     say(warning, incomplete(pass.scan.silentNodes))
-    say(lacks, pass.lacks)
     text(status, describe(rows.length))
     chosen.update(rows, complete && !(peek && rows.length === pageSize), changing)
     const hasHiddenRows = pass.found.size > limit
@@ -190,13 +186,13 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   }
 
   const card = h('div', { class: 'card' }, jobs.el, empty)
-  const el = h('div', { id: 'jobs', tabindex: -1 }, h('div', { class: 'toolbar' }, chosen.el, work.el, status), work.problem, warning, lacks, card, more)
+  const el = h('div', { id: 'jobs', tabindex: -1 }, h('div', { class: 'toolbar' }, chosen.el, work.el, status), work.problem, warning, card, more)
   return {
     el,
     reload,
     update() {
       const untouched = chosen.isEmpty() && limit === pageSize && outcome !== 'stopped'
-      if (!pass || (hadOldPeer !== live.node.hasOldPeer && !changing)) reload()
+      if (!pass) reload()
       else if (repeats && untouched && !work.busy() && performance.now() >= repeatAt) repeat()
       draw()
     },

@@ -54,12 +54,12 @@ const age = ({ oldest }) => (oldest === 0 ? 0 : Math.max(0, now() - oldest))
 // others as active.
 export const jobsHere = (jobs) => `This node stores ${count(jobs.queued)} queued, ${count(jobs.delayed)} delayed and ${count(jobs.dead)} dead jobs, and ${count(jobs.active)} that are running or are spare copies.`
 
-// partialTotals returns a warning if the totals lack some nodes, queues or failures, and otherwise ''.
+// partialTotals returns a warning if the totals lack some nodes or queues, and otherwise ''.
 export function partialTotals() {
   if (live.node.cluster?.incomplete) return 'Incomplete: the totals do not cover all queues.'
   const [counted, known] = [live.node.cluster?.nodes ?? 1, live.node.peers.length + 1]
   if (counted < known) return `Incomplete: the totals are those of ${count(counted)} of ${count(known)} nodes.`
-  return live.node.hasOldPeer ? 'A node of version 0.3 is in the cluster, so outcomes may be missing, and retrying jobs may be counted as scheduled.' : ''
+  return ''
 }
 
 const figureColumn = (name) => ({ name, label: figures[name][0], title: figures[name][1], num: true, sort: true })

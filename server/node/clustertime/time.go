@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
@@ -105,9 +104,7 @@ func (c *Time) Compare(now int64) {
 }
 
 func (c *Time) postClock(to uint16, m wire.Clock) {
-	if id := c.peers.Index.ID(to); peers.Knows(c.peers.Links.State(id), wire.KindClock) {
-		c.peers.Links.Post(id, replication.AppendFrame(nil, byte(wire.KindClock), m.Append), nil)
-	}
+	c.peers.Send(nodeset.Of(to), wire.KindClock, m.Append, nil)
 }
 
 // Receive handles a question or an answer.

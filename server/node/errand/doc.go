@@ -3,7 +3,6 @@
 //	orders.go   run it for the jobs that this node owns (COMMAND); read it first
 //	errand.go   take it to the owners of the others
 //	held.go     return the jobs of a worker whose connection has ended
-//	renew.go    WORKING at nodes of version 0.3 (RENEW)
 //
 // No other lock is taken under those of this package.
 package errand

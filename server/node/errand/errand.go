@@ -138,7 +138,7 @@ func (e *Errand) waits() bool {
 // askable returns the other nodes that can answer.
 func (e *Errand) askable() nodeset.Set {
 	v := e.errands.peers.View()
-	return peers.Working(v).Minus(v.Gone).Minus(v.Outdated).Minus(e.silent).Minus(e.linking)
+	return peers.Working(v).Minus(v.Gone).Minus(e.silent).Minus(e.linking)
 }
 
 // nextRound ends a round, and begins the next one.

@@ -30,7 +30,7 @@ func (es *Errands) ReturnHeld(held []wire.Target, worker string) {
 // gone, so it leaves them to the leader if it can; see returnForPeer.
 func (es *Errands) ReturnToOwners(held []wire.Target, worker string) {
 	v := es.peers.View()
-	if to := es.obeying(); v.Leader != nodeset.Self && to.Has(v.Leader) {
+	if to := peers.Working(v); v.Leader != nodeset.Self && to.Has(v.Leader) {
 		es.sendReturns(nodeset.Of(v.Leader), wire.Order{Command: crashOf(worker), TakeOver: true}, held)
 	} else {
 		es.sendReturns(to, wire.Order{Command: crashOf(worker)}, held)
@@ -42,12 +42,7 @@ func (es *Errands) ReturnToOwners(held []wire.Target, worker string) {
 func (es *Errands) returnForPeer(held []wire.Target, worker string) {
 	unknown := slices.DeleteFunc(slices.Clone(held), func(t wire.Target) bool { return es.shards.Get(&t.ID, func(*store.Job) {}) })
 	es.ReturnHeld(held, worker)
-	es.sendReturns(es.obeying(), wire.Order{Command: crashOf(worker)}, unknown)
-}
-
-// obeying returns the peers that can run an order now.
-func (es *Errands) obeying() nodeset.Set {
-	return es.peers.Knowing(peers.Working(es.peers.View()), wire.KindCommand)
+	es.sendReturns(peers.Working(es.peers.View()), wire.Order{Command: crashOf(worker)}, unknown)
 }
 
 func (es *Errands) sendReturns(to nodeset.Set, order wire.Order, held []wire.Target) {

@@ -30,8 +30,7 @@ type state struct {
 	peers     *peers.Peers
 	errorText func(error) string
 
-	rounds   rounds
-	renewals renewals
+	rounds rounds
 }
 
 // New returns the Errands of a node.

@@ -229,9 +229,9 @@ func (l *Leader) offer(t *task) {
 	}
 }
 
-// sendPastElements ends the offers of a shard. A leader of version 0.3 gets no repeated pushes, so it does not need them.
+// sendPastElements ends the offers of a shard.
 func (l *Leader) sendPastElements(t *task) {
-	if t.question.Step == wire.AskMisplaced || l.peers.View().OldNodes.Has(t.from) {
+	if t.question.Step == wire.AskMisplaced {
 		return
 	}
 	m := &wire.Gather{Step: wire.Past, Names: make([][]byte, t.shard+1)}

@@ -134,12 +134,6 @@ func (l *Leader) Resign(ctx context.Context) {
 	}
 }
 
-// IsOutdated reports whether the node follows one of version 0.3.
-func (l *Leader) IsOutdated() bool {
-	v := l.peers.View()
-	return v.Outdated.Has(v.Leader)
-}
-
 // Forwards reports whether a leader other than this node takes its commands now.
 func (l *Leader) Forwards() bool { return forwards(l.peers.View()) }
 

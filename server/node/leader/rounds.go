@@ -75,7 +75,7 @@ func (l *Leader) Gather(names [][]byte, wake func()) *Round {
 	return r
 }
 
-// Census asks the followers which of the selected queues have jobs. Those of version 0.3 name all their queues. For wake, see Gather.
+// Census asks the followers which of the selected queues have jobs. For wake, see Gather.
 func (l *Leader) Census(sel shards.Selection, wake func()) *Round {
 	r := &Round{wake: wake, named: map[string]bool{}}
 	l.openRound(r, &wire.Gather{Step: wire.AskNames, Names: sel.Words()})

@@ -44,7 +44,6 @@ type Node struct {
 	*node.Node
 	Cluster   *Cluster
 	Receive   func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte)
-	Kinds     uint8  // the highest kind of message that it knows
 	Boot      uint64 // how often it was started
 	Resets    uint64 // how often the links to it were closed and opened again
 	Stopped   bool
@@ -69,7 +68,7 @@ func NewCluster(t testing.TB, size int) *Cluster {
 		list = append(list, peers.Peer{ID: fmt.Sprintf("%040x", 0x1234567*(i+1))})
 	}
 	for i, p := range list {
-		m := &Node{Cluster: c, Kinds: uint8(wire.LastKind), ScheduledJob: PlainJob}
+		m := &Node{Cluster: c, ScheduledJob: PlainJob}
 		m.Start(p.ID, uint64(i))
 		c.Nodes = append(c.Nodes, m)
 	}
@@ -156,7 +155,7 @@ func (m Links) State(id nodeset.ID) replication.LinkState {
 	}
 	return replication.LinkState{
 		Up: !o.Stopped && !o.Cut, Pong: cmp.Or(o.SlowSince, m.Cluster.Now+m.ClockAhead), PingSent: o.SlowSince,
-		Session: o.Boot + o.Resets, Boot: o.Boot, Kinds: o.Kinds, Outbox: o.Waiting, Refused: o.Refuses,
+		Session: o.Boot + o.Resets, Boot: o.Boot, Outbox: o.Waiting, Refused: o.Refuses,
 	}
 }
 
@@ -175,7 +174,6 @@ func (m Links) Post(to nodeset.ID, frames []byte, _ replication.LogWait) bool {
 		m.Cluster.Other++
 	}
 	m.Cluster.Bytes += len(data)
-	require.LessOrEqual(m.Cluster.T, typ, o.Kinds)
 	m.Cluster.Wire = append(m.Cluster.Wire, func() {
 		if !o.Stopped && !o.Cut && m.Cluster.Broken[[2]*Node{m.Node, o}] == 0 {
 			o.Receive(m.Self.NodeID(), 1, typ, data[replication.FrameOverhead:])

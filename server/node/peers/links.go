@@ -10,7 +10,6 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -34,12 +33,6 @@ func (p *Peers) newLinks(o *Options) Links {
 // Link returns the state of the link to a peer.
 func (p *Peers) Link(peer uint16) replication.LinkState { return p.Links.State(p.Index.ID(peer)) }
 
-// lacks reports whether a linked peer does not know a kind of message. It may have restarted as an older version since the caller chose it.
-func (p *Peers) lacks(number uint16, kind wire.Kind) bool {
-	link := p.Link(number)
-	return link.Up && !Knows(link, kind)
-}
-
 // Send posts a message to some peers, and reports whether all links have taken it. If wait is not nil, the message waits for it.
 func (p *Peers) Send(to nodeset.Set, kind wire.Kind, encode func([]byte) []byte, wait replication.LogWait) bool {
 	if to.Empty() {
@@ -47,10 +40,6 @@ func (p *Peers) Send(to nodeset.Set, kind wire.Kind, encode func([]byte) []byte,
 	}
 	frame, taken := replication.AppendFrame(nil, byte(kind), encode), true
 	for number := range to.Each {
-		if kind > wire.CommonKinds && p.lacks(number, kind) {
-			taken = false
-			continue
-		}
 		taken = p.Links.Post(p.Index.ID(number), frame, wait) && taken
 	}
 	return taken
@@ -122,7 +111,7 @@ func (p *Peers) Linking(now int64) nodeset.Set {
 			linking = linking.With(m.number)
 		}
 	}
-	return linking.Minus(v.Gone).Minus(v.Outdated)
+	return linking.Minus(v.Gone)
 }
 
 // hasOpened reports whether a peer has begun to use its latest link to this node. session is 0 if none is known.
@@ -262,20 +251,4 @@ func (p *Peers) SettleLinks() {
 		}
 	}
 	p.RenewLinks(func(net.Conn) bool { return true }) // connections end when everything is read
-}
-
-// Knows reports whether the peer of a link understands messages of a kind. Every peer knows those up to wire.CommonKinds.
-func Knows(peer replication.LinkState, kind wire.Kind) bool {
-	return peer.Kinds >= uint8(kind) || planted.Is(planted.UnknownKind)
-}
-
-// Knowing returns those of some peers that understand a kind of message.
-func (p *Peers) Knowing(peers nodeset.Set, kind wire.Kind) (know nodeset.Set) {
-	peers.Each(func(number uint16) bool {
-		if Knows(p.Link(number), kind) {
-			know = know.With(number)
-		}
-		return true
-	})
-	return know
 }

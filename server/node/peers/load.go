@@ -2,7 +2,6 @@ package peers
 
 import (
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // BulkBacklog is how many bytes may wait in an outbox before work that is not urgent pauses.
@@ -42,11 +41,6 @@ func (l Load) Lag(peer uint16) (ms int64, up bool) {
 		ms = max(ms, l.Peers.clock.Now()-link.PingSent)
 	}
 	return ms, link.Up
-}
-
-// TakesBodiless implements store.Links.
-func (l Load) TakesBodiless(peer uint16) bool {
-	return Knows(l.Peers.Link(peer), wire.KindSurvey)
 }
 
 // HaveRoom reports whether bulk may follow to all of some peers. It waits for none that does not answer.

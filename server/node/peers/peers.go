@@ -155,7 +155,6 @@ type member struct {
 	failedAt    int64  // when it failed, ms; 0: it did not
 	lost        bool   // it failed so long ago that its copies are replaced
 	away        bool   // it could not be reached, or one of the two links is new
-	outdated    bool   // it was of version 0.3 when it last had a link
 
 	inSession  uint64   // of the latest link that the peer has used
 	copiedOver sessions // when TakeReplaced last ran

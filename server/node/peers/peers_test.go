@@ -19,7 +19,6 @@ import (
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // loneBus cannot connect to any node.
@@ -131,24 +130,4 @@ func TestLeavingPeerHearsOfLeases(t *testing.T) {
 	require.Zero(t, b.Shards.QueueLen([]byte("q")))
 	c.Run(3 * time.Second)
 	b.Fetch("q", 1)
-}
-
-func TestSendLeavesOutPeersThatLackTheKind(t *testing.T) {
-	c := nodetest.NewCluster(t, 3)
-	c.Run(time.Second)
-	c.Nodes[2].Kinds, c.Wire = uint8(wire.CommonKinds), nil
-	p := c.Nodes[0].Peers
-	require.False(t, p.Send(p.View().Known, wire.KindClock, (&wire.Clock{}).Append, nil))
-	require.Len(t, c.Wire, 1)
-}
-
-func TestBrokenLinkIsNoOldVersion(t *testing.T) {
-	t.Parallel()
-	c := nodetest.NewCluster(t, 2)
-	a, b := c.Nodes[0], c.Nodes[1]
-	c.Run(time.Second)
-	b.Kinds = uint8(wire.CommonKinds)
-	require.True(t, a.Peers.SomeLackSurveys())
-	b.Kinds, b.Cut = 0, true
-	require.False(t, a.Peers.SomeLackSurveys())
 }

@@ -110,12 +110,9 @@ func (d *Draft) addLink(now int64, m *member) {
 	reachable := lives && !m.Leaving
 	if link.Up {
 		m.heardID = cmp.Or(m.heardID, link.Boot)
-		m.outdated = !Knows(*link, wire.KindCommand)
 	}
 	v.Known = v.Known.With(m.number)
 	addIf(&v.Lost, m.lost)
-	addIf(&v.Outdated, link.Up && m.outdated)
-	addIf(&v.OldNodes, m.outdated)
 	addIf(&v.Unheard, link.Up && m.heardID != link.Boot)
 	addIf(&v.Congested, pongs && !answers && !m.Failed)
 	addIf(&v.Leavers, answers && lives && m.Leaving)
@@ -189,19 +186,6 @@ func (p *Peers) HasSilent() bool {
 
 // Standalone reports whether the node serves its own lists without further ado, because it has no peers.
 func (p *Peers) Standalone() bool { return p.view.Load().Role == store.Standalone }
-
-// HasOutdated reports whether a node of version 0.3 is linked.
-func (p *Peers) HasOutdated() bool { return !p.view.Load().Outdated.Empty() }
-
-// SomeLackSurveys reports whether a node of version 0.3 is linked. It shows its jobs only by handing them over.
-func (p *Peers) SomeLackSurveys() bool {
-	for number := range Working(p.view.Load()).Each {
-		if p.lacks(number, wire.KindSurvey) { // the link may have ended since the view was made
-			return true
-		}
-	}
-	return false
-}
 
 // Working returns the peers whose links answer.
 func Working(v *store.View) nodeset.Set { return v.Linked.Or(v.Leavers).Or(v.Congested) }

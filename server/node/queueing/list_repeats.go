@@ -16,9 +16,9 @@ type PushMark struct {
 	TriedAt    int64 // when an attempt began that may have run, in milliseconds; 0: there was none
 }
 
-// NewPushMark returns the mark for a first attempt at a peer. ok is false if that peer knows no marks, as in version 0.3.
+// NewPushMark returns the mark for a first attempt at a peer. ok is false if there is no link to that peer.
 func (qs *Queues) NewPushMark(leader uint16) (m PushMark, ok bool) {
-	if v := qs.peers.View(); !v.Current.Has(leader) || v.Outdated.Has(leader) {
+	if !qs.peers.View().Current.Has(leader) {
 		return m, false
 	}
 	id := qs.peers.Index.ID(leader)

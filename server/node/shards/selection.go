@@ -94,7 +94,7 @@ func (sel Selection) Words() [][]byte {
 	return words
 }
 
-// ParseSelection reads the result of Words. Anything else selects all lists, such as the empty question of version 0.3.
+// ParseSelection reads the result of Words. Anything else selects all lists.
 func ParseSelection(words [][]byte) Selection {
 	if len(words) == 0 || len(words[0]) != 16 {
 		return AllLists()

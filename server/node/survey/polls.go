@@ -82,7 +82,7 @@ func (sy *Surveys) openPoll(question wire.Survey, peers nodeset.Set, wake func()
 func (sy *Surveys) pollIsOver(p *poll) bool {
 	ps, now := &sy.polls, sy.clock.Now()
 	ps.mu.Lock()
-	p.waiting = sy.peers.Knowing(p.waiting.And(peers.Working(sy.peers.View())), wire.KindSurvey)
+	p.waiting = p.waiting.And(peers.Working(sy.peers.View()))
 	waiting := p.waiting
 	if waiting.Empty() {
 		ps.forget(p)

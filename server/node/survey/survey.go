@@ -106,7 +106,7 @@ func (sy *Surveys) ReadsAsList(name []byte) (list, gather bool) {
 	if !inUse && gathered {
 		return true, false
 	}
-	gather = inUse || sy.rules.Book().For(name).Limited() || sy.peers.SomeLackSurveys()
+	gather = inUse || sy.rules.Book().For(name).Limited()
 	return gather, gather
 }
 
@@ -127,7 +127,7 @@ func (sy *Surveys) AsFollower() bool {
 	v := sy.peers.View()
 	nodes := peers.Working(v)
 	seesEnough := v.Known.In(nodes) || !nodes.Has(v.Leader)
-	return v.Role == store.Follower && seesEnough && !sy.peers.SomeLackSurveys()
+	return v.Role == store.Follower && seesEnough
 }
 
 // Begin begins a survey.
@@ -137,7 +137,6 @@ func (sy *Surveys) Begin(o Options) *Survey {
 	if sv.leads {
 		sv.peers = sy.leader.Followers()
 	}
-	sv.peers = sy.peers.Knowing(sv.peers, wire.KindSurvey)
 	if len(o.Reads) == 0 {
 		sv.queues = map[string]*surveyedQueue{}
 	} else {

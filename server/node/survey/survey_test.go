@@ -12,7 +12,6 @@ import (
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/node/survey"
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/wire"
 )
 
 func beginSurvey(m *nodetest.Node, read survey.Read) *survey.Survey {
@@ -107,19 +106,5 @@ func TestFollowerLeavesListsToTheLeader(t *testing.T) {
 	for _, leader.Cut = range []bool{false, true} {
 		state, _ := finish(c, beginSurvey(followers[0], survey.Read{Queue: "q"}), func() {})
 		require.Equal(t, survey.Elsewhere, state)
-	}
-}
-
-func TestPeerOfThePreviousReleaseIsNotSurveyed(t *testing.T) {
-	t.Parallel()
-	c, leader, followers := nodetest.ElectedCluster(t)
-	for _, old := range []bool{false, true} {
-		if old {
-			followers[1].Kinds = uint8(wire.CommonKinds)
-			c.Run(time.Second)
-		}
-		_, gather := leader.Surveys.ReadsAsList([]byte("q"))
-		require.Equal(t, old, gather)
-		require.Equal(t, !old, followers[0].Surveys.AsFollower())
 	}
 }

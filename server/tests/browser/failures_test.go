@@ -139,31 +139,3 @@ func TestLatestDeadFirst(t *testing.T) {
 	b.click("Show more")
 	b.rows(100)
 }
-
-// While a node of version 0.3 is linked, the lists do without what it does not know.
-func TestListsBesideAnOldNode(t *testing.T) {
-	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
-	c.Job("mail", `{"name":"Zo\u00eb"}`, "DELAY", "3600")
-	fail(t, c, "mail", "bounced", "DELAY", "3600", "REASON", "552")
-	b := open(t, c, "", false)
-	b.eval(`import('./dashboard/live.js').then(({ live }) => {
-			let node
-			const first = live.node
-			Object.defineProperty(live, 'node', { get: () => node, set: (n) => { node = { ...n, hasOldPeer: true } } })
-			live.node = first
-			const realFetch = fetch
-			window.fetch = (url, options) => (/latest=|search=|retrying|scheduled/.test(url) && console.error(url), realFetch(url, options))
-			window.isOld = true
-		}); null`)
-	b.until("window.isOld === true")
-	for view, body := range map[string]string{"retrying": "bounced", "scheduled": "name"} {
-		b.visit("#/queue/mail/" + view)
-		b.seeIn("#jobs tr", body)
-		b.see("retrying jobs may be counted as scheduled")
-		b.rows(1)
-	}
-	b.search("Zoë")
-	b.see("only bodies and keys are searched")
-	b.rows(1)
-}

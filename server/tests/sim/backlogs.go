@@ -28,11 +28,10 @@ func (c *clients) monitor(p *proc, queue string) {
 	s.in(patience, cn.hangUp)
 }
 
-// checkUnmarked checks that no node takes a queue for a list. With nodes of version 0.3, only the leader can read a queue.
+// checkUnmarked checks that no node takes a queue for a list.
 func (s *sim) checkUnmarked(queue string) {
-	why := s.mixesVersions(s.now - queueIdleTime)
 	for _, p := range s.procs {
-		if s.violates("read only", nil, p.alive && p.node.Leader.IsList([]byte(queue)), why) {
+		if s.violates("read only", nil, p.alive && p.node.Leader.IsList([]byte(queue))) {
 			s.failAfterEvent("read only", nil, "after a read of %s, node %d takes it for a list", queue, p.num)
 		}
 	}

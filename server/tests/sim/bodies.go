@@ -87,7 +87,7 @@ func (c *clients) checkBody(j *job, d *delivery, body string) {
 	}
 	// Without a fault, the body arrives before the job, so even news on its way is no excuse.
 	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
-	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.faultAtHolder(j, oldVersion, s.now), s.mayMissMove(j)) {
+	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.mayMissMove(j)) {
 		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after NACK has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)
 	}
 }

@@ -56,7 +56,7 @@ func (c *clients) getJob(p *proc, queues []string, count int, timeout int64) {
 	if draw(2)%4 == 0 {
 		words = append(words, "WITHTRIES")
 	}
-	if draw(6)%4 == 0 && s.mixesVersions(s.now) == "" { // a leader of version 0.3 would refuse it
+	if draw(6)%4 == 0 {
 		words = append(words, "WITHKICKS")
 	}
 	words = append(append(words, "FROM"), queues...)

@@ -62,7 +62,6 @@
 //	faults.go     causes faults and ends them
 //	crashes.go    kills, stops and freezes processes
 //	partial.go    resets, proxies, broken links and stalls
-//	versions.go   nodes of the previous version
 //	living.go     the checks that a living node keeps its jobs
 //	majority.go   the checks of cluster-require-majority
 //	majority_probe.go a partition under that rule, while nodes join and leave
@@ -86,7 +85,7 @@
 //	model_replies.go  removes from replies what may differ
 //	set_clients.go   programs that use a sorted set during the faults
 //	set_model.go     the sorted set of the list probes
-//	set_probes.go    new scores during a crash or a partition, and ZADD beside version 0.3
+//	set_probes.go    new scores during a crash or a partition
 //	tube_conn.go     a connection that speaks the protocol of beanstalkd
 //	tube_clients.go  draws its requests, and sends them during the faults
 //	tube_model.go    compares their replies with those of a single node, also after the loss of the leader

@@ -37,7 +37,6 @@ const (
 	restarting
 	leaving
 	lowMemory
-	oldVersion
 
 	// Commands that take a job from its consumer, or its copy from a holder.
 	enqueued // ENQUEUE
@@ -52,7 +51,7 @@ var faultNames = [numFaults]excuse{
 	"data loss", "end of log lost", "node forgotten", "full disk", "node down", "node frozen", "slow disk", "no majority",
 	"link cut", "link reset", "slow link",
 	"message misdelivered", "two late messages",
-	"restart", "node leaving", "low memory", "previous version",
+	"restart", "node leaving", "low memory",
 	"ENQUEUE", "late NACK", "KICK", "DELJOB or FASTACK",
 }
 

@@ -92,8 +92,6 @@ func (n *faultInjector) do(step *Step, p *proc) {
 		n.resetConnections(p, chance(30, step.Arg), step.For)
 	case opStalls:
 		n.keepStalling(p, s.now+step.For, step.Arg)
-	case opDowngrade:
-		n.downgrade(p, step.For)
 	case opSlowDisk:
 		p.slowDiskLag = 1 + int64(step.Arg%(2*second))
 		n.endAfter(step.For, func() { p.slowDiskLag = 0 })
@@ -150,7 +148,6 @@ func (n *faultInjector) heal() {
 		n.endForget(p)
 		n.setLeaving(p, false)
 		n.unfreeze(p)
-		n.install(p, false)
 		if !p.alive {
 			n.restart(p)
 		}

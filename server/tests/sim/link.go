@@ -41,7 +41,6 @@ func (l *link) dial(after int64) {
 			l.session = s.net.sessions
 			l.toBoot = l.to.boot
 			l.noteRelink()
-			l.noteVersion()
 			l.inFlight, l.lastArrival, l.pong = 0, s.now, l.from.clock()
 			l.links.options.Changed()
 			hello := l.links.options.Self()

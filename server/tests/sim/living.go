@@ -14,7 +14,7 @@ const (
 	livingQueue = "living"
 
 	// silencing faults keep a node from answering, or from hearing what others say about a third one.
-	silencing = nodeDown | frozen | restarting | forgotten | oldVersion
+	silencing = nodeDown | frozen | restarting | forgotten
 
 	unreached excuse = "no way to the node"
 )

@@ -248,7 +248,6 @@ type link struct {
 	opened       uint64              // the latest connection over which a frame has arrived
 	stalledUntil int64               // nothing arrives before, because TCP waits before it repeats
 	stalled      bool                // a cut has stopped a message
-	version      faultLog            // until when the connections have shown the previous version
 }
 
 // frame is a message on its way.
@@ -316,7 +315,7 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
 	if l.up {
 		st.Session, st.Outbox, st.Pong, st.Boot = l.session, int(l.inFlight), l.lastAnswer(), l.to.node.Self.StartID
-		st.Kinds, st.RTT = uint8(l.lastKind()), time.Duration(l.queueTime())*time.Millisecond
+		st.RTT = time.Duration(l.queueTime()) * time.Millisecond
 		if l.to.alive {
 			st.MemoryUsed, st.MemoryMax = l.to.node.Shards.Used(), l.to.maxMemory
 		}
@@ -352,7 +351,6 @@ func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bo
 	if s.clients.notePost(ls.p, l.to, frames); !l.up {
 		return false
 	}
-	frames = l.inCommonVersion(frames)
 	if l.inFlight > 0 && l.inFlight+int64(len(frames)) > ls.maxOutbox {
 		l.reset()
 		return false

@@ -9,12 +9,11 @@ import (
 // This file has the faults that leave a node partly working: a firewall that resets its connections, a proxy before its bus port, one
 // broken link, and stalls.
 
-// planPartialFaults adds some kinds of these faults, and nodes of the previous version, to the periods with faults.
+// planPartialFaults adds some kinds of these faults to the periods with faults.
 func planPartialFaults(r *rand.Rand, w *profile, plan []Step, nodes int, long int64) []Step {
 	w.proxies, w.majority = r.IntN(4) == 0, r.IntN(4) == 0
-	for _, op := range []Op{opResets, opBrokenLink, opStalls, opDowngrade} {
-		unsupported := op == opDowngrade && w.majority
-		if r.IntN(3) != 0 || unsupported {
+	for _, op := range []Op{opResets, opBrokenLink, opStalls} {
+		if r.IntN(3) != 0 {
 			continue
 		}
 		for at := w.calmPeriod; at < long; at += w.faultPeriod + w.calmPeriod {

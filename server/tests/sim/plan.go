@@ -58,7 +58,6 @@ const (
 	opResets
 	opBrokenLink
 	opStalls
-	opDowngrade
 
 	numOps
 )
@@ -69,7 +68,7 @@ var opNames = [numOps]string{
 	"restart", "FLUSHALL", "BGREWRITEAOF", "APPENDONLY", "end of faults",
 	"kill", "power loss", "power loss of all", "stop", "wiped disk", "freeze",
 	"partition", "one-way cut", "link reset", "slow link", "slow disk", "full disk", "bad disk", "low memory",
-	"leave", "forget", "join", "wiped zone", "low bandwidth", "resets", "broken link", "stalls", "old version",
+	"leave", "forget", "join", "wiped zone", "low bandwidth", "resets", "broken link", "stalls",
 }
 
 // faultWeights has the relative frequency of each fault.

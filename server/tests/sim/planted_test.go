@@ -37,10 +37,9 @@ func TestPlanted(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &hints))
 
-	used, all := map[uint64]bool{}, maps.Clone(proofs)
-	all["Upgrades"] = []proof{{"known kinds", planted.UnknownKind}} // promised outside docs/guarantees.md
-	for _, promise := range slices.Sorted(maps.Keys(all)) {
-		for _, p := range all[promise] {
+	used := map[uint64]bool{}
+	for _, promise := range slices.Sorted(maps.Keys(proofs)) {
+		for _, p := range proofs[promise] {
 			name := fmt.Sprintf("%s/%v", p.check, p.fault)
 			t.Run(promise+"/"+name, func(t *testing.T) {
 				seed, f := p.search(max(1, hints[name]))

@@ -64,8 +64,6 @@ type proc struct {
 	kept            []*job        // those that it had before the crash
 	published       map[int]int64 // the latest message that its subscribers have got from each node
 
-	outdated, startsOutdated bool // it runs the previous version; it will after its next start
-
 	voters     string  // in its nodes.conf
 	lacksSince int64   // since when it lacks a majority; 0: it has one
 	strangers  []*proc // nodes that it has forgotten, although others have not
@@ -168,11 +166,9 @@ func (p *proc) start() {
 				p.links = newLinks(p, o)
 				return p.links
 			},
+			Probe:            p.pingByGossip,
 			RequiresMajority: s.byMajority, Voters: p.voters, SaveVoters: func(voters string) { p.voters = voters },
 		},
-	}
-	if p.startVersion(); !p.outdated {
-		o.Bus.Probe = p.pingByGossip
 	}
 	if s.wholeBrokers {
 		p.useBroker(&o)

@@ -233,8 +233,7 @@ func (c *clients) checkObeyed(r *request, reply string) {
 	if r.op == wire.OpNack {
 		check = "nack"
 	}
-	refused := s.missesUpgrade(r.sentAt).when(strings.HasPrefix(reply, "-OLDNODE"))
-	if s.violates(check, j, r.effects == 0, s.mayFail(r), refused, s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
+	if s.violates(check, j, r.effects == 0, s.mayFail(r), s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
 		s.failAfterEvent(check, j, "node %d replies %s to %s for %v, whose consumer has it from node %d: %s",
 			r.at.num, reply, commandNames[r.op], j, r.d.by.num, s.describeCopies(j))
 	}
@@ -245,7 +244,6 @@ func (s *sim) mayFail(r *request) excuse {
 	nodes := append(nodesOf(r.j), r.at)
 	why := cmp.Or(
 		s.faultAmong(nodes, anyFault|lowMemory, r.sentAt),
-		s.mixesVersions(r.sentAt), // a holder or a leader of version 0.3 takes no part in errands
 		r.j.faults.since(anyFault, r.sentAt),
 		s.faultAtHolder(r.j, restarting, r.sentAt).when(s.mayBeSingle(r.j)), // a node with a log takes its single copies along
 	)

@@ -11,12 +11,9 @@ import (
 // probeSets needs an empty set, and leaves no member at any node.
 func (l *listProbe) probeSets() {
 	l.waitForMember()
-	switch l.rng.IntN(4) {
-	case 0:
+	if l.rng.IntN(4) == 0 {
 		l.scoreInPartition()
-	case 1:
-		l.addBesideOldNode()
-	default:
+	} else {
 		l.scoreAndCrash()
 	}
 }
@@ -94,21 +91,4 @@ func (l *listProbe) checkMembers(commands []string) {
 			l.s.fail(l.check, nil, "after a fault during %q, %s is neither in the set %s nor in the list %s", commands, member, set, list)
 		}
 	}
-}
-
-// addBesideOldNode checks that ZADD is refused while a node has version 0.3, which would drop the score, and works after its upgrade.
-func (l *listProbe) addBesideOldNode() {
-	s, old := l.s, l.drawNode()
-	install := func(outdated bool) {
-		s.faults.install(old, outdated)
-		s.waitUntil(patience, func() bool { return old.outdated == outdated })
-		s.waitForLinks()
-	}
-	l.check, l.avoid = "old node", old
-	install(true)
-	if reply := l.ask(l.drawNode(), "ZADD "+rankedSet+" 1 early"); s.violates(l.check, nil, !isError(reply)) {
-		s.fail(l.check, nil, "node %d has version 0.3, but ZADD gets %s", old.num, reply)
-	}
-	install(false)
-	l.expect(l.drawMembers(1), l.readSet(), l.deleteSet())
 }

@@ -64,8 +64,7 @@ func (l *link) checkTraffic(data []byte) {
 		l.checkReceiverLives(c.ID)
 	}
 	movesAlone := c.ID.AtMostOnce() // no copy stays behind
-	needsBody := l.isOutdated()     // version 0.3 takes no copy without it
-	if l.up && !c.WithoutBody && !c.ForLeader && !movesAlone && !needsBody {
+	if l.up && !c.WithoutBody && !c.ForLeader && !movesAlone {
 		l.checkSentOnce(c.ID)
 	}
 }

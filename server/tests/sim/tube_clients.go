@@ -88,9 +88,6 @@ func (s *sim) planTubes() {
 
 // useTubes connects a program to a node.
 func (c *clients) useTubes(p *proc, arg uint64) {
-	if p.outdated {
-		return // it has no such port
-	}
 	var put *element // the latest one
 	t := &tubeProgram{rng: rand.New(rand.NewPCG(arg, 0)), seconds: []int{2, 5, 20}, wait: 2}
 	t.newBody = func() (body string) {
