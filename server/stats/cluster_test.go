@@ -199,10 +199,10 @@ func TestSingleNodeAnswersWithItsOwnQueues(t *testing.T) {
 	require.Equal(t, 1, all.Nodes)
 }
 
-// With many queues, messages are split and all statistics arrive. A node of version 0.3 does not count that many.
+// With many queues, messages are split and all statistics arrive.
 func TestManyQueues(t *testing.T) {
 	t.Parallel()
-	const queues = oldQueuesMax + 2
+	const queues = 50_002
 	net := newNetwork(t, 2)
 	for i := range queues {
 		net.nodes[i%2].queued[fmt.Sprint("q", i)] = 1
