@@ -10,7 +10,6 @@ import (
 	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/node/errand"
 	"github.com/disqo/disqo/server/node/lookup"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store/jobid"
@@ -33,12 +32,13 @@ func (s *Session) HoldsOwnJob(id *jobid.ID) bool {
 }
 
 // keepOwnJobs leaves in an order the jobs that some node knows to be in the user's queues. If a node that may hold a job does
-// not answer, its acknowledgement waits for that answer, like that of any job that this node does not know.
-func (s *Session) keepOwnJobs(o *wire.Order) error {
+// not answer, its acknowledgement waits for that answer, like that of any job that this node does not know. unreached says that
+// another command has left such a job out.
+func (s *Session) keepOwnJobs(o *wire.Order) (unreached bool, err error) {
 	isOther := func(t wire.Target) bool { return !s.HoldsOwnJob(&t.ID) }
 	if o.TakeOver || !slices.ContainsFunc(o.Jobs, isOther) {
 		o.Jobs = slices.DeleteFunc(o.Jobs, isOther)
-		return nil
+		return false, nil
 	}
 	ids := make([]jobid.ID, len(o.Jobs))
 	for i := range o.Jobs {
@@ -46,23 +46,23 @@ func (s *Session) keepOwnJobs(o *wire.Order) error {
 	}
 	found, err := s.checkJobs(ids, false)
 	if err != nil {
-		return err
+		return false, err
 	}
 	own := o.Jobs[:0]
 	for i, t := range o.Jobs {
 		switch acknowledges := o.Op == wire.OpAck || o.Op == wire.OpFastAck; {
 		case found[i].Open && acknowledges:
 			if err := s.deferJob(o.Command, t); err != nil {
-				return lookupFault(err)
+				return false, lookupFault(err)
 			}
 		case found[i].Open && o.Op != wire.OpWorking && s.Node.Peers.HasSilent():
-			return errand.ErrOwnerSilent
+			unreached = true
 		case !found[i].Open && len(found[i].Queues) > 0:
 			own = append(own, t)
 		}
 	}
 	o.Jobs = own
-	return nil
+	return unreached, nil
 }
 
 // deferJob acknowledges a job when it turns out to be in one of the user's queues. If it is in another one, ACL LOG says so.

@@ -30,7 +30,14 @@ type pendingErrand struct {
 	*errand.Errand
 	ids     []jobid.ID
 	op      wire.Op
-	cluster bool
+	outcome outcome
+}
+
+// outcome has what decides the reply to a Change, besides the tally of its order.
+type outcome struct {
+	cluster   bool // see Change.Cluster
+	done      int  // jobs that the command has changed before the order
+	unreached bool // the order lacks a job, because only a silent node can say whether the user may access it
 }
 
 // Change runs a command at the owners of its jobs, and replies with the number of jobs that have changed, or the lease of WORKING.
@@ -40,14 +47,15 @@ func (s *Session) Change(c *Change) {
 	if c.HasReason() {
 		s.order.Text, s.order.Worker = wire.CutText(c.Text, wire.MaxTrace), s.workerName() // refusing it would make the job run again
 	}
+	out := outcome{cluster: c.Cluster}
 	err := s.parseTargets(c.IDs, takesTokens(c.Op))
 	if err == nil && !s.User().Every() {
-		err = s.keepOwnJobs(&s.order)
+		out.unreached, err = s.keepOwnJobs(&s.order)
 	}
 	if err != nil {
 		s.Fail(err)
 	} else {
-		s.runOrder(&s.order, c.Cluster, 0)
+		s.runOrder(&s.order, out)
 	}
 	if s.order.Text, s.order.Body = nil, nil; cap(s.order.Jobs) > keepIDs {
 		s.order.Jobs = nil
@@ -92,10 +100,10 @@ func onlyIn(one, other *store.Deliveries, id *jobid.ID) (seq uint8, ok bool) {
 	return seq, ok
 }
 
-// runOrder is Change after the checks. done is how many jobs the command has changed already.
-func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
+// runOrder is Change after the checks.
+func (s *Session) runOrder(o *wire.Order, out outcome) {
 	if s.replacement != nil && removesJobs(o.Op) && !o.TakeOver {
-		s.removeAndLook(o, done)
+		s.removeAndLook(o, out.done)
 		return
 	}
 	tally, e := s.Node.Errands.Run(o, s.wake, &s.Logged)
@@ -106,13 +114,14 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 		if o.Op == wire.OpAck && tally.Sum == len(o.Jobs) {
 			s.acked(o.Jobs)
 		}
-		s.replyTally(done+tally.Sum, tally.Err)
+		s.replyTally(out, out.done+tally.Sum, tally.Err)
 		return
 	}
-	if e.Sum += done; s.leaderDeliveries != nil && isAboutDelivery(o.Op) {
+	e.Sum += out.done
+	if s.leaderDeliveries != nil && isAboutDelivery(o.Op) {
 		e.Delivered(func(id *jobid.ID) (uint8, bool) { return onlyIn(s.leaderDeliveries, s.Deliveries, id) })
 	}
-	w := &pendingErrand{Errand: e, op: o.Op, cluster: cluster, ids: make([]jobid.ID, len(o.Jobs))}
+	w := &pendingErrand{Errand: e, op: o.Op, outcome: out, ids: make([]jobid.ID, len(o.Jobs))}
 	for i := range o.Jobs {
 		w.ids[i] = o.Jobs[i].ID
 	}
@@ -123,7 +132,7 @@ func (s *Session) runOrder(o *wire.Order, cluster bool, done int) {
 		s.awaitErrand(w, len(o.Text)+len(o.Body))
 		return
 	}
-	s.replyTally(e.Sum, w.fault())
+	s.replyTally(out, e.Sum, w.fault())
 }
 
 // mustFinish reports whether the session must wait for an errand right now, because it could not keep later commands back.
@@ -161,7 +170,7 @@ func (s *Session) removeAndLook(o *wire.Order, done int) {
 	if tally, _ := s.Node.Errands.Run(o, nil, &s.Logged); tally.Err != nil {
 		s.Fail(tally.Err)
 	} else {
-		s.runOrder(look, false, done+tally.Sum)
+		s.runOrder(look, outcome{done: done + tally.Sum})
 	}
 }
 
@@ -180,8 +189,14 @@ func (s *Session) isRemoved(t wire.Target) bool {
 	return tally.Sum > 0
 }
 
-func (s *Session) replyTally(sum int, err error) {
-	if err != nil {
+// replyTally writes the reply to a Change. If that has changed some jobs, it counts them even if others were out of reach: TRYAGAIN
+// would make the client repeat the command for all. CLUSTER asks for the error.
+func (s *Session) replyTally(out outcome, sum int, err error) {
+	if err == nil && out.unreached {
+		err = errand.ErrOwnerSilent
+	}
+	partlyDone := err == errand.ErrOwnerSilent && sum > 0 && !out.cluster
+	if err != nil && !partlyDone {
 		s.Fail(err)
 		return
 	}
@@ -190,7 +205,7 @@ func (s *Session) replyTally(sum int, err error) {
 
 // fault returns the error of an errand that is over, or nil.
 func (w *pendingErrand) fault() error {
-	incomplete := w.cluster && w.Unknown > 0 && (w.Err == nil || errors.Is(w.Err, errand.ErrOwnerSilent))
+	incomplete := w.outcome.cluster && w.Unknown > 0 && (w.Err == nil || errors.Is(w.Err, errand.ErrOwnerSilent))
 	if silent := w.Silent; incomplete && len(silent()) > 0 {
 		return fault.Reply(fmt.Sprintf("INCOMPLETE %d of %d jobs are known to be changed; no answer from %s",
 			w.Sum, len(w.ids), strings.Join(slices.Sorted(slices.Values(silent())), " ")))
@@ -223,7 +238,7 @@ func (s *Session) settleErrand(a *pendingAdd) (over bool, moved int) {
 		return false, 0
 	}
 	s.forgetErrand(w)
-	return true, s.replaceReply(a, func() { s.replyTally(w.Sum, w.fault()) })
+	return true, s.replaceReply(a, func() { s.replyTally(w.outcome, w.Sum, w.fault()) })
 }
 
 func (s *Session) forgetErrand(w *pendingErrand) {
@@ -268,7 +283,7 @@ func (s *Session) DeleteJobs(words [][]byte) {
 			deleted++
 		}
 	}
-	s.runOrder(&s.order, false, deleted)
+	s.runOrder(&s.order, outcome{done: deleted})
 	s.order.Jobs = nil
 }
 
