@@ -8,11 +8,29 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A handover moves a queued job to another node (YOURJOB): for its consumers, or because this node stops.
+// A handover moves a queued job to another node (YOURJOB): for its consumers, after a KICKJOB of its client, or because this node stops.
 
 // handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
 // job again, unless the other node answers that it did not take it.
 func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
+	s.transfer(now, h, to, s.view.Ending, fx)
+}
+
+// HandOverKicked gives a job to the holder whose client has just kicked it here, so that this client finds it. All nodes choose the same
+// holder for the kick itself, so two clients cannot both revive the job.
+func (s *protocol) HandOverKicked(now int64, id *jobid.ID, to uint16, fx *Effects) {
+	h := s.index.Find(id)
+	if h == 0 || !s.view.Linked.Minus(s.view.Full).Has(to) {
+		return
+	}
+	if j := s.slots.get(h); j.state == Queued && j.retry > 0 && !s.isList(s.queues[j.queue]) {
+		s.addCopies(h).noteGiven(to) // it has the body
+		s.transfer(now, h, to, true, fx)
+	}
+}
+
+// transfer makes another node the owner of a queued job. With unasked, that takes the job even if none of its consumers needs one.
+func (s *protocol) transfer(now int64, h uint32, to uint16, unasked bool, fx *Effects) {
 	j, holdsCopy, queuedAt := s.slots.get(h), s.probableHolders(h).Has(to), s.queuedAt(now, h)
 	s.takeFromQueue(now, h, j)
 	var c *copies
@@ -33,7 +51,7 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 		}
 	})
 	s.journalStateAndHolders(h, j.retry == 0, fx)
-	s.sendHandover(now, h, to, holdsCopy, queuedAt, fx)
+	s.sendHandover(now, h, to, holdsCopy, unasked, queuedAt, fx)
 	if s.view.Ending && j.retry > 0 {
 		c.flags |= flagHandingOver
 		s.forwardLocation(now, h, c, s.others(h).Without(to), fx) // they would ask this node, which is about to stop
@@ -41,9 +59,9 @@ func (s *protocol) handOver(now int64, h uint32, to uint16, fx *Effects) {
 }
 
 // sendHandover sends the YOURJOB of the latest handover of a job.
-func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy bool, queuedAt int64, fx *Effects) {
+func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy, unasked bool, queuedAt int64, fx *Effects) {
 	j := s.slots.get(h)
-	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Stopping: s.view.Ending, QueuedAt: queuedAt}
+	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.slots.copies(h).handovers, Unasked: unasked, QueuedAt: queuedAt}
 	if q := s.queues[j.queue]; s.follows(to) && s.isList(q) {
 		m.ForLeader, q.list.passedAt = true, now
 	}
@@ -163,7 +181,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 	case listed && s.view.Role.leads():
 	case q != nil && s.refusesImports(q):
 		return ErrPaused
-	case !m.Stopping && !s.needs(now, q):
+	case !m.Unasked && !s.needs(now, q):
 		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node
 	}
 	if isDead(generationOf(m.Attributes)) {
@@ -204,7 +222,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 			return nil
 		}
 	}
-	if once || m.Stopping {
+	if once || m.Unasked {
 		s.sendAfterAOF(nodeset.Of(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)
 	}
 	return nil

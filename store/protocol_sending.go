@@ -117,7 +117,7 @@ func (s *protocol) onNeedBody(now int64, from uint16, m *wire.NeedBody, fx *Effe
 			s.sendCopy(now, h, to, fx)
 		}
 	case c.handovers == m.Handover && s.slots.get(h).state == Active && c.queuedAt(from):
-		s.sendHandover(now, h, from, false, 0, fx)
+		s.sendHandover(now, h, from, false, s.view.Ending, 0, fx)
 	default:
 		s.hasNone(now, h, from, true, fx)
 	}

@@ -106,7 +106,7 @@ func messagesAbout(id jobid.ID, attributes *wire.Attributes, on bool) []wire.Mes
 	location := wire.Location{ID: id, Node: 1, Left: 500, Attributes: attributes}
 	update := wire.Update{ID: id, Holders: holders, Attributes: attributes}
 	list := []wire.Message{
-		&wire.ReplJob{Copy: replica}, &wire.YourJob{Copy: replica, Handover: 1, Stopping: on}, &wire.Queued{Location: location, ByClient: on},
+		&wire.ReplJob{Copy: replica}, &wire.YourJob{Copy: replica, Handover: 1, Unasked: on}, &wire.Queued{Location: location, ByClient: on},
 		&wire.Leased{Location: location, Holders: holders, BackingOff: on}, &wire.Leased{Location: location, Holders: holders, ByClient: true},
 		&wire.WillQueue{ID: id, Attributes: attributes, Locate: on}, &wire.Enqueue{ID: id, DelayLeft: 500, Attributes: attributes},
 		&update, &wire.GotUpdate{Update: update, Known: on},

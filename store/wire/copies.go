@@ -50,7 +50,7 @@ type Copy struct {
 	Leased     bool   // a consumer may have the job
 	ForLeader  bool   // the receiver leads, and needs the job for a list
 
-	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody. Only nodes that know KindSurvey do that.
+	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody.
 	WithoutBody bool
 }
 
@@ -83,28 +83,27 @@ type ReplJob struct{ Copy }
 func (m *ReplJob) pack() packet { return m.packAs(KindReplJob) }
 
 // YourJob hands a queued job over to the receiver. It answers Refused if it does not queue the job. It answers GotJob
-// only for an at-most-once job, or if the sender is stopping.
+// only for an at-most-once job, or an unasked one.
 type YourJob struct {
 	Copy
 	Handover uint8 // how often the sender has handed this job over; the answer repeats it
-	Stopping bool
+	Unasked  bool  // no consumer has asked for it: the sender is stopping, or a client of the receiver has kicked the job
 
-	// QueuedAt is a time since which the job is queued, in the cluster's time; 0: not known. It takes the place of Job.DelayLeft, which
-	// version 0.3 ignores here.
+	// QueuedAt is a time since which the job is queued, in the cluster's time; 0: not known. It takes the place of Job.DelayLeft.
 	QueuedAt int64
 }
 
-const yourJobStopping = 1 << 4
+const yourJobUnasked = 1 << 4
 
 func (m *YourJob) pack() packet {
 	p, job := m.packAs(KindYourJob), m.Job
 	p.job, job.DelayLeft = &job, m.QueuedAt
-	p.serial, p.flags = m.Handover, p.flags|bit(m.Stopping, yourJobStopping)
+	p.serial, p.flags = m.Handover, p.flags|bit(m.Unasked, yourJobUnasked)
 	return p
 }
 
 func (p *packet) yourJob() *YourJob {
-	m := &YourJob{Copy: p.copy(), Handover: p.serial, Stopping: p.has(yourJobStopping)}
+	m := &YourJob{Copy: p.copy(), Handover: p.serial, Unasked: p.has(yourJobUnasked)}
 	m.QueuedAt, m.Job.DelayLeft = m.Job.DelayLeft, 0
 	return m
 }

@@ -44,7 +44,7 @@ func examples() []Message {
 	queued := full
 	queued.Job.DelayLeft = 0
 	return []Message{
-		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: queued, Handover: 27, Stopping: true, QueuedAt: 19}, &GotJob{ID: id, Handover: 27},
+		&ReplJob{plain}, &ReplJob{full}, &YourJob{Copy: queued, Handover: 27, Unasked: true, QueuedAt: 19}, &GotJob{ID: id, Handover: 27},
 		&Refused{ID: id, Handover: 27, HoldsCopy: true}, &Holders{ID: id, Holders: holders}, &CheckCopy{ID: id},
 		&DoubtCopies{ID: id, Nodes: holders}, &Dropped{ID: id, Holders: holders, AOFIncomplete: true}, &Dropped{ID: id, Asked: true},
 		&Surplus{ID: id, Holders: holders}, &Moved{ID: id, OldID: other, Job: job, Holders: holders},

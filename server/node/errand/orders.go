@@ -192,8 +192,23 @@ func (es *Errands) ReceiveCommand(from uint16, payload []byte) error {
 	if err := es.runOrder(order, &logged, func(r wire.Receipt, _ uint16) { receipts.Jobs = append(receipts.Jobs, r) }); err != nil {
 		receipts.Error = es.errorText(err)
 	}
+	if order.Op == wire.OpKick {
+		es.handOverKicked(from, order.Jobs, receipts.Jobs)
+	}
 	es.postCommand(from, receipts.Append, logged.Journal())
 	return nil
+}
+
+// handOverKicked gives the sender of an order the revived jobs of which it has a copy. They arrive before the receipts.
+func (es *Errands) handOverKicked(to uint16, jobs []wire.Target, receipts []wire.Receipt) {
+	for i, r := range receipts {
+		if id := &jobs[i].ID; r.Value > 0 && jobs[i].HasCopy {
+			// Without space in the AOF, the job stays queued here.
+			_ = es.shards.Apply(es.shards.ByHash(id.Hash()), shards.ForJobs(1), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+				s.HandOverKicked(now, id, to, fx)
+			})
+		}
+	}
 }
 
 // meetHolder makes the sender of an order a holder of the jobs of which it has a copy. After a loss of data, the owner may not know of that

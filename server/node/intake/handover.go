@@ -48,7 +48,7 @@ func (in *Intake) takeHandover(sh *shards.Shard, from uint16, e wire.Envelope, m
 		return false
 	}
 	need := forCopy(&m.Copy)
-	fitsForConsumer := !m.Stopping && in.shards.Pressure() != store.MemoryExceeded
+	fitsForConsumer := !m.Unasked && in.shards.Pressure() != store.MemoryExceeded
 	if fitsForConsumer || in.shards.MemoryLevel() == 0 {
 		taken, err := in.receiveCopy(sh, from, e, need, false)
 		if err == nil || !errors.As(err, new(*aof.FullError)) {
@@ -58,7 +58,7 @@ func (in *Intake) takeHandover(sh *shards.Shard, from uint16, e wire.Envelope, m
 	if taken, err := in.receiveCopy(sh, from, e, shards.Reservation{Bytes: need.Bytes - len(m.Job.Body), Class: aof.Urgent}, true); taken || err != nil {
 		return taken
 	}
-	return !m.Stopping && in.takeFromReserve(sh, from, e, need)
+	return !m.Unasked && in.takeFromReserve(sh, from, e, need)
 }
 
 // isOrdered reports whether a job is in a list, or in an ORDERED queue.

@@ -99,3 +99,37 @@ func TestSessionMayWaitWhileItAnswers(t *testing.T) {
 	}, c.s.Due)
 	require.True(t, s.waitUntil(second, func() bool { return answered }))
 }
+
+func TestKickedJobIsQueuedAtTheClientsNode(t *testing.T) {
+	t.Parallel()
+	s := threeVoters(t)
+	for _, buriedAt := range s.procs {
+		for _, p := range s.procs {
+			id := buriedAt.addJobs("ADDJOB mail body 0")[0].String()
+			require.Equal(t, []string{"1"}, buriedAt.askAndWait("BURY "+id))
+			s.advance(s.now + second)
+			require.Equal(t, []string{"1", "1", "1"}, p.askAndWait("KICKJOB "+id, "QLEN mail", "ACKJOB "+id), "node %d", p.num)
+		}
+	}
+	require.Nil(t, s.failure)
+}
+
+// One of two jobs is unknown, and a silent node might have it.
+func TestPartlyDoneCommandReturnsItsCount(t *testing.T) {
+	t.Parallel()
+	for _, queues := range []string{"~*", "~mail"} {
+		s := threeVoters(t)
+		p := s.procs[0]
+		ids := p.addJobs("ADDJOB mail a 0", "ADDJOB mail b 0")
+		live, deleted := " "+ids[0].String(), " "+ids[1].String()
+		p.askAndWait("GETJOB COUNT 2 FROM mail", "DELJOB"+deleted+" CLUSTER", "ACL SETUSER worker on >secret +@all "+queues)
+		s.advance(s.now + second)
+		s.faults.freeze(s.procs[2], minute)
+		s.advance(s.now + second)
+		cn := p.connect()
+		cn.send("AUTH worker secret", "NACK"+live+deleted, "QLEN mail", "NACK"+deleted)
+		require.True(t, s.waitUntil(patience, func() bool { return len(cn.replies) == 4 }))
+		require.Equal(t, []string{"1", "1"}, cn.replies[1:3], queues)
+		require.Contains(t, cn.replies[3], "-TRYAGAIN", queues)
+	}
+}
