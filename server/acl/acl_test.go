@@ -60,7 +60,8 @@ func TestRules(t *testing.T) {
 		u := user(t, strings.Fields(row.rules)...)
 		require.Equal(t, row.want, strings.Join(u.Rules(), " "), row.rules)
 		again := user(t, u.Rules()...)
-		require.Equal(t, u, again, row.rules)
+		require.Equal(t, u.WithoutCommandRules(), again.WithoutCommandRules(), row.rules)
+		require.Equal(t, u, user(t, u.SavedRules()...), row.rules)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestChannels(t *testing.T) {
 		require.Equal(t, row.stored, strings.Join(u.Rules(), " "), row.rules)
 		require.Equal(t, row.news, u.Channel("news.art"), row.rules)
 		require.Equal(t, row.pattern, u.ChannelPattern("news.*"), row.rules)
-		require.Equal(t, u, userWith(t, row.stored), "the stored rules must make the same user")
+		require.Equal(t, u.WithoutCommandRules(), userWith(t, row.stored).WithoutCommandRules(), "the stored rules must make the same user")
 	}
 	require.True(t, Default.EveryChannel())
 	require.True(t, userWith(t, "~* +@all").Unlimited())

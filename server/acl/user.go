@@ -48,6 +48,8 @@ type User struct {
 	allQueues bool     // may use every queue; patterns is empty then
 	patterns  []string // glob patterns of the allowed queues; at most patternsMax
 	channels  channels
+
+	commandRules commandRules // result in rights
 }
 
 // NewUser returns a user that is off, has no password, and may run only the open commands.
@@ -64,7 +66,7 @@ func NewUser(name string) (*User, error) {
 }
 
 // Default is the user "default" before anybody changes it: on, without a password, with all rights.
-var Default = &User{Name: DefaultName, On: true, NoPass: true, rights: allRights, allQueues: true}
+var Default = &User{Name: DefaultName, On: true, NoPass: true, rights: allRights, allQueues: true, commandRules: commandRules{"+@all"}}
 
 // Nobody is a user without any rights.
 var Nobody = &User{}
@@ -124,9 +126,9 @@ func (u *User) apply(rule string) error {
 	case "resetchannels":
 		u.channels = channels{restricted: true}
 	case "allcommands":
-		u.rights = allRights
+		return u.changeRights("+@all")
 	case "nocommands":
-		u.rights = Rights{}
+		return u.changeRights("-@all")
 	case "reset":
 		*u = User{Name: u.Name}
 	case "sanitize-payload", "skip-sanitize-payload": // Redis writes one into its user lines; they concern only RESTORE
@@ -157,19 +159,27 @@ func (u *User) applySigned(sign byte, word string) error {
 	case '&':
 		return u.channels.add(word)
 	case '+', '-':
-		r, err := parseRights(strings.ToLower(word))
-		if sign == '-' && r == rightQGet && u.rights.includeQGet() {
-			return errors.New("ADDJOB and GETJOB include QGET; forbid them first, or remove this rule")
-		}
-		if sign == '+' {
-			u.rights = u.rights.with(r)
-		} else {
-			u.rights = u.rights.without(r)
-		}
-		return err
+		return u.changeRights(string(sign) + strings.ToLower(word))
 	}
 	return errors.New("syntax error: on, off, >password, <password, #hash, !hash, nopass, resetpass, ~queues, allkeys, resetkeys, " +
 		"+command, +@category, -command, -@category, allcommands, nocommands or reset is expected; or &channels, allchannels, resetchannels")
+}
+
+// changeRights applies a lower-case rule that begins with + or -.
+func (u *User) changeRights(rule string) error {
+	r, err := parseRights(rule[1:])
+	switch {
+	case err != nil:
+		return err
+	case rule == forbidQGet && u.rights.includeQGet():
+		return errors.New("ADDJOB and GETJOB include QGET; forbid them first, or remove this rule")
+	case rule[0] == '+':
+		u.rights = u.rights.with(r)
+	default:
+		u.rights = u.rights.without(r)
+	}
+	u.commandRules = u.commandRules.with(rule)
+	return nil
 }
 
 func (u *User) changePassword(add bool, h Hash) error {
@@ -358,8 +368,15 @@ func (u *User) ForwardedRules() string {
 	return u.Patterns() + " -getjob"
 }
 
-// Rules returns the rules that turn a new user into this one. No rule contains a blank.
-func (u *User) Rules() []string {
+// Rules returns the rules as ACL LIST shows them. No rule contains a blank.
+func (u *User) Rules() []string { return append(u.accessRules(), strings.Fields(u.Commands())...) }
+
+// SavedRules returns the rules that turn a new user into this one. Those for commands are as they were given, so that other
+// versions can read them. Passwords appear only as hashes.
+func (u *User) SavedRules() []string { return append(u.accessRules(), u.commandRules...) }
+
+// accessRules returns the rules for logins, queues and channels.
+func (u *User) accessRules() []string {
 	rules := u.Flags()[:1]
 	if u.NoPass {
 		rules = append(rules, "nopass")
@@ -373,6 +390,5 @@ func (u *User) Rules() []string {
 	for _, p := range u.patterns {
 		rules = append(rules, "~"+p)
 	}
-	rules = append(rules, u.channels.rules()...)
-	return append(rules, strings.Fields(u.Commands())...)
+	return append(rules, u.channels.rules()...)
 }

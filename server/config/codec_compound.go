@@ -165,7 +165,7 @@ func users(field func(*Config) *acl.Users) codec {
 		entries: func(c *Config) []entry {
 			var list []entry
 			for _, u := range field(c).All() {
-				list = append(list, entry{key: u.Name, args: append([]string{u.Name}, u.Rules()...)})
+				list = append(list, entry{key: u.Name, args: append([]string{u.Name}, u.SavedRules()...)})
 			}
 			return list
 		},
