@@ -84,7 +84,7 @@ func (b *Broker) declareQueues(cfg *config.Config) error {
 	for i := range patterns {
 		patterns[i] = cfg.Queue[i].Pattern
 	}
-	b.WarnOfPatterns(patterns...)
+	b.warnOfHidden(patterns) // brackets are among the warnings of the configuration
 	return nil
 }
 
@@ -99,7 +99,12 @@ func (b *Broker) WarnOfPatterns(patterns ...string) {
 			b.Log.Warn("the brackets of a pattern are literal, as in version 0.3", "pattern", p)
 		}
 	}
-	hidden := book.HiddenAround(patterns...)
+	b.warnOfHidden(patterns)
+}
+
+// warnOfHidden logs which settings some patterns hide, and which of their own are hidden.
+func (b *Broker) warnOfHidden(patterns []string) {
+	hidden := b.Node.Rules.Book().HiddenAround(patterns...)
 	for _, h := range hidden[:min(len(hidden), hiddenLogged)] {
 		b.Log.Warn("a pattern hides settings of a wider one; repeat those that its queues need",
 			"pattern", h.By, "wider", h.Of, "hidden", strings.Join(h.Words(), " "), "patterns", len(hidden))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/disqo/disqo/server/rules"
 )
 
 // excerptBytesMax is how much of an invalid line an error shows.
@@ -26,7 +28,29 @@ func isComment(line string) bool {
 //	'...'  with \' only
 //
 // Every kind of white space separates words, including no-break spaces from web pages.
-func splitArgs(line string) ([]string, error) {
+func splitArgs(line string) ([]string, error) { return splitKeeping(line, "") }
+
+// splitDirective splits a line that begins with the name of a directive. In a glob of the directive queue, \[ keeps its
+// backslash even in double quotes, because the bracket would otherwise begin a class.
+func splitDirective(line string) ([]string, error) {
+	args, err := splitArgs(line)
+	if len(args) > 1 && strings.EqualFold(args[0], "queue") && rules.HasBrackets(args[1]) {
+		return splitKeeping(line, "[")
+	}
+	return args, err
+}
+
+// splitValues is splitDirective for the text after the name of a directive.
+func splitValues(name, text string) ([]string, error) {
+	args, err := splitDirective(quote(name) + " " + trimLine(text))
+	if err != nil {
+		return nil, err
+	}
+	return args[1:], nil
+}
+
+// splitKeeping is splitArgs, but a backslash stays if one of the characters in kept follows it.
+func splitKeeping(line, kept string) ([]string, error) {
 	var args []string
 	line = trimLine(line)
 	for {
@@ -34,7 +58,7 @@ func splitArgs(line string) ([]string, error) {
 		if line == "" {
 			return args, nil
 		}
-		word, rest, err := nextWord(line)
+		word, rest, err := nextWord(line, kept)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +67,7 @@ func splitArgs(line string) ([]string, error) {
 }
 
 // nextWord returns the first word of line, which does not begin with a space.
-func nextWord(line string) (word, rest string, err error) {
+func nextWord(line, kept string) (word, rest string, err error) {
 	end := strings.IndexFunc(line, func(r rune) bool { return unicode.IsSpace(r) || r == '"' || r == '\'' })
 	if end < 0 {
 		end = len(line)
@@ -52,7 +76,7 @@ func nextWord(line string) (word, rest string, err error) {
 	if strings.HasPrefix(rest, `"`) || strings.HasPrefix(rest, "'") {
 		b := strings.Builder{}
 		b.WriteString(word)
-		n := unquote(&b, rest)
+		n := unquote(&b, rest, kept)
 		after, _ := utf8.DecodeRuneInString(rest[n:])
 		textFollows := len(rest) > n && !unicode.IsSpace(after)
 		if n == 0 || textFollows {
@@ -71,13 +95,13 @@ func nextWord(line string) (word, rest string, err error) {
 
 // unquote appends the content of the quoted string at the start of s to b. It returns the length of the string with
 // both quotes, or 0 if the closing quote is missing.
-func unquote(b *strings.Builder, s string) int {
+func unquote(b *strings.Builder, s, kept string) int {
 	quote := s[0]
 	for i := 1; i < len(s); i++ {
 		switch {
 		case s[i] == quote:
 			return i + 1
-		case s[i] != '\\', i+1 == len(s), quote == '\'' && s[i+1] != '\'':
+		case s[i] != '\\', i+1 == len(s), quote == '\'' && s[i+1] != '\'', strings.IndexByte(kept, s[i+1]) >= 0:
 			b.WriteByte(s[i])
 		case quote == '"' && s[i+1] == 'x' && i+3 < len(s) && isHex(s[i+2]) && isHex(s[i+3]):
 			v, _ := strconv.ParseUint(s[i+2:i+4], 16, 8)

@@ -135,7 +135,7 @@ func (l *loader) applyText(file, text string, depth int) error {
 
 // applyLine applies a line that is not a comment.
 func (l *loader) applyLine(line string, at position) error {
-	args, err := splitArgs(line)
+	args, err := splitDirective(line)
 	if err != nil {
 		return err
 	}
@@ -179,11 +179,11 @@ func splitOption(first string, rest []string) (words []string, err error) {
 		name, values = first[:i], []string{first[i+1:]}
 	default:
 		name = first[:i]
-		values, err = splitArgs(first[i:])
+		values, err = splitValues(name, first[i:])
 	}
 	values = append(values, rest...)
 	if d := lookup(name); err == nil && d != nil && d.key != nil && len(values) == 1 && strings.Contains(values[0], " ") {
-		values, err = splitArgs(values[0]) // repeatable directives take several words
+		values, err = splitValues(name, values[0]) // repeatable directives take several words
 	}
 	return append([]string{name}, values...), err
 }

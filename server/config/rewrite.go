@@ -98,7 +98,7 @@ func directiveOf(line string) (*directive, string) {
 	if isComment(line) {
 		return nil, ""
 	}
-	args, err := splitArgs(line)
+	args, err := splitDirective(line)
 	if err != nil {
 		return nil, ""
 	}

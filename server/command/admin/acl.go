@@ -55,7 +55,7 @@ func aclSetUser(s *session.Session, rest [][]byte) {
 	for i, r := range rest[1:] {
 		rules[i] = string(r)
 	}
-	old := s.Config.Get()
+	old, warning := s.Config.Get(), ""
 	err := s.Config.UpdateUsers(func(c *config.Config) (err error) {
 		u := c.Account(name)
 		if u == nil {
@@ -64,6 +64,7 @@ func aclSetUser(s *session.Session, rest [][]byte) {
 			}
 		}
 		if u, err = applyRules(c, u, rules); err == nil {
+			warning = u.Warning()
 			c.User, err = c.User.With(u)
 		}
 		return err
@@ -76,6 +77,9 @@ func aclSetUser(s *session.Session, rest [][]byte) {
 	case err != nil:
 		s.Errorf("ERR %s", err)
 		return
+	}
+	if warning != "" {
+		s.Hourly("acl setuser").Warn("the configuration may not mean what it seems to", "user", name, "warning", warning)
 	}
 	s.Closing = s.CloseUnauthorized(old, s.Client, false) || s.Closing
 	s.Reply.Status("OK")
