@@ -22,7 +22,7 @@ from kombu.transport import virtual
 from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
-from . import celery_attempts, celery_calls, celery_chords, celery_retries, celery_tasks, celery_worker
+from . import celery_attempts, celery_calls, celery_chords, celery_maxtries, celery_retries, celery_tasks, celery_worker
 from .client import SECONDS_MAX, Client
 from .consume import Fetcher, Subscription
 from .errors import DisqoError, code
@@ -51,8 +51,9 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     QoS = Held
     supports_fanout = True
     from_transport_options = virtual.Channel.from_transport_options + (
-        "retry", "highest_first", "held", "keep", "fanout_patterns", "fanout_prefix", "health_check_interval",
-        "priority_steps", "queue_order_strategy", "retry_on_timeout", "socket_timeout", "visibility_timeout")
+        "retry", "highest_first", "held", "keep", "count_retries", "early_ack", "keep_place",
+        "fanout_patterns", "fanout_prefix", "health_check_interval", "priority_steps", "queue_order_strategy",
+        "retry_on_timeout", "socket_timeout", "visibility_timeout")
 
     retry = 60
     """After how many seconds of silence the task of a worker goes to another one. Unless it is given, the RETRY of
@@ -66,6 +67,16 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     keep: Optional[float] = None
     """For how many seconds the broker keeps the job of a task after it was acknowledged, as history."""
+
+    count_retries: Optional[bool] = None
+    """Whether a retry after an error counts for MAXTRIES. None means yes, with a warning if that ends a task."""
+
+    early_ack: Optional[bool] = None
+    """Whether a task without acks_late is acknowledged at its start despite KEEP, MAXTRIES, FAIR or a rate. None means
+    no, with a warning."""
+
+    keep_place: Optional[bool] = None
+    """Whether a task that waits without a bound blocks its ORDERED group. None means no, with a warning."""
 
     # These mean what they do in kombu's Redis transport.
     fanout_patterns = True
@@ -124,7 +135,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             raise
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        if not celery_retries.hand_over(queue, message):
+        if not celery_retries.hand_over(self._client, self._prefix, queue, message):
             followup = celery_calls.continues_work() or celery_tasks.is_retry(message)
             celery_chords.note(message, self._add(queue, message, key, followup))
 
@@ -346,6 +357,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         self.prefix = (f"{vhost}:" if vhost else "") + (client.transport_options.get("global_keyprefix") or "")
         self.inbox = Inbox()
         self._loop: Any = None
+        celery_maxtries.extend_retry()
 
     def driver_version(self) -> str:
         """Return the version of the library that connects."""

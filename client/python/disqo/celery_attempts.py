@@ -13,10 +13,7 @@ from .worker import Job
 
 _COUNTERS = "disqo_counters"  # the property of a message
 _EARLY = 2.0  # seconds before its eta. The broker queues a job up to one second early, and clocks differ.
-
-# With these settings, a retry may be a NACK without a body: from a worker of version 0.3, or at the quota of a broker
-# of that version. So each failed delivery counts as an attempt.
-_COUNTING = {"ordered", "active", "groupactive", "breaker", "maxjobs", "maxbytes", "groupmaxjobs"}
+_STRICT = {"ordered", "active", "groupactive", "breaker", "maxjobs", "maxbytes", "groupmaxjobs"}
 
 
 class Counters(NamedTuple):
@@ -25,6 +22,11 @@ class Counters(NamedTuple):
     kicks: int = 0
     tries: int = 0
     redeliveries: int = 0  # of the current attempt
+
+
+def is_strict(settings: Dict[str, Any]) -> bool:
+    """Whether the settings of a queue only work if each task keeps its job, and its retries count."""
+    return not _STRICT.isdisjoint(settings)
 
 
 def counters(properties: Dict[str, Any]) -> Counters:
@@ -47,7 +49,8 @@ def update(client: Client, job: Job, message: Dict[str, Any]) -> None:
     if job.kicks > noted.kicks:
         noted, headers["retries"] = Counters(job.kicks), 0
     failures, retries = max(0, job.tries - noted.tries), headers.get("retries") or 0
-    if not _COUNTING.isdisjoint(client.settings(job.queue)) and isinstance(retries, int):
+    # A worker of version 0.3 retries the tasks of a strict queue by NACK without a body.
+    if is_strict(client.settings(job.queue)) and isinstance(retries, int):
         headers["retries"] = retries + failures
     current = Counters(noted.kicks, job.tries, noted.redeliveries + failures)
     properties["delivery_info"]["redelivered"] = current.redeliveries > 0

@@ -7,6 +7,7 @@ from typing import Any, Iterator, List, Optional, Tuple
 
 _TRACER = ("celery.app.trace", "trace_task")  # runs a task, and then sends its callbacks and the next step of its chain
 _RETRY = ("celery.app.task", "retry")
+_GIVING_UP = ("disqo.celery_maxtries", "retry_or_give_up")
 _CHORD = ("celery.canvas", "run")
 
 # Whatever these functions send belongs to a task that the broker has accepted.
@@ -55,6 +56,16 @@ def retry_stack() -> str:
 def retry_is_bounded() -> bool:
     """Whether max_retries limits how often the task is retried."""
     return _retry_argument("max_retries") is not None
+
+
+def retry_can_give_up() -> bool:
+    """Whether retry() understands Exhausted. It does not at first in a process that was spawned instead of forked."""
+    return any(name == _GIVING_UP for name, _ in _calls())
+
+
+def retry_call() -> Tuple[Any, Any]:
+    """Return the argument exc of retry(), and the signature that it sends."""
+    return _retry_argument("exc"), _retry_argument("S")
 
 
 def _retry_argument(argument: str) -> Any:

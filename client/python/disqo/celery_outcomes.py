@@ -10,10 +10,12 @@ from typing import Any, Callable, Dict, Optional
 from uuid import uuid4
 
 import redis
-from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded
+from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded, WorkerLostError
+from celery.utils.serialization import get_pickled_exception
 from kombu.utils.json import dumps
 
-from . import celery_attempts, celery_retries
+from . import celery_attempts, celery_chords, celery_maxtries, celery_retries
+from .celery_maxtries import Limit
 from .celery_retries import Attempt, Refused
 from .client import SECONDS_MAX
 from .compat import too_old, warn_of_old_node
@@ -23,6 +25,7 @@ from .held import Held
 from .leases import Fallback
 from .message import GROUP, seconds_until
 from .node import Command
+from .options import warn_once
 from .reasons import describe, reason_of, shorten, trace_of, with_trace
 
 log = logging.getLogger("disqo")
@@ -39,8 +42,20 @@ def on_received(sender: Any, request: Any, **_: Any) -> None:
     if queue is None:
         return  # a broadcast, or a message of another broker
     settings = channel._client.settings(channel._prefix + queue)
-    if request.task.acks_late or channel.keep or not _INDIFFERENT.issuperset(settings):
+    if request.task.acks_late or _defers_early_ack(channel, queue, settings):
         _Delivery(request, queue, settings, prefetches=sender.prefetch_multiplier != 1).watch()
+
+
+def _defers_early_ack(channel: Any, queue: str, settings: Dict[str, Any]) -> bool:
+    """Whether the tasks of a queue keep their jobs even without acks_late."""
+    if celery_attempts.is_strict(settings):
+        return True
+    causes = ["the option keep"] if channel.keep else sorted(name.upper() for name in settings.keys() - _INDIFFERENT)
+    if causes and channel.early_ack is None:
+        warn_once(f"because of {', '.join(causes)}, a task of queue {queue} runs again if its worker is killed, even "
+                  "without acks_late. Set the transport option early_ack to True to prevent that, as in version 0.3, "
+                  "or to False to accept it")
+    return bool(causes) and not channel.early_ack
 
 
 class _Delivery:
@@ -55,13 +70,14 @@ class _Delivery:
         self._held: Held = self._channel.qos
         self._tag: str = request.message.delivery_tag
         self._properties: Dict[str, Any] = request.message.properties
+        self._counts_retries = self._channel.count_retries in (None, True) or celery_attempts.is_strict(settings)
         self._error: Any = None  # what the task has raised
         self._info: Any = None  # the ExceptionInfo of that error, if there is one
 
     def watch(self) -> None:
         """Take over the acknowledgement."""
         request = self._request
-        celery_retries.expect(self._properties, self._queue)
+        celery_retries.expect(self._properties, self._queue, self._counts_retries)
         request._on_ack = self._on_ack
         request._on_reject = self._on_reject
         request.on_success = functools.partial(self._on_return, request.on_success)
@@ -106,7 +122,9 @@ class _Delivery:
         if self._held.queue_of(self._tag) is None:
             return
         failure = self._failure()
-        if attempt:
+        if attempt and attempt.limit:
+            self._end_last_try(attempt, attempt.limit, failure)
+        elif attempt:
             self._retry(attempt._replace(error=attempt.error or failure))
         elif requeue:
             self._requeue(failure)
@@ -115,8 +133,40 @@ class _Delivery:
         elif isinstance(error, Refused) and self._info.internal:
             summary = f"the task is done, but the next one was refused: {error}"
             self._held.bury(self._tag, with_trace(summary, self._trace()))
+        elif "breaker" in self._settings and self._is_discarded():
+            self._held.ack(self._tag)  # BREAKER would count FAILED
         else:
             self._held.finish(self._tag, *_acknowledgement(failure))
+
+    def _is_discarded(self) -> bool:
+        """Whether the task was dropped on purpose, which says nothing about the health of its queue."""
+        if isinstance(self._error, Reject):
+            return self._info is not None and not isinstance(self._error.reason, BaseException)
+        return isinstance(get_pickled_exception(self._error), tuple(self._request.task.throws))
+
+    def _end_last_try(self, attempt: Attempt, limit: Limit, failure: Optional[str]) -> None:
+        """End a task whose retry is beyond MAXTRIES. The dead job keeps that retry for KICK."""
+        self._warn_of_limit(limit)
+        retries = isinstance(self._error, Retry)
+        recovered = failure is None or retries  # by catching the error of retry()
+        if attempt.given_up and recovered:
+            self._held.finish(self._tag, *_acknowledgement(failure))
+            return
+        if retries:
+            celery_maxtries.report(self._request, self._error, self._info)
+        burial: Command = ("BURY", "REASON", shorten(str(attempt.error)))
+        if limit.certain:
+            self._give_back(attempt, 0, self._times(attempt), lambda _: burial)
+        else:
+            self._held.finish(self._tag, *burial)
+
+    def _warn_of_limit(self, limit: Limit) -> None:
+        if self._channel.count_retries:
+            return
+        advice = "Set MAXTRIES above max_retries"
+        if not celery_attempts.is_strict(self._settings):
+            advice += ", or the transport option count_retries to False to leave retries to Celery, as in version 0.3"
+        warn_once(f"MAXTRIES {limit.tries} of queue {self._queue} ends tasks that have retries left. {advice}")
 
     def _failure(self) -> Optional[str]:
         """Return why the task has failed, or None. A revoked task says nothing about the health of its queue."""
@@ -130,15 +180,18 @@ class _Delivery:
         return str(self._info.traceback) if self._info is not None else trace_of(self._error)
 
     def _retry(self, attempt: Attempt) -> None:
-        """Let the job come again as the retry. If its delay is rounded down, the next worker waits for the rest."""
-        seconds = min(max(0, round(seconds_until(attempt.message["headers"].get("eta")))), SECONDS_MAX - 1)
-        as_new_job = functools.partial(self._retry_as_new_job, attempt, seconds)
+        """Let the job come again as the retry."""
+        as_new_job = functools.partial(self._retry_as_new_job, attempt, _delay(attempt))
         reply = self._set_priority(attempt.message)
         if isinstance(reply, Exception):
             self._held.finish(self._tag, *as_new_job(reply))
         else:
-            ttl = min(seconds + self._settings.get("ttl", SECONDS_MAX), SECONDS_MAX)
-            self._give_back(attempt, 0, ("DELAY", seconds, "TTL", ttl), as_new_job)
+            counted = attempt if self._counts_retries else attempt._replace(error=None)
+            self._give_back(counted, 0, self._times(attempt), as_new_job)
+
+    def _times(self, attempt: Attempt) -> Command:
+        seconds = _delay(attempt)
+        return ("DELAY", seconds, "TTL", min(seconds + self._settings.get("ttl", SECONDS_MAX), SECONDS_MAX))
 
     def _set_priority(self, message: Dict[str, Any]) -> Any:
         priority = self._channel._priority(message)
@@ -171,11 +224,24 @@ class _Delivery:
         redeliveries = celery_attempts.counters(self._properties).redeliveries
         delay: Command = ["DELAY", pause(redeliveries)] if redeliveries else []
         unchanged: Command = ("NACK", *delay, "REASON", shorten(failure))
-        if isinstance(self._error, Reject):
+        limit = self._limit_of_requeue()
+        if limit:
+            celery_maxtries.report(self._request, self._error, self._info)
+        if limit and not limit.certain:
+            self._held.bury(self._tag, failure)
+        elif isinstance(self._error, Reject):
             attempt = Attempt(self._request.message.serializable(), failure if self._has_cause() else None, False)
             self._give_back(attempt, redeliveries + 1, delay, lambda _: unchanged)
         else:
             self._held.finish(self._tag, *unchanged)
+
+    def _limit_of_requeue(self) -> Optional[Limit]:
+        """Return the limit that ends a task which Celery requeues without marking it as failed."""
+        rejected = isinstance(self._error, Reject) and self._has_cause()
+        if not rejected and not isinstance(self._error, WorkerLostError):
+            return None
+        tries = celery_attempts.counters(self._properties).tries
+        return celery_maxtries.reached(self._channel._client, self._channel._prefix + self._queue, self._tag, tries)
 
     def _has_cause(self) -> bool:
         """Whether a Reject was raised because of an error. Of its context, only the text survives pickling."""
@@ -193,9 +259,22 @@ class _Delivery:
 
     def _keeps_place(self, attempt: Attempt) -> bool:
         """Whether the job stays ahead of later ones. A task that waits may be waiting for one of them."""
-        if "ordered" in self._settings:
-            return bool(attempt.error or attempt.bounded)
-        return bool(attempt.error and self._properties.get(GROUP))
+        if "ordered" not in self._settings:
+            return bool(attempt.error and self._properties.get(GROUP))
+        if attempt.error or attempt.bounded:
+            return True
+        if celery_chords.is_poll(attempt.message):
+            return False
+        if self._channel.keep_place is None:
+            warn_once(f"a task that waits without a bound goes to the end of its group in queue {self._queue}. Set the "
+                      "transport option keep_place to True to keep the order, as in version 0.3, or to False to "
+                      "accept that")
+        return bool(self._channel.keep_place)
+
+
+def _delay(attempt: Attempt) -> int:
+    """Return the seconds until an attempt is due. If they are rounded down, the next worker waits for the rest."""
+    return min(max(0, round(seconds_until(attempt.message["headers"].get("eta")))), SECONDS_MAX - 1)
 
 
 def _acknowledgement(failure: Optional[str]) -> Command:

@@ -15,13 +15,15 @@ from uuid import UUID, uuid4
 from kombu.exceptions import OperationalError
 from kombu.utils.json import dumps, loads
 
-from . import celery_calls, celery_chords, celery_tasks
+from . import celery_attempts, celery_calls, celery_chords, celery_maxtries, celery_tasks
+from .celery_maxtries import Exhausted, Limit
+from .client import Client
 from .errors import QueueFull, code
 from .options import warn_once
 from .reasons import describe, trace_of, with_trace
 
-# The property of a task that keeps its job: its queue, and the name of the file for its retry. Celery passes
-# properties to the process that runs the task.
+# The property of a task that keeps its job: its queue, the name of the file for its retry, and whether a retry after
+# an error uses a try. Celery passes properties to the process that runs the task.
 _KEPT = "disqo_kept"
 _SHARED_MEMORY = "/dev/shm"
 
@@ -45,11 +47,13 @@ class Attempt(NamedTuple):
     message: Dict[str, Any]
     error: Optional[str]  # None if the task only waits
     bounded: bool  # whether it may block an ORDERED group while it waits
+    limit: Optional[Limit] = None  # if there is one, the attempt runs only after KICK
+    given_up: bool = False  # whether retry() has told the task so
 
 
-def expect(properties: Dict[str, Any], queue: str) -> None:
+def expect(properties: Dict[str, Any], queue: str, counts: bool) -> None:
     """Let a delivered task hand over its retry, if that goes to the same queue."""
-    properties[_KEPT] = [queue, uuid4().hex]
+    properties[_KEPT] = [queue, uuid4().hex, counts]
 
 
 def unmarked(properties: Dict[str, Any]) -> Dict[str, Any]:
@@ -57,18 +61,34 @@ def unmarked(properties: Dict[str, Any]) -> Dict[str, Any]:
     return {name: value for name, value in properties.items() if name != _KEPT}
 
 
-def hand_over(queue: str, message: Dict[str, Any]) -> bool:
-    """Leave a message to the main process if it can become the body of the running task's job."""
-    kept = celery_tasks.running().properties.get(_KEPT) if celery_tasks.is_retry(message) else None
-    if not kept or kept[0] != queue:
+def hand_over(client: Client, prefix: str, queue: str, message: Dict[str, Any]) -> bool:
+    """Leave a message to the main process if it can become the body of the running task's job.
+
+    It raises Exhausted if the job has no try left for that retry.
+    """
+    properties = celery_tasks.running().properties if celery_tasks.is_retry(message) else {}
+    kept_in, name, counts = properties.get(_KEPT, (None, "", False))
+    if kept_in != queue:
         return False
     error = celery_calls.retry_error()
     bounded = celery_calls.retry_is_bounded() and not celery_chords.is_poll(message)
     # The error of retry(exc=...) has no traceback if it was never raised.
     reason = None if error is None else with_trace(describe(error), trace_of(error) or celery_calls.retry_stack())
-    text = dumps([message, reason, bounded])
+    limit = None
+    if reason and counts:
+        tries = celery_attempts.counters(properties).tries
+        limit = celery_maxtries.reached(client, prefix + queue, properties["delivery_tag"], tries)
+    given_up = limit is not None and celery_calls.retry_can_give_up()
+    written = _write(name, dumps([message, reason, bounded, list(limit or ()), given_up]))
+    # autoretry_for may catch the error of a retry that has given up, and retry again.
+    if given_up and os.path.exists(_path(name)):
+        raise Exhausted(*celery_calls.retry_call())
+    return written
+
+
+def _write(name: str, text: str) -> bool:
     try:
-        with open(_path(kept[1]), "x", encoding="utf-8", opener=functools.partial(os.open, mode=0o600)) as file:
+        with open(_path(name), "x", encoding="utf-8", opener=functools.partial(os.open, mode=0o600)) as file:
             file.write(text)
     except FileExistsError:
         return False  # the task retries twice, which takes two jobs
@@ -83,7 +103,8 @@ def take(properties: Dict[str, Any]) -> Optional[Attempt]:
     with contextlib.suppress(FileNotFoundError, ValueError):
         with open(_path(properties[_KEPT][1]), encoding="utf-8") as file:
             os.unlink(file.name)
-            return Attempt(*loads(file.read()))
+            message, error, bounded, limit, given_up = loads(file.read())
+            return Attempt(message, error, bounded, Limit(*limit) if limit else None, given_up)
     return None
 
 
