@@ -41,7 +41,7 @@ class OutcomesTest < DisqoTest
   def test_only_failures_count
     @client.call("QSET", "*", "BREAKER", 1, 600, "KEEP", 600)
     { IOError => ["queued", true], RegexpError => ["queued", true], KeyError => ["failed", true],
-      RangeError => ["failed", true], RuntimeError => ["dead", true], TypeError => ["done", false],
+      RangeError => ["done", false], RuntimeError => ["dead", true], TypeError => ["done", false],
       ActiveJob::Continuation::Interrupt => ["queued", false], nil => ["queued", false] }.each do |error, (state, fail)|
       queue = error.inspect
       id, = Array.new(2) { CallJob.set(queue: queue).perform_later.provider_job_id }
@@ -51,6 +51,24 @@ class OutcomesTest < DisqoTest
       assert_equal [state, fail ? "#{error}: no" : "", fail],
                    [shown["outcome"] || shown["state"], shown["reason"].to_s[/.*/], open], queue
       assert_includes shown["reason"].lines[1], __FILE__, "the trace begins in the job" if fail
+    end
+  end
+
+  def test_without_a_breaker_the_history_says_why_a_job_was_discarded
+    @client.call("QSET", "q", "KEEP", 600)
+    id = CallJob.perform_later.provider_job_id
+    perform(1) { raise RangeError, "no" }
+    assert_equal "RangeError: no", @client.wait(id).reason
+  end
+
+  def test_keep_place
+    @client.call("QSET", "*", "ORDERED")
+    { true => [0, 0], false => [2, 0], nil => [2, 1] }.each do |keep_place, expected|
+      queue = keep_place.inspect
+      CallJob.queue_adapter = Adapter.new(@client, keep_place: keep_place)
+      ids = Array.new(3) { CallJob.set(queue: queue).perform_later.provider_job_id }
+      perform(2, queues: [queue], &:retry_job)
+      assert_equal expected, [ids.index(@client.get(queue).id), @log.string.scan("keep_place").size]
     end
   end
 

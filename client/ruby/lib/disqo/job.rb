@@ -55,6 +55,9 @@ module Disqo
       fields["group"]&.force_encoding(Encoding::UTF_8)
     end
 
+    # The job's MAXTRIES, 0 if it has none, or nil if no node shows it. It asks the broker.
+    def maxtries = @client.show(self)&.fetch("max-tries", nil)
+
     # What QSET has set for the job's queue.
     def settings = @client.settings(queue)
 

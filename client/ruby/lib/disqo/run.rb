@@ -3,6 +3,7 @@
 require "json"
 require_relative "errors"
 require_relative "message_group"
+require_relative "retry_rules"
 
 module Disqo
   # Run is one delivery of a job of Active Job, and decides how it ends.
@@ -20,13 +21,13 @@ module Disqo
     REQUEUE_PAUSE = Retry::PAUSE
 
     # Whether version 0.3 retries the jobs of such a queue by NACK, and therefore gives them no MAXTRIES.
-    def self.in_place?(settings) = settings.key?("ordered") || settings.key?("breaker")
+    def self.in_place?(settings) = RetryRules.strict?(settings)
 
     attr_reader :job, :error # what the job has raised, if anything
 
     def initialize(job)
       @job = job
-      @ending = @error = @retry = nil
+      @ending = @error = @retry = @death = nil
     end
 
     # Returns what Active Job executes, or nil if the job must not run now.
@@ -39,33 +40,52 @@ module Disqo
 
     # Returns the error that tells the worker how the delivery ends, or nil if the job has succeeded.
     def ending
-      return retry_ending if @retry
+      return @death if @death
+      return retry_ending(*@retry) if @retry
 
-      @ending || (Fail.new(reason) if @error)
+      @ending || (Fail.new(reason) if failed?)
     end
 
-    # Whether the job comes again, whatever else happens in this delivery.
-    def repeats? = !@retry.nil? || @ending.is_a?(Postpone)
+    # Whether the job goes back to the broker, whatever else happens in this delivery.
+    def repeats? = !@retry.nil? || !@death.nil? || @ending.is_a?(Postpone)
 
     def retry?(active_job) = job.id == active_job.provider_job_id
 
     # Notes the error that the job has raised, if any. A continuation's interrupt is no failure.
-    def raised(error)
+    def raised(error, discarded: false)
       if defined?(ActiveJob::Continuation::Interrupt) && error.is_a?(ActiveJob::Continuation::Interrupt)
         @interrupted = true
       elsif error
         @error = error
+        @discarded = discarded
       end
     end
 
     # Lets the delivery stand in for a retry with this body, if it can. Returns whether it does. The block adds the
     # retry as a new job: see Retry.
-    def keep_place(body, delay, ttl: nil, priority: nil, &successor)
+    def keep_place(body, delay, ttl: nil, priority: nil, rules: RetryRules.new, &successor)
       data = JSON.parse(body)
-      return false if @retry || !job.retries? || moves?(data) || limited_by_old_version?
+      return false unless stands_in?(data)
 
       priority = nil if ordered? || data["priority"] == stored["priority"]
-      @retry = [data, delay, { ttl: ttl, priority: priority }, successor]
+      @retry = [rules, data, delay, { ttl: ttl, priority: priority }, successor]
+      true
+    end
+
+    # Lets the job die if MAXTRIES allows no retry after its error. Returns whether this call has decided so. The block
+    # returns the data and the TTL of the retry, which the dead job keeps for KICK.
+    def give_up(rules)
+      return false if @death || !@error || !rules.count?(job)
+
+      shown = job.maxtries
+      limit = shown || likely_maxtries
+      return false unless limit.between?(1, job.tries + 1)
+
+      data, ttl = yield
+      return false unless stands_in?(data)
+
+      rules.warn_of_limit(job, limit)
+      @death = shown ? retry_ending(rules, data, 0, { ttl: ttl }, nil) : Bury.new(reason)
       true
     end
 
@@ -89,6 +109,14 @@ module Disqo
 
     def kills_its_workers? = notes["maxtries"].to_i.between?(1, lost_deliveries)
 
+    # BREAKER would count a discarded job that ends as failed.
+    def failed? = @discarded ? !job.settings.key?("breaker") : !@error.nil?
+
+    # A job with the adapter's limit has not got that of its queue.
+    def likely_maxtries = notes["maxtries"].to_i.zero? ? job.settings["maxtries"].to_i : 0
+
+    def stands_in?(data) = !@retry && job.retries? && !moves?(data) && !limited_by_old_version?
+
     def moves?(data) = data["queue_name"] != job.queue || data[MessageGroup::KEY] != stored[MessageGroup::KEY]
 
     # Version 0.3 has limited lost deliveries with the broker's MAXTRIES, which would now cut the attempts short.
@@ -106,19 +134,19 @@ module Disqo
       end
     end
 
-    def retry_ending
-      data, delay, options, successor = @retry
-      counts = { "tries" => job.tries + (@error ? 1 : 0), "kicks" => [job.kicks, notes["kicks"].to_i].max }
+    def retry_ending(rules, data, delay, options, successor)
+      free = @error.nil? || !rules.count?(job)
+      counts = { "tries" => job.tries + (free ? 0 : 1), "kicks" => [job.kicks, notes["kicks"].to_i].max }
       body = JSON.generate(data.merge(NOTES => data[NOTES].to_h.merge(counts)))
-      Retry.new(delay, body: body, reason: reason, free: @error.nil?, yield_place: yields?(delay), **options,
+      Retry.new(delay, body: body, reason: reason, free: free, yield_place: yields?(rules, delay), **options,
                 &successor)
     end
 
     # Nothing bounds a retry_job without an error, and it may wait for a job behind it.
-    def yields?(delay)
-      return true unless @error || @interrupted
+    def yields?(rules, delay)
+      return delay.zero? && !ordered? if @error || @interrupted
 
-      delay.zero? && !ordered?
+      !ordered? || !rules.keep_place?(job)
     end
 
     def reason

@@ -5,8 +5,10 @@ require "active_job"
 require "concurrent/map"
 require "json"
 require "disqo/client"
+require "disqo/last_try"
 require "disqo/message_group"
 require "disqo/priority"
+require "disqo/retry_rules"
 require "disqo/run"
 
 module ActiveJob
@@ -28,12 +30,13 @@ module ActiveJob
       BATCH = 1000 # jobs in one round trip
 
       RUNS = Concurrent::Map.new # the jobs that run in this process, by thread
-      private_constant :BATCH, :RUNS
+      ERROR_EVENTS = /\A(enqueue_retry|retry_stopped|discard)\.active_job\z/
+      private_constant :BATCH, :RUNS, :ERROR_EVENTS
 
       # retry_on and discard_on swallow the job's error, and only these events show it.
-      ActiveSupport::Notifications.subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |*, event|
+      ActiveSupport::Notifications.subscribe(ERROR_EVENTS) do |name, *, event|
         run = RUNS[Thread.current]
-        run.raised(event[:error]) if run&.retry?(event[:job])
+        run.raised(event[:error], discarded: name == "discard.active_job") if run&.retry?(event[:job])
       end
 
       # Does a job that a Disqo::Worker has got. Active Job decides about retries. So an error that it does not handle
@@ -64,8 +67,14 @@ module ActiveJob
       # The options are those of Disqo::Client#add. A ttl counts from when the job is due, a delay is the shortest one,
       # and a priority is that of jobs without their own. They come before the defaults of a queue (QSET).
       # maxtries counts only lost deliveries, not the retries of Active Job.
-      def initialize(client = Disqo::Client.new, **options)
+      #
+      # count_retries:: false: retries do not count for the MAXTRIES of a queue without ORDERED and BREAKER
+      # keep_place:: true: retry_job without an error blocks its ORDERED group
+      #
+      # If one of these two is not given, the worker warns when it would have made a difference.
+      def initialize(client = Disqo::Client.new, count_retries: nil, keep_place: nil, **options)
         super()
+        @rules = Disqo::RetryRules.new(client.logger, count_retries: count_retries, keep_place: keep_place)
         @client = client
         @sending = { repeat: options.key?(:unique), **options.slice(:timeout, :repeat) }
         @options = options.except(:timeout, :repeat)
@@ -80,7 +89,7 @@ module ActiveJob
         queue, body, options = entry = entry(job, timestamp)
         return add([job], [entry]) unless run
 
-        kept = run.keep_place(body, options[:delay], **options.slice(:ttl, :priority)) do
+        kept = run.keep_place(body, options[:delay], rules: @rules, **options.slice(:ttl, :priority)) do
           _, text, terms = successor(*entry)
           @client.add(queue, text, **terms, **@sending)
         end
@@ -98,6 +107,19 @@ module ActiveJob
 
       # Whether another worker may have the job that this thread runs.
       def lost? = RUNS[Thread.current]&.job&.lost? || false
+
+      # For Disqo::LastTry: ends a running job if MAXTRIES allows no retry after this error. Returns whether it does.
+      def give_up(job, error, queue) # :nodoc:
+        run = run_of(job)
+        return false unless run && error
+
+        run.raised(error)
+        run.give_up(@rules) do
+          _, body, options = entry(job, nil)
+          name = queue ? job.class.queue_name_from_part(queue) : job.queue_name
+          [JSON.parse(body).merge("queue_name" => name), options[:ttl]]
+        end
+      end
 
       private
 
