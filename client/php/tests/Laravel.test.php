@@ -110,6 +110,17 @@ return [
         Check::same(2, $queue->pop()->attempts());
     },
 
+    'a timeout in the last try of MAXTRIES calls failed()' => function () use ($connect): void {
+        [$broker] = Broker::cluster(1);
+        $broker->do('QSET', 'default', 'MAXTRIES', 1);
+        $record = new Record();
+        $id = $connect($broker)->push(new Task($record->file, 'a', seconds: 60, tries: null, timeout: 1));
+        $settings = json_encode(['nodes' => $broker->address]);
+        $worker = Process::php('laravel-worker.php', "$broker->folder/workers", $settings, 'default', '9');
+        Check::until('the worker has ended itself', fn (): bool => !$worker->isRunning());
+        Check::same(['dead', 1], [$broker->show($id, 'state'), count(preg_grep('/^failed a/', $record->lines()))]);
+    },
+
     'a payload that cannot be decoded is kept as a dead job' => function () use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
         $ids = array_map($connect($broker)->pushRaw(...), ['{"job":', '"text"', '{}']);

@@ -15,8 +15,10 @@ use Disqo\Tests\Call;
 use Disqo\Tests\Check;
 use Disqo\Tests\Customer;
 use Disqo\Tests\Lines;
+use Disqo\Tests\Record;
 use Disqo\Tests\Reporter;
 use Disqo\Tests\Scripted;
+use Disqo\Tests\Task;
 use Illuminate\Broadcasting\BroadcastEvent;
 use Illuminate\Cache;
 use Illuminate\Container\Container;
@@ -24,6 +26,7 @@ use Illuminate\Contracts\Cache\Repository as CacheContract;
 use Illuminate\Events\CallQueuedListener;
 use Illuminate\Mail\SendQueuedMailable;
 use Illuminate\Notifications\SendQueuedNotifications;
+use Illuminate\Queue\Events\JobFailed;
 use Illuminate\Queue\Middleware\ThrottlesExceptions;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Queue\Worker;
@@ -93,6 +96,60 @@ return [
             $ids = [$queue->pushOn("q$n", new Call()), $queue->pushOn("q$n", new Call())];
             $work($handler, "q$n", new WorkerOptions(maxTries: $tries));
             Check::same($ids[$next], $queue->pop("q$n")->getJobId());
+        }
+    },
+
+    'keep_place' => function () use ($app, $with, $work, $release): void {
+        [$broker] = $with('*', 'ORDERED');
+        foreach ([[true, 0, 0], [false, 2, 0], [null, 2, 1]] as $n => [$keepPlace, $next, $warnings]) {
+            $site = $app(['nodes' => $broker->address, 'keep_place' => $keepPlace]);
+            $log = $site->instance('log', new Lines());
+            $queue = $site->make('queue')->connection();
+            $ids = array_map(fn (): string => $queue->pushOn("q$n", new Call()), range(0, 2));
+            array_map(fn () => $work($release, "q$n", new WorkerOptions(maxTries: 0)), range(1, 2));
+            Check::same([$ids[$next], $warnings], [$queue->pop("q$n")->getJobId(), count($log->messages)]);
+        }
+    },
+
+    'a job that MAXTRIES ends fails once in Laravel' => function () use ($app, $with, $work, $throw): void {
+        [$broker] = $with('*', 'KEEP', 600);
+        $cases = [ // right, MAXTRIES after the push, middleware, $tries, --tries, attempts, state
+            'exception' => ['+show', 2, [], null, 9, 2, 'dead'],
+            'unlimited' => ['+show', 2, [], null, 0, 2, 'dead'],
+            'caught' => ['+show', 2, [new ThrottlesExceptions()], null, 9, 2, 'dead'],
+            'lowered' => ['+show', 1, [], null, 9, 2, 'dead'],
+            'raised' => ['+show', 5, [], null, 9, 2, 'dead'],
+            'limited user' => ['-show', 2, [], null, 9, 2, 'dead'],
+            'equal' => ['+show', 2, [], null, 2, 2, 'failed'],
+            'own tries' => ['-show', 2, [], 3, 9, 3, 'failed'],
+        ];
+        $settings = ['nodes' => $broker->address, 'user' => 'ann', 'password' => 'secret'];
+        foreach ($cases as $name => [$right, $later, $middleware, $own, $tries, $attempts, $state]) {
+            $broker->do('ACL', 'SETUSER', 'ann', 'on', '>secret', '~*', '+@produce', '+@consume', $right);
+            $broker->do('QSET', $name, 'MAXTRIES', 2, 'KEEP', 600);
+            $record = new Record();
+            $task = (new Task($record->file, 'a', failures: 99, tries: $own))->through($middleware);
+            $id = $app($settings)->make('queue')->connection()->pushOn($name, $task);
+            $broker->do('QSET', $name, 'MAXTRIES', $later);
+            $site = $app($settings);
+            $log = $site->instance('log', new Lines());
+            $site->instance(CacheContract::class, new Cache\Repository(new Cache\ArrayStore()));
+            $site->make('events')->listen(JobFailed::class, fn () => Record::add($record->file, 'JobFailed'));
+            $expected = [];
+            for ($round = 0; $round < ($state === 'dead' ? 2 : 1); $round++) {
+                $broker->do('KICK', $name);
+                foreach (range(1, $attempts) as $attempt) {
+                    $work($throw, $name, new WorkerOptions(sleep: 0, maxTries: $tries));
+                    $expected[] = "begin a $attempt";
+                }
+                array_push($expected, 'failed a not yet', 'JobFailed');
+            }
+            Check::same([$name, $expected, $state, (int) ($state === 'dead')], [
+                $name,
+                $record->lines(),
+                $broker->show($id, 'outcome') ?? $broker->show($id, 'state'),
+                count(preg_grep('/MAXTRIES 2/', $log->messages)),
+            ]);
         }
     },
 

@@ -22,7 +22,7 @@ final class Task implements ShouldQueue
         private readonly string $name,
         private readonly int $seconds = 0,
         private readonly int $failures = 0,
-        public readonly int $tries = 1,
+        public readonly ?int $tries = 1,
         public readonly array $backoff = [0],
         public readonly ?int $timeout = null,
     ) {

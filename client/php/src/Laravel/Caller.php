@@ -50,6 +50,13 @@ final class Caller
         return $options === null ? null : (int) $options->maxTries;
     }
 
+    /** Returns --tries while the worker decides whether an exception or a timeout ends a job, and otherwise null. */
+    public static function triesAfterFailure(): ?int
+    {
+        $tries = self::workerCalls()['markJobAsFailedIfWillExceedMaxAttempts'][2] ?? null;
+        return $tries === null ? null : (int) $tries;
+    }
+
     /** @return array{?string, ?WorkerOptions} the last queue and the options of the worker that asks for a job */
     public static function pollingWorker(): array
     {

@@ -60,6 +60,7 @@ final class DisqoConnector implements ConnectorInterface
             (bool) $config['after_commit'],
             ($database === 0 ? '' : "db$database:") . $config['prefix'],
             self::keep($config['keep']),
+            isset($config['keep_place']) ? (bool) $config['keep_place'] : null,
         );
     }
 

@@ -35,6 +35,10 @@ final class DisqoJob extends Job implements JobContract
     /** What the handler has thrown, or fail() has got. */
     private Throwable|string|null $error = null;
 
+    /** The MAXTRIES that ends the job, although Laravel would try it again. */
+    private ?Limit $limit = null;
+    private bool $limitIsKnown = false;
+
     /**
      * @param ?string $queue the name that the worker asked for; by default the name in the broker
      * @param ?Releaser $releaser without one, release() is always a NACK
@@ -71,6 +75,19 @@ final class DisqoJob extends Job implements JobContract
         return $this->uncountedAttempts + $this->delivery->tries + 1;
     }
 
+    /** If MAXTRIES ends the job, the worker learns here that this attempt was the last one, and fails the job. */
+    public function maxTries(): mixed
+    {
+        $own = parent::maxTries();
+        $ofWorker = Caller::triesAfterFailure();
+        if ($ofWorker === null) {
+            return $own;
+        }
+        $tries = $own ?? $ofWorker;
+        $hasAttempts = $tries <= 0 || $this->attempts() < $tries;
+        return $hasAttempts && $this->reachesLimit() ? $this->attempts() : $own;
+    }
+
     /** Whether another worker may have the job by now. A long handler can ask `$this->job->isLost()`. */
     public function isLost(): bool
     {
@@ -96,6 +113,8 @@ final class DisqoJob extends Job implements JobContract
         }
         if ($this->hasFailed() && !$this->readable) { // Laravel cannot store it as a failed job
             $this->consumer->finish($this->delivery, 'BURY', 'REASON', 'the payload is no job of Laravel');
+        } elseif ($this->hasFailed() && $this->limit !== null) {
+            $this->releaser->giveUp($this->delivery, $this->limit, (string) $this->reason());
         } elseif ($this->hasFailed()) {
             $this->consumer->fail($this->delivery, $this->reason() ?? 'the job has called fail()');
         } else {
@@ -132,6 +151,11 @@ final class DisqoJob extends Job implements JobContract
         if ($this->isReleased()) {
             return;
         }
+        $error = Caller::exception() ?? $this->error;
+        if ($error !== null && $this->reachesLimit()) { // a middleware has caught the exception
+            $this->fail($error);
+            return;
+        }
         parent::release($delay);
         $seconds = max((int) $this->secondsUntil($delay), $this->attempts() < self::SLOW_ATTEMPT ? 0 : 1);
         if ($this->releaser === null) {
@@ -164,6 +188,16 @@ final class DisqoJob extends Job implements JobContract
         };
         $pipes = (fn (): array => $this->pipes)->call($bus); // the bus has no getter
         return $this->container->make($class, ['dispatcher' => (clone $bus)->pipeThrough([$watch, ...$pipes])]);
+    }
+
+    /** Whether MAXTRIES ends the job after this failed attempt. */
+    private function reachesLimit(): bool
+    {
+        if (!$this->limitIsKnown && !$this->isDeletedOrReleased()) {
+            $this->limit = $this->releaser?->limitReachedBy($this->delivery);
+            $this->limitIsKnown = true;
+        }
+        return $this->limit !== null;
     }
 
     /** Returns why this attempt has failed, or null. */

@@ -38,6 +38,7 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
      * @param ?int $ttl seconds that a job is kept after it was due; null: see Terms
      * @param string $prefix comes before the name of each queue in the broker
      * @param int $keep seconds that the broker keeps a job after its end; 0: as the queue says
+     * @param ?bool $keepPlace see Releaser
      */
     public function __construct(
         private readonly Client $client,
@@ -49,12 +50,13 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         bool $afterCommit,
         private readonly string $prefix = '',
         int $keep = 0,
+        ?bool $keepPlace = null,
     ) {
         $this->dispatchAfterCommit = $afterCommit;
         $this->terms = new Terms($client, $retryAfter, $ttl, $keep);
         $this->consumer = new Consumer($client, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor);
-        $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log);
+        $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log, $keepPlace);
         $this->inspector = new Inspector($client, $prefix);
     }
 

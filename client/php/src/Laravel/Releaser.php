@@ -7,6 +7,7 @@ namespace Disqo\Laravel;
 use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\DisqoException;
+use Disqo\Failure;
 use Disqo\Job;
 use Disqo\Log;
 use Disqo\Retry;
@@ -22,11 +23,16 @@ final class Releaser
     /** The field of a successor's payload that has the id of the first job. */
     public const FIRST_ID = 'disqoId';
 
+    /** @var array<string, array<string, true>> the warnings that were logged, by queue */
+    private array $warned = [];
+
+    /** @param ?bool $keepPlace whether a wait without a bound blocks its ORDERED group; null: no, with a warning */
     public function __construct(
         private readonly Client $client,
         private readonly Consumer $consumer,
         private readonly Terms $terms,
         private readonly Log $log,
+        private readonly ?bool $keepPlace = null,
     ) {
     }
 
@@ -54,7 +60,7 @@ final class Releaser
         $backsOff = !$waits && $delay === 0 && isset($settings['backoff']);
         $plain = new Retry($backsOff ? null : $delay, reason: $error ?? 'released');
         // Without a delay, a job would come again before those that it may be waiting for.
-        $yields = $ordered ? $waits && !$bounded : $delay === 0;
+        $yields = $ordered ? $waits && !$bounded && !$this->keepsPlace($job) : $delay === 0;
         $ttl = $this->terms->of($job->queue, $job->body, $delay)['ttl'];
         $retry = new Retry($plain->seconds, $payload, $plain->getMessage(), $waits, $yields, $ttl);
         $mayMove = !$ordered && !$job->isLost();
@@ -64,6 +70,40 @@ final class Releaser
         $needsSuccessor = $mayMove && ($waits || $this->wouldExpire($job, $delay));
         if (!$needsSuccessor || !$this->replace($job, $attempts, $delay)) {
             $this->consumer->finish($job, 'NACK', ...$plain->options());
+        }
+    }
+
+    /** Returns the limit that forbids releasing a job after an error. */
+    public function limitReachedBy(Job $job): ?Limit
+    {
+        return Limit::reachedBy($job, $this->client);
+    }
+
+    /** Makes a job dead that has reached its limit. */
+    public function giveUp(Job $job, Limit $limit, string $error): void
+    {
+        $advice = 'set it above --tries, or give the jobs $tries';
+        $this->warnOnce($job, "MAXTRIES $limit->tries ends jobs that have attempts left: $advice");
+        $last = new Retry(0, reason: $error, ttl: $this->terms->of($job->queue, $job->body, 0)['ttl']);
+        if (!$limit->certain || !$this->consumer->offer($job, 'NACK', ...$last->options())) {
+            $this->consumer->finish($job, 'BURY', ...Failure::reason($error));
+        }
+    }
+
+    private function keepsPlace(Job $job): bool
+    {
+        if ($this->keepPlace === null) {
+            $advice = 'set keep_place to true to keep the order, as in version 0.3, or to false to accept that';
+            $this->warnOnce($job, "with unlimited tries, a released job goes to the end of its group: $advice");
+        }
+        return (bool) $this->keepPlace;
+    }
+
+    private function warnOnce(Job $job, string $message): void
+    {
+        if (!isset($this->warned[$job->queue][$message])) {
+            $this->warned[$job->queue][$message] = true;
+            $this->log->warning($message, ['queue' => $job->queue]);
         }
     }
 

@@ -68,7 +68,7 @@ final class Terms
     }
 
     /** Whether a job has $tries or retryUntil(), which the MAXTRIES of its queue must not cut short. */
-    private static function limitsItsTries(string $payload): bool
+    public static function limitsItsTries(string $payload): bool
     {
         $fields = json_decode($payload, true);
         return isset($fields['maxTries']) || isset($fields['retryUntil']);
