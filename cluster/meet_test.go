@@ -60,11 +60,14 @@ func TestMeetRefusals(t *testing.T) {
 		"no port":   {"127.0.0.1", 0, 0, "out of range"},
 		"high port": {"127.0.0.1", 55536, 0, "out of range"},
 		"high bus":  {"127.0.0.1", 7711, 65536, "out of range"},
-		"far":       {"10.1.2.3", 7711, 0, "10.1.2.3 is not a loopback address: set cluster-secret, or cluster-protected-mode no"},
 	} {
 		err := a.Meet(test.host, test.port, test.bus)
 		require.ErrorContains(t, err, test.why, name)
 		require.NotContains(t, err.Error(), "\n", name)
+	}
+	for _, far := range []string{"192.0.2.1", "2001:db8::1"} { // unlike Meet, addHandshake never dials
+		_, err := a.addHandshake(target{far, 7711, 17711}, false)
+		require.ErrorContains(t, err, far+" is not a loopback address: set cluster-secret, or cluster-protected-mode no")
 	}
 	require.Len(t, a.Members(), 1)
 	for range handshakesMax {

@@ -217,3 +217,6 @@ func (c *Config) Path(name string) string {
 	}
 	return filepath.Join(c.Dir, name)
 }
+
+// BusIsLoopbackOnly reports whether the node may talk to peers only on its own machine.
+func (c *Config) BusIsLoopbackOnly() bool { return c.ClusterProtectedMode && c.ClusterSecret == "" }

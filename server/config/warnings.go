@@ -147,7 +147,7 @@ func doubtOfAdvertised(c *Config) string {
 	case err != nil, ip.IsLoopback():
 	case ip.IsUnspecified():
 		return "nobody can connect to this address; name one of this machine, or remove the directive"
-	case c.ClusterProtectedMode && c.ClusterSecret == "":
+	case c.BusIsLoopbackOnly():
 		return "without cluster-secret, no other node can join at this address; set cluster-secret if this node is part of a cluster"
 	}
 	return ""
@@ -180,7 +180,7 @@ func doubtOfJoin(c *Config, targets []string) string {
 	onlyLoopback := len(c.Bind) > 0 && !slices.ContainsFunc(c.Bind, func(host string) bool { return !isLoopback(host) })
 	switch {
 	case !slices.ContainsFunc(targets, isElsewhere):
-	case c.ClusterProtectedMode && c.ClusterSecret == "":
+	case c.BusIsLoopbackOnly():
 		return "without cluster-secret, this node joins only loopback addresses; set the same cluster-secret on all nodes"
 	case onlyLoopback && c.AdvertiseAddr == "":
 		return "bind has only loopback addresses, so other machines cannot reach this node; add its address to bind"

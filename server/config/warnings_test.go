@@ -48,3 +48,10 @@ func TestWarnings(t *testing.T) {
 	require.Empty(t, mustLoad(t, text, "--maxmemory", "0").Warnings())
 	require.Empty(t, mustLoad(t, "bind 127.0.0.1 192.0.2.1\ncluster-secret s\njoin 192.0.2.2\nqueue mail MAXBYTES 1mb").Warnings())
 }
+
+func TestBusIsLoopbackOnly(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{"": true, "cluster-protected-mode no": false, "cluster-secret x": false} {
+		require.Equal(t, want, mustLoad(t, text).Get().BusIsLoopbackOnly(), text)
+	}
+}
