@@ -17,7 +17,7 @@ image: build ## build the image disqo from ./bin/disqo
 	docker build -t disqo -f Dockerfile.prebuilt .
 
 run: ## run a broker on port 7711
-	CGO_ENABLED=0 go run ./cmd/disqo
+	go run ./cmd/disqo
 
 test: ## run the tests that need only Go (a few minutes)
 	go test ./...

@@ -124,7 +124,7 @@ func readme(t *testing.T) (blocks []string) {
 // zsh does not accept them there, and no placeholders such as <id>, because shells read them as files.
 func TestReadmeCanBePasted(t *testing.T) {
 	t.Parallel()
-	runs := regexp.MustCompile(`^(CGO_ENABLED=0 go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
+	runs := regexp.MustCompile(`^(go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
 	for _, block := range readme(t) {
 		lines := strings.Split(strings.TrimSpace(block), "\n")
 		for i, line := range lines {

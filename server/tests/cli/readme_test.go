@@ -14,8 +14,8 @@ import (
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	blocks := readme(t)
-	require.Contains(t, blocks[1], "ADDJOB")
-	out := redisCLI(t, broker(t)).shell(blocks[1])
+	require.Contains(t, blocks[2], "ADDJOB")
+	out := redisCLI(t, broker(t)).shell(blocks[2])
 	require.Regexp(t, `^mail\n`+jobID+`\nhello\n1$`, out)
 }
 

@@ -9,6 +9,7 @@ import (
 	"go/types"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -74,10 +75,10 @@ func isForbidden(call *ast.CallExpr) bool {
 	case "exec.CommandContext":
 		return namesOtherProgram(call.Args[1])
 	}
-	receiver, method, _ := strings.Cut(name, ".")
-	isTest := receiver == "t" || receiver == "tb" || receiver == "f"
-	return isTest && strings.HasPrefix(method, "Skip")
+	return skips.MatchString(name)
 }
+
+var skips = regexp.MustCompile(`(?i)\b(t|tb|f)\.Skip$|\.Skip(f|Now)$`)
 
 func namesOtherProgram(arg ast.Expr) bool {
 	name, ok := arg.(*ast.BasicLit)
@@ -88,6 +89,7 @@ func TestNeedsBeyondGoAreFound(t *testing.T) {
 	t.Parallel()
 	for call, want := range map[string]int{
 		`t.Skip("slow")`:                       1,
+		`s.t.Skip()`:                           1,
 		`t.SkipNow()`:                          1,
 		`servertest.Need(t, "ruby")`:           1,
 		`exec.LookPath(name)`:                  1,
