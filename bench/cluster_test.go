@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -114,16 +115,18 @@ func TestClusterOptions(t *testing.T) {
 // The prober measures the longest time between two replies, or between the last reply and now.
 func TestProberGap(t *testing.T) {
 	t.Parallel()
-	b := &prober{last: time.Now().Add(-time.Second)}
-	b.jobAdded("a")
-	b.jobAdded("b")
-	gap, added := b.restart()
-	require.Equal(t, []string{"a", "b"}, added)
-	require.InDelta(t, 1, gap.Seconds(), 0.5)
-	b.last = time.Now().Add(-3 * time.Second)
-	gap, added = b.restart()
-	require.Empty(t, added)
-	require.InDelta(t, 3, gap.Seconds(), 0.5)
+	synctest.Test(t, func(t *testing.T) {
+		b := &prober{last: time.Now().Add(-time.Second)}
+		b.jobAdded("a")
+		b.jobAdded("b")
+		gap, added := b.restart()
+		require.Equal(t, []string{"a", "b"}, added)
+		require.Equal(t, time.Second, gap)
+		b.last = time.Now().Add(-3 * time.Second)
+		gap, added = b.restart()
+		require.Empty(t, added)
+		require.Equal(t, 3*time.Second, gap)
+	})
 }
 
 func TestProbeRound(t *testing.T) {

@@ -85,7 +85,7 @@ func TestLeaseUntilTTL(t *testing.T) {
 // A handler that ignores the end of its context keeps its job while it runs.
 func TestLeaseAfterStopTime(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t)
+	srv := servertest.StartVirtual(t)
 	beats := make(chan struct{}, 100)
 	var cut atomic.Bool
 	c := refusing(t, srv.Addr, func(request string) string {

@@ -169,7 +169,7 @@ func TestPostpone(t *testing.T) {
 // The context of a handler ends when another worker gets its job, and the job is left to that one.
 func TestLostLease(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t)
+	srv := servertest.StartVirtual(t)
 	c := connect(t, srv.Addr)
 	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
 	require.NoError(t, err)

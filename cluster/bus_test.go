@@ -48,6 +48,7 @@ func TestGarbageOnTheBus(t *testing.T) {
 		}
 		_ = nc.(*net.TCPConn).CloseWrite() // the other side may have closed it
 		_, _ = io.Copy(io.Discard, nc)     // returns when the other side closes it
+		_ = nc.Close()
 	}
 	udp, err := net.Dial("udp", netip.AddrPortFrom(loopback(1), uint16(a.BusPort())).String())
 	require.NoError(t, err)

@@ -209,6 +209,7 @@ func (s *simCluster) testJoin() {
 // testLeaving makes a node say that it is leaving.
 func (s *simCluster) testLeaving(c *Cluster) {
 	was, start := s.count(), time.Now()
+	synctest.Wait() // virtual time would stop if maintain waited for the mutex that SetLeaving holds
 	require.NoError(s.t, c.SetLeaving(true))
 	others := slices.DeleteFunc(slices.Clone(s.nodes), func(o *Cluster) bool { return o == c })
 	took := s.waitAll(start, others, func(o *Cluster) bool { return showsPeer(o, c.id, func(p *peer) bool { return p.meta.leaving }) })

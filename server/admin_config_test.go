@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -53,10 +54,14 @@ func startWith(t *testing.T, args ...string) *runningBroker {
 
 func TestConfigGetPatterns(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--appendonly", "no").Dial(t)
+	srv, log := servertest.StartLogged(t, "--appendonly", "no")
+	c, maxClients := srv.Dial(t), "10000"
+	if lowered := regexp.MustCompile(`maxclients is lowered.* maxclients=(\d+) was=10000\n`).FindStringSubmatch(log.String()); lowered != nil {
+		maxClients = lowered[1]
+	}
 	all := fields(t, c.Do("CONFIG", "GET", "*"))
 	for name, want := range map[string]string{
-		"maxmemory": strconv.FormatInt(config.DefaultMaxMemory().Bytes, 10), "maxmemory-policy": "acks", "hz": "10", "timeout": "0", "maxclients": "10000", "appendonly": "no",
+		"maxmemory": strconv.FormatInt(config.DefaultMaxMemory().Bytes, 10), "maxmemory-policy": "acks", "hz": "10", "timeout": "0", "maxclients": maxClients, "appendonly": "no",
 		"slowlog-log-slower-than": "10000", "slowlog-max-len": "128", "cluster-node-timeout": "15000", "loglevel": "notice", "requirepass": "",
 	} {
 		require.Equal(t, want, all[name], name)

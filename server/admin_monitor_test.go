@@ -211,8 +211,7 @@ func TestLatency(t *testing.T) {
 
 func TestDebug(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t)
-	c, other := srv.Dial(t), srv.Dial(t)
+	c := servertest.Start(t).Dial(t)
 	require.Equal(t, "-XX a  b\r\n", c.Do("DEBUG", "ERROR", "XX a\r\nb"))
 	for _, words := range [][]string{{"NOPE"}, {"SLEEP"}, {"ERROR"}, {"SEGFAULT"}, {"OOM"}, {"LOADAOF"}} {
 		servertest.Replied(t, "-ERR Unknown DEBUG subcommand or wrong number of arguments for '"+words[0]+"'...", c.Do(append([]string{"DEBUG"}, words...)...))
@@ -220,6 +219,12 @@ func TestDebug(t *testing.T) {
 	for _, bad := range []string{"x", "-1", "nan"} {
 		require.Regexp(t, `^-ERR SLEEP `, c.Do("DEBUG", "SLEEP", bad))
 	}
+}
+
+func TestDebugSleepDelaysOnlyItsClient(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, other := srv.Dial(t), srv.Dial(t)
 	start := time.Now()
 	c.Send(bulks("DEBUG", "SLEEP", "1.2") + bulks("PING"))
 	require.Equal(t, ok, c.Raw())

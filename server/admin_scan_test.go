@@ -157,19 +157,13 @@ func TestJScanStates(t *testing.T) {
 
 func TestJScanReplyAllMatchesShow(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t).Dial(t)
+	c := servertest.StartVirtual(t).Dial(t)
 	id := c.Job("q", "body", "RETRY", "0")
 	reply := decode(t, c.Do("JSCAN", "REPLY", "all", "QUEUE", "q", "BUSYLOOP")).([]any)
 	require.Equal(t, "0", reply[0])
 	row, show := reply[1].([]any)[0].([]any), decode(t, c.Do("SHOW", id)).([]any)
 	require.Len(t, row, 30)
-	for i := range row {
-		if i > 0 && row[i-1] == "next-awake-within" {
-			require.InDelta(t, show[i], row[i], 1000)
-			continue
-		}
-		require.Equal(t, show[i], row[i])
-	}
+	require.Equal(t, show, row)
 	require.Equal(t, "*2\r\n$1\r\n0\r\n*1\r\n+"+id+"\r\n", c.Do("JSCAN", "REPLY", "all", "REPLY", "id", "BUSYLOOP"))
 }
 

@@ -46,7 +46,7 @@ func TestClusterLeavingSurvivesRestart(t *testing.T) {
 func TestLeavingNodeServesJobsButDoesNotWait(t *testing.T) {
 	t.Parallel()
 	const away = "-LEAVING This node is leaving the cluster, please connect to a different one\r\n"
-	srv := servertest.Start(t)
+	srv := servertest.StartVirtual(t)
 	c, blocked := srv.Dial(t), srv.Dial(t)
 	id := c.Job("q", "x", "RETRY", "1")
 	blocked.Send(bulks("GETJOB", "FROM", "empty"))
@@ -56,7 +56,8 @@ func TestLeavingNodeServesJobsButDoesNotWait(t *testing.T) {
 	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), blocked.Do("GETJOB", "FROM", "q"))
 	require.Equal(t, away, blocked.Do("GETJOB", "TIMEOUT", "10", "FROM", "q"))
 	require.Equal(t, nullArray, blocked.Do("GETJOB", "NOHANG", "FROM", "q"))
-	eventually(t, "the job is queued again after RETRY", func() bool { return c.Do("QLEN", "q") == ":1\r\n" })
+	srv.Advance(2 * time.Second)
+	require.Equal(t, ":1\r\n", c.Do("QLEN", "q"), "the job is queued again after RETRY")
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 }
 
@@ -174,7 +175,7 @@ func TestDirectoryIsLocked(t *testing.T) {
 	require.ErrorAs(t, err, &exit)
 	require.Equal(t, 1, exit.ExitCode())
 	require.Contains(t, string(out), why)
-	require.Equal(t, 1, strings.Count(servertest.TrimCgoNotice(string(out)), "\n"), "the error must be one line: %s", out)
+	require.Equal(t, 1, strings.Count(servertest.WithoutMachineNotices(string(out)), "\n"), "the error must be one line: %s", out)
 
 	require.Equal(t, pong, srv.Dial(t).Do("PING"))
 	srv.Stop(t)

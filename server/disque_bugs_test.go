@@ -75,7 +75,7 @@ func TestJobIDsAreFullyRandom(t *testing.T) {
 // 4294967296 expires at once.
 func TestTooLargeTimesAreRefused(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t).Dial(t)
+	c := servertest.StartVirtual(t).Dial(t)
 	for _, option := range []string{"RETRY", "DELAY", "TTL"} {
 		for _, value := range []string{"4294967296", "4294967297", "9223372036854775807"} {
 			require.Equal(t, "-ERR "+option+" must be at most 4294967295 seconds\r\n", c.Do("ADDJOB", "q", "x", "0", option, value))
@@ -125,15 +125,17 @@ func TestWorkingRefusesAcknowledgedJob(t *testing.T) {
 // have almost no time left.
 func TestRetryTimeStartsAtDelivery(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t).Dial(t)
+	srv := servertest.StartVirtual(t)
+	c := srv.Dial(t)
 	id := c.Job("q", "x", "RETRY", "2")
 	within := func() int64 { return showFields(t, c, id)["next-requeue-within"].(int64) }
-	eventually(t, "most of RETRY has passed in the queue", func() bool { return within() < 300 })
-	before := time.Now()
+	srv.Advance(1800 * time.Millisecond)
 	require.Equal(t, []string{id}, fetchIDs(t, c, "q", 1))
 	require.Greater(t, within(), int64(1000))
-	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), c.Do("GETJOB", "FROM", "q"))
-	require.GreaterOrEqual(t, time.Since(before), 1998*time.Millisecond)
+	srv.Advance(1999 * time.Millisecond)
+	require.Empty(t, fetchIDs(t, c, "q", 1))
+	srv.Advance(time.Second)
+	require.Equal(t, []string{id}, fetchIDs(t, c, "q", 1))
 }
 
 // GETJOB timeouts are exact, even with many clients. With 50 clients or more, Disque checks timeouts only once a

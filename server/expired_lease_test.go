@@ -16,7 +16,6 @@ import (
 // must not change the lease of the other worker.
 func TestCommandsAfterLeaseExpiryChangeNothing(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t)
 	for name, late := range map[string]func(c *servertest.Client, id string) string{
 		"NACK":            func(c *servertest.Client, id string) string { return c.Do("NACK", id) },
 		"NACK with DELAY": func(c *servertest.Client, id string) string { return c.Do("NACK", id, "DELAY", "1000") },
@@ -25,10 +24,12 @@ func TestCommandsAfterLeaseExpiryChangeNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			s := servertest.StartVirtual(t)
 			first, second, other := s.Dial(t), s.Dial(t), s.Dial(t)
 			id := first.Job(name, "work", "RETRY", "2", "MAXTRIES", "3")
 			require.Contains(t, first.Do("GETJOB", "FROM", name), id)
-			require.Contains(t, second.Do("GETJOB", "TIMEOUT", "9000", "FROM", name), id)
+			s.Advance(3 * time.Second)
+			require.Contains(t, second.Do("GETJOB", "NOHANG", "FROM", name), id)
 			require.Equal(t, ":0\r\n", late(first, id))
 			require.Equal(t, "*-1\r\n", other.Do("GETJOB", "NOHANG", "FROM", name))
 			require.Contains(t, other.Do("SHOW", id, "FULL"), "$5\r\ntries\r\n:1\r\n")
@@ -85,7 +86,7 @@ func TestNackOnSharedConnections(t *testing.T) {
 // Over HTTP, too, a NACK after the lease has expired changes nothing. Each worker keeps its own connection.
 func TestNackAfterLeaseExpiryOverHTTP(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t, "--http-port", "0")
+	s := servertest.StartVirtual(t, "--http-port", "0")
 	c := s.Dial(t)
 	base := "http://127.0.0.1:" + c.Info("server", "http_port")
 	worker := func() func(path string) string {
@@ -103,7 +104,8 @@ func TestNackAfterLeaseExpiryOverHTTP(t *testing.T) {
 	first, second := worker(), worker()
 	id := c.Job("q", "work", "RETRY", "2", "MAXTRIES", "3")
 	require.Contains(t, first("/v1/queues/q/jobs:get"), id)
-	require.Contains(t, second("/v1/queues/q/jobs:get?wait=9s"), id)
+	s.Advance(3 * time.Second)
+	require.Contains(t, second("/v1/queues/q/jobs:get"), id)
 	first("/v1/jobs/" + id + ":nack")
 	require.Equal(t, "*-1\r\n", c.Do("GETJOB", "NOHANG", "FROM", "q"))
 	second("/v1/jobs/" + id + ":nack")

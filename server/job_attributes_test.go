@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,7 +90,7 @@ func usedMemory(c *servertest.Client) (n int) {
 // A consumer with a token cannot change a job that another one has got since, whatever connection it uses.
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t)
+	srv := servertest.StartVirtual(t)
 	c, other := srv.Dial(t), srv.Dial(t)
 	id := c.Job("q", "b", "RETRY", "1")
 	take := func(words ...string) string {
@@ -99,7 +100,8 @@ func TestTokens(t *testing.T) {
 	}
 	first := take("GETJOB", "WITHTOKEN")
 	require.Equal(t, ":1\r\n", other.Do("WORKING", first))
-	second := take("GETJOB", "WITHCOUNTERS", "WITHTOKEN") // it waits for the end of the lease
+	srv.Advance(2 * time.Second)
+	second := take("GETJOB", "WITHCOUNTERS", "WITHTOKEN")
 	require.NotEqual(t, first, second)
 	for _, words := range [][]string{{"WORKING", first}, {"NACK", first}, {"BURY", first}, {"ACKJOB", first}} {
 		require.Equal(t, ":0\r\n", c.Do(words...), words)

@@ -59,15 +59,17 @@ func TestKeptJobSaysHowItEnded(t *testing.T) {
 
 func TestExpiredJobIsKeptForItsTime(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t).Dial(t)
+	srv := servertest.StartVirtual(t)
+	c := srv.Dial(t)
 	brief, dead := c.Job("q", "b", "KEEP", "1"), c.Job("q", "b", "TTL", "2", "KEEP", "600")
 	c.Do("ACKJOB", brief)
 	c.Do("BURY", dead, "REASON", "no such user")
-	eventually(t, "the TTL ends", func() bool { return showFields(t, c, dead)["state"] == "finished" })
+	srv.Advance(5 * time.Second)
+	require.Equal(t, "finished", showFields(t, c, dead)["state"], "the TTL has ended")
 	got := fields(t, c.Do("SHOW", dead, "FULL"))
 	require.Equal(t, "expired", got["outcome"])
 	require.Equal(t, "$4\r\ngone\r\n", c.Do("WAITJOB", dead, "0"))
-	eventually(t, "KEEP ends", func() bool { return c.Do("SHOW", brief) == "$-1\r\n" })
+	require.Equal(t, nullBulk, c.Do("SHOW", brief), "KEEP has ended")
 	c.Do("QPURGE", "q")
 	require.Equal(t, "$-1\r\n", c.Do("SHOW", dead))
 }

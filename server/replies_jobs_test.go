@@ -75,7 +75,9 @@ func TestGetJobReply(t *testing.T) {
 }
 
 func TestShowReply(t *testing.T) {
-	inBoth(t, func(t *testing.T, _ *servertest.Server, c *servertest.Client, _ int) {
+	t.Parallel()
+	for _, proto := range []int{2, 3} {
+		c := dial(t, servertest.StartVirtual(t).Server, proto)
 		node := decode(t, c.Do("CLUSTER", "MYID")).(string)
 		id := c.Job("q", "body", "DELAY", "50", "RETRY", "20", "TTL", "100")
 		got := decode(t, c.Do("SHOW", id)).([]any)
@@ -99,7 +101,7 @@ func TestShowReply(t *testing.T) {
 		}
 		require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 		require.Nil(t, decode(t, c.Do("SHOW", id)), "a single node deletes an acknowledged job at once")
-	})
+	}
 }
 
 func TestQStatReply(t *testing.T) {

@@ -87,13 +87,19 @@ var intended = []servertest.Difference{
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	require.LessOrEqual(t, len(intended), 25, "the differences should stay few")
-	srv := servertest.Start(t)
+	srv := servertest.StartVirtual(t)
 	control := srv.Dial(t) // reads the state of the node; not part of the transcript
 	r := servertest.Replay{
 		Nodes:    map[string]servertest.NodeName{"0": {ID: bulkOf(control.Do("CLUSTER", "MYID")), Port: srv.Addr[strings.LastIndexByte(srv.Addr, ':')+1:]}},
 		Intended: intended,
 		Dial:     func(string) *servertest.Client { return srv.Dial(t) },
-		Before:   func(r *servertest.Replay, e servertest.Exchange) { waitFor(t, control, r, e) },
+		Before:   func(_ *servertest.Replay, e servertest.Exchange) { srv.Advance(pauses[e.Comment]) },
+		Sent: func(e servertest.Exchange) {
+			if strings.Contains(e.Text, `TIMEOUT\r\n$2\r\n50\r\n`) {
+				blockedClients(t, control, 1)
+				srv.Advance(100 * time.Millisecond)
+			}
+		},
 		Blocked: func() {
 			eventually(t, "a client is blocked", func() bool { return control.Info("clients", "blocked_clients") == "1" })
 		},
@@ -101,15 +107,5 @@ func TestTranscript(t *testing.T) {
 	r.Run(t, servertest.Transcript(t, "testdata/transcript.txt", 1, lastSingleNodeSection), 260)
 }
 
-// waitFor waits as long as the comment on a request asks for.
-func waitFor(t *testing.T, control *servertest.Client, r *servertest.Replay, e servertest.Exchange) {
-	switch e.Comment {
-	case "after more than half of the TTL":
-		job := showFields(t, control, r.Job(e))
-		half := time.UnixMilli(job["ctime"].(int64)/1e6 + job["ttl"].(int64)*1000/2)
-		eventually(t, "half of the TTL has passed", func() bool { return time.Since(half) > 2*time.Millisecond })
-	case "after expiry":
-		id := r.Job(e)
-		eventually(t, "the job has expired", func() bool { return control.Do("SHOW", id) == "$-1\r\n" })
-	}
-}
+// pauses has the time that passes before a request with this comment. Their job has a TTL of two seconds.
+var pauses = map[string]time.Duration{"after more than half of the TTL": 1100 * time.Millisecond, "after expiry": 2 * time.Second}

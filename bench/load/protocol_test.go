@@ -115,14 +115,14 @@ func TestGoroutines(t *testing.T) {
 	for _, phase := range Phases {
 		o := Options{Addrs: []string{s.Addr}, Jobs: 2000, Depth: 16, Size: 1000, Rate: 10_000}
 		require.NoError(t, o.fill(phase))
-		p := newGoroutines(10 * time.Second)
+		p := newGoroutines(servertest.Patience)
 		r, err := measure(context.Background(), o, phase, p)
 		p.close()
 		require.NoError(t, err)
 		require.Equal(t, 2000, r.Jobs)
 	}
 	require.Equal(t, "0", s.Dial(t).Info("jobs", "registered_jobs"))
-	p := newGoroutines(10 * time.Second)
+	p := newGoroutines(servertest.Patience)
 	defer p.close()
 	o := Options{Addrs: []string{s.Addr}, Jobs: 10, Timeout: 100 * time.Millisecond}
 	require.NoError(t, o.fill("consume"))

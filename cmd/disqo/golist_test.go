@@ -31,7 +31,7 @@ func goList[P any](t *testing.T, goos, goarch string, args ...string) (all []P) 
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[P]()) {
 		fields = append(fields, f.Name)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-tags=torture,integration", "-json=" + strings.Join(fields, ",")}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-buildvcs=false", "-tags=torture,integration", "-json=" + strings.Join(fields, ",")}, args...)...)
 	cmd.Dir = "../.."
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
 	out, err := cmd.Output()

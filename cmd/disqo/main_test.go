@@ -29,7 +29,7 @@ const patience = 30 * time.Second
 func call(args ...string) (code int, stdout, stderr string) {
 	var out, errOut bytes.Buffer
 	code = run(args, &out, &errOut)
-	return code, out.String(), servertest.TrimCgoNotice(errOut.String())
+	return code, out.String(), servertest.WithoutMachineNotices(errOut.String())
 }
 
 // If the broker cannot start, it prints the reason on one line and exits with code 1.
@@ -243,7 +243,7 @@ func TestJSONLog(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "log.txt"))
 	require.NoError(t, err)
 	var messages []string
-	for line := range strings.Lines(servertest.TrimCgoNotice(string(text))) {
+	for line := range strings.Lines(servertest.WithoutMachineNotices(string(text))) {
 		var entry struct{ Level, Msg, Time string }
 		require.NoError(t, json.Unmarshal([]byte(line), &entry), line)
 		require.Equal(t, "INFO", entry.Level)

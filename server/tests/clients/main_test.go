@@ -53,7 +53,7 @@ func broker(t *testing.T, directives ...string) *servertest.Process {
 // requireNoWarnings fails if the log of a server has a warning or an error. Only the warning about lost jobs is
 // allowed.
 func requireNoWarnings(t require.TestingT, text string) {
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(servertest.WithoutMachineNotices(text)) {
 		if !strings.Contains(line, "all jobs are lost") {
 			require.NotRegexp(t, `level=(WARN|ERROR)`, line)
 		}

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	redigoredis "github.com/gomodule/redigo/redis"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // messages is how many messages each test publishes.
@@ -76,7 +77,8 @@ func TestRueidisPubSub(t *testing.T) {
 	go func() {
 		ended <- c.Receive(ctx, c.B().Subscribe().Channel("news").Build(), func(m rueidis.PubSubMessage) { got <- m.Message })
 	}()
-	require.Eventually(t, func() bool { return p.Dial(t).Info("clients", "pubsub_clients") == "1" }, waitTimeout, 2*time.Millisecond)
+	control := p.Dial(t)
+	servertest.Until(t, "it has subscribed", waitTimeout, func() bool { return control.Info("clients", "pubsub_clients") == "1" })
 	for i := range messages {
 		require.NoError(t, c.Do(ctx, c.B().Publish().Channel("news").Message(strconv.Itoa(i)).Build()).Error())
 		select {

@@ -39,7 +39,7 @@ func TestJobsInMemoryOnly(t *testing.T) {
 			if row.lost {
 				require.Contains(t, p.Log(), lost)
 			} else {
-				require.NotContains(t, p.Log(), "level=WARN")
+				require.NotContains(t, servertest.WithoutMachineNotices(p.Log()), "level=WARN")
 			}
 		})
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/disqo/disqo/server/resp"
 )
 
-// testTimeout is the most time that a test waits for anything.
-const testTimeout = 30 * time.Second
+// Patience is the most time that a test waits for anything. It ends tests that hang, and is no check of speed.
+const Patience = 30 * time.Second
 
 // Client is a connection that sends and receives raw RESP. After an error, its methods fail the test, so call them only
 // in the test's goroutine. Any goroutine may use Conn.
@@ -37,7 +37,7 @@ func Dial(t testing.TB, addr string) *Client {
 	if filepath.IsAbs(addr) {
 		network = "unix"
 	}
-	nc, err := net.DialTimeout(network, addr, testTimeout)
+	nc, err := net.DialTimeout(network, addr, Patience)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = nc.Close() })
 	return &Client{t: t, Conn: nc, r: bufio.NewReaderSize(nc, 64<<10)}
@@ -49,7 +49,7 @@ func Command(args ...string) []byte { return resp.AppendCommand(nil, args...) }
 // Send sends these bytes.
 func (c *Client) Send(raw string) {
 	c.t.Helper()
-	require.NoError(c.t, c.Conn.SetWriteDeadline(time.Now().Add(testTimeout)))
+	require.NoError(c.t, c.Conn.SetWriteDeadline(time.Now().Add(Patience)))
 	_, err := io.WriteString(c.Conn, raw)
 	require.NoError(c.t, err)
 }
@@ -180,7 +180,7 @@ var errTimeout = errors.New("no reply in time")
 
 // read appends the bytes of one reply to b.
 func (c *Client) read(b *bytes.Buffer) error {
-	if err := c.Conn.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
+	if err := c.Conn.SetReadDeadline(time.Now().Add(Patience)); err != nil {
 		return err
 	}
 	_, err := resp.ReadReply(recorder{c.r, b}, resp.DefaultReplyLimits())
@@ -214,7 +214,7 @@ func (r recorder) ReadByte() (byte, error) {
 // DialTLS is like Dial, but uses TLS.
 func DialTLS(t testing.TB, addr string, config *tls.Config) *Client {
 	t.Helper()
-	nc, err := tls.DialWithDialer(&net.Dialer{Timeout: testTimeout}, "tcp", addr, config)
+	nc, err := tls.DialWithDialer(&net.Dialer{Timeout: Patience}, "tcp", addr, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = nc.Close() })
 	return &Client{t: t, Conn: nc, r: bufio.NewReaderSize(nc, 64<<10)}

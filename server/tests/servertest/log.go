@@ -29,7 +29,8 @@ func (l *Log) String() string {
 // Has reports whether the log has a text.
 func (l *Log) Has(text string) bool { return strings.Contains(l.String(), text) }
 
-var cgoNotice = regexp.MustCompile(`^.*this program was built with cgo.*\n`)
+var machineNotice = regexp.MustCompile(`.*(this program was built with cgo|maxclients is lowered).*\n`)
 
-// TrimCgoNotice removes the line with which a broker that was built with cgo begins its log.
-func TrimCgoNotice(log string) string { return cgoNotice.ReplaceAllString(log, "") }
+// WithoutMachineNotices removes the lines that a broker logs only on some machines: those with a C compiler, or with a
+// low limit of open files.
+func WithoutMachineNotices(log string) string { return machineNotice.ReplaceAllString(log, "") }

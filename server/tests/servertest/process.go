@@ -69,7 +69,7 @@ func launch(t testing.TB, dir string, args ...string) *Process {
 	})
 	select {
 	case p.Addr = <-ready:
-	case <-time.After(testTimeout):
+	case <-time.After(Patience):
 	}
 	return p
 }
@@ -106,7 +106,7 @@ func (p *Process) wait(t testing.TB) error {
 	case err := <-p.exit:
 		p.exit <- err
 		return err
-	case <-time.After(testTimeout):
+	case <-time.After(Patience):
 		t.Error("the server process did not end")
 		return nil
 	}

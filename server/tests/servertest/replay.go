@@ -26,6 +26,8 @@ type Replay struct {
 	Dial func(conn string) *Client
 	// Before causes the event that a line describes, or that the comment on a request asks for.
 	Before func(r *Replay, e Exchange)
+	// Sent is called after each request. It may be nil.
+	Sent func(e Exchange)
 	// Blocked waits until the broker has received a request that blocks its client. The transcript then continues
 	// without a reply.
 	Blocked func()
@@ -59,6 +61,9 @@ func (r *Replay) Run(t testing.TB, lines []Exchange, pairs int) {
 				r.Before(r, e)
 			}
 			r.conn(e.Conn).Send(r.names.fill(e.Text))
+			if r.Sent != nil {
+				r.Sent(e)
+			}
 			waiting[e.Conn] = append(waiting[e.Conn], e)
 			if next := i + 1; next < len(lines) && (lines[next].Request || lines[next].Conn != e.Conn) && len(waiting[e.Conn]) == 1 {
 				r.Blocked()
