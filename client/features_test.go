@@ -30,7 +30,7 @@ func TestWait(t *testing.T) {
 				}
 				ends <- outcome
 			}()
-			servertest.Until(t, "it waits", 10*time.Second, func() bool {
+			servertest.Until(t, "it waits", servertest.Patience, func() bool {
 				return slices.ContainsFunc(nodes, func(n *servertest.Server) bool { return n.Dial(t).Do("PUBSUB", "CHANNELS", "disqo:job:*") != "*0\r\n" })
 			})
 			require.Equal(t, ":1\r\n", other.Do(command, id))

@@ -7,7 +7,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -61,13 +60,6 @@ func TestSmallPool(t *testing.T) {
 	servertest.Until(t, "all handlers wait", patience, func() bool { return d.Info("clients", "blocked_clients") == "3" })
 	add(t, c, "q")
 	servertest.Until(t, "the job is done", patience, func() bool { return d.Info("stats", "total_jobs_acked") == "1" })
-}
-
-func TestReadTimeout(t *testing.T) {
-	t.Parallel()
-	c := connectWith(t, redis.UniversalOptions{Addrs: []string{servertest.Start(t).Addr}, ReadTimeout: 50 * time.Millisecond})
-	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 4000, "FROM", "q")
-	require.ErrorIs(t, err, client.ErrUnanswered)
 }
 
 func TestOptionsWithoutEffect(t *testing.T) {

@@ -1,47 +1,13 @@
 package client_test
 
 import (
-	"log/slog"
-	"os"
-	"path/filepath"
-	"strconv"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// After many failed attempts, the first job is added as soon as any node is back, and a worker gets it.
-func TestLongOutage(t *testing.T) {
-	t.Parallel()
-	dir, err := os.MkdirTemp("", "outage") // the path of a socket must be short
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	socket, port := filepath.Join(dir, "sock"), strconv.Itoa(bench.FreePort())
-	for addr, directives := range map[string][]string{"127.0.0.1:" + port: {"--port", port}, socket: {"--unixsocket", socket}} {
-		c := connect(t, filepath.Join(dir, "a"), addr, filepath.Join(dir, "b"))
-		c.Log = slog.New(slog.DiscardHandler)
-		jobs := ended(t, c, returning(nil))
-		var producers sync.WaitGroup
-		for range 30 {
-			producers.Go(func() {
-				for range 30 {
-					if _, err := c.Add(t.Context(), "q", nil); err == nil {
-						t.Error("no node runs, but a job was added")
-					}
-				}
-			})
-		}
-		producers.Wait()
-		servertest.Start(t, directives...)
-		id := add(t, c, "q")
-		require.Equal(t, id, next(t, jobs).ID)
-	}
-}
 
 // Wait goes on at another node when its own is gone.
 func TestWaitChangesNode(t *testing.T) {

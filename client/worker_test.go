@@ -79,7 +79,7 @@ func TestWorker(t *testing.T) {
 		return nil
 	}})
 	d := srv.Dial(t)
-	servertest.Until(t, "all jobs are done", 10*time.Second, func() bool {
+	servertest.Until(t, "all jobs are done", servertest.Patience, func() bool {
 		return d.Info("jobs", "registered_jobs") == "2" && strings.Contains(d.Do("SHOW", bad), "dead")
 	})
 	stop()
@@ -87,29 +87,6 @@ func TestWorker(t *testing.T) {
 	require.EqualValues(t, 2, failed.Load())
 	require.Contains(t, d.Do("SHOW", bad, "FULL"), "panic: no recipient")
 	require.Contains(t, d.Do("SHOW", worse, "FULL"), "no such task")
-}
-
-// A job that takes longer than its RETRY runs once.
-func TestLongJob(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	c := connect(t, srv.Addr)
-	_, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
-	require.NoError(t, err)
-	var runs atomic.Int32
-	done := make(chan struct{})
-	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 2, Handle: func(ctx context.Context, _ *client.Job) error {
-		runs.Add(1)
-		select {
-		case <-time.After(2500 * time.Millisecond):
-		case <-ctx.Done():
-		}
-		close(done)
-		return ctx.Err()
-	}})
-	<-done
-	servertest.Until(t, "the job is done", 10*time.Second, func() bool { return srv.Dial(t).Info("jobs", "registered_jobs") == "0" })
-	require.EqualValues(t, 1, runs.Load())
 }
 
 // No node answers in the first second of a job. Its lease is renewed when one does.
@@ -187,7 +164,7 @@ func TestLostLease(t *testing.T) {
 	<-running.Done()
 	d, other := srv.Dial(t), srv.Dial(t)
 	other.Send("GETJOB WITHTOKEN FROM q\r\n")
-	servertest.Until(t, "the other consumer waits", 10*time.Second, func() bool { return d.Info("clients", "blocked_clients") == "1" })
+	servertest.Until(t, "the other consumer waits", servertest.Patience, func() bool { return d.Info("clients", "blocked_clients") == "1" })
 	require.Equal(t, ":1\r\n", d.Do("ENQUEUE", id))
 	require.Contains(t, other.Raw(), id)
 	require.NoError(t, <-stopped)

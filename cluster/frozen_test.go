@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && integration
 
 package cluster
 
@@ -78,7 +78,7 @@ func TestFrozen(t *testing.T) {
 	var port int
 	_, err = fmt.Fscanln(out, &id, &port)
 	require.NoError(t, err)
-	nodes := startNodes(t, 2)
+	nodes := startHastyNodes(t, 2)
 	mesh(t, nodes)
 	require.NoError(t, nodes[0].Meet("127.0.0.1", 7711, port))
 	seen := func() bool { return nodes[0].sees(id) && nodes[1].sees(id) }

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,8 +13,6 @@ import (
 
 	"github.com/disqo/disqo/cluster/admission"
 )
-
-func itoa(n int) string { return strconv.Itoa(n) }
 
 func TestFormat(t *testing.T) {
 	t.Parallel()

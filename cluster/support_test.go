@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	testWait    = 20 * time.Second
-	testPoll    = 5 * time.Millisecond
-	testTimeout = time.Second // cluster-node-timeout
+	testWait      = time.Minute
+	testPoll      = 5 * time.Millisecond
+	steadyTimeout = 15 * time.Second // cluster-node-timeout: no node fails because the machine is slow
 )
 
 // logBuffer is a log that can be searched.
@@ -61,7 +61,7 @@ var clientPorts atomic.Int64
 // else.
 func newNode(t *testing.T, change func(o *Options)) *testNode {
 	n := &testNode{t: t, dir: t.TempDir(), links: make(chan net.Conn, 16)}
-	n.timeout.Store(int64(testTimeout))
+	n.timeout.Store(int64(steadyTimeout))
 	n.options = Options{
 		ClientPort: int(20000 + clientPorts.Add(1)), LoopbackOnly: true,
 		NodeTimeout: func() time.Duration { return time.Duration(n.timeout.Load()) },
@@ -84,7 +84,7 @@ func (n *testNode) start() *testNode {
 	c, err := New(n.options)
 	require.NoError(n.t, err)
 	n.Cluster = c
-	n.bus.firstBytesTime = time.Second
+	n.bus.firstBytesTime = time.Duration(n.timeout.Load())
 	n.bus.checkAddress = func(ip netip.Addr) error {
 		if b := n.blocked.Load(); b != nil && slices.Contains(*b, ip) {
 			return &net.OpError{Op: "write", Net: "udp", Err: errNoAnswer}
@@ -177,14 +177,5 @@ func mesh(t *testing.T, nodes []*testNode) {
 	took := eventually(t, "full mesh", func() bool { return meshed(nodes) })
 	t.Logf("mesh of %d after %v", len(nodes), took.Round(time.Millisecond))
 }
-
-func ids(list []Member) (out []string) {
-	for _, m := range list {
-		out = append(out, m.ID)
-	}
-	return out
-}
-
-func sorted(list []string) bool { return slices.IsSorted(list) }
 
 func loopback(last byte) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 0, last}) }

@@ -103,7 +103,7 @@ func mesh(t testing.TB, nodes []*tcpNode) {
 			}
 		}
 		return true
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 }
 
 // Three nodes send many frames to each other over TCP. All frames arrive, whatever their size, in the order of their
@@ -165,7 +165,7 @@ func TestLinksOverTCP(t *testing.T) {
 	require.Eventually(t, func() bool { // a frame is counted after the socket has taken it
 		sent, received, out, in := nodes[0].Stats()
 		return min(sent, received) >= 4*messages && min(out, in) >= 4*messages*70
-	}, 10*time.Second, time.Millisecond, "it is counted")
+	}, time.Minute, time.Millisecond, "it is counted")
 }
 
 // After Close, no goroutine is left, not even of links that were broken.
@@ -176,7 +176,7 @@ func TestCloseOverTCP(t *testing.T) { // not parallel: it counts goroutines
 	nodes[0].SetPeers(nil)
 	nodes[0].Close()
 	nodes[0].ln.Close()
-	require.Eventually(t, func() bool { return !nodes[1].State(nodes[0].id).Up }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return !nodes[1].State(nodes[0].id).Up }, time.Minute, time.Millisecond)
 	require.True(t, nodes[1].State(nodes[2].id).Up)
 	for _, n := range nodes {
 		n.Close()
@@ -186,7 +186,7 @@ func TestCloseOverTCP(t *testing.T) { // not parallel: it counts goroutines
 		buf := make([]byte, 1<<20)
 		return strings.Contains(string(buf[:runtime.Stack(buf, true)]), "replication.(*")
 	}
-	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+1 || !ours() }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+1 || !ours() }, time.Minute, time.Millisecond)
 }
 
 // BenchmarkLinks measures how many frames of 200 bytes a link carries, with and without a Waiter, until the last one

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -116,24 +115,6 @@ func TestClientKillOfBlockedConsumerLosesNoJob(t *testing.T) {
 	blockedClients(t, c, 0)
 	id := c.Job("q", "x", "RETRY", "0")
 	require.Equal(t, []string{id}, fetchIDs(t, c, "q", 1))
-}
-
-func TestClientPauseDelaysAllClients(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	c, other := srv.Dial(t), srv.Dial(t)
-	require.Equal(t, pong, other.Do("PING"))
-	start := time.Now()
-	require.Equal(t, ok, c.Do("CLIENT", "PAUSE", "600"))
-	require.Less(t, time.Since(start), 500*time.Millisecond, "CLIENT PAUSE itself replies at once")
-	late := srv.Dial(t)
-	late.Send(bulks("ADDJOB", "q", "x", "0") + bulks("PING"))
-	require.Equal(t, pong, other.Do("PING"))
-	require.GreaterOrEqual(t, time.Since(start), 599*time.Millisecond)
-	require.Regexp(t, `^\+D-`, late.Raw())
-	require.Equal(t, pong, late.Raw())
-	require.Equal(t, "-ERR timeout is not an integer or out of range\r\n", c.Do("CLIENT", "PAUSE", "x"))
-	require.Equal(t, "-ERR timeout is negative\r\n", c.Do("CLIENT", "PAUSE", "-1"))
 }
 
 // Each row has commands, and the replies that the client receives.

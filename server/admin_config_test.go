@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -170,29 +169,6 @@ func TestConfigSetMaxClients(t *testing.T) {
 	require.Equal(t, pong, srv.Dial(t).Do("PING"))
 	require.Equal(t, "-ERR max number of clients reached\r\n", srv.Dial(t).Raw())
 	require.Equal(t, pong, c.Do("PING"))
-}
-
-func TestConfigSetTimeoutClosesIdleClientsOnly(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	idle, blocked, monitor, c := srv.Dial(t), srv.Dial(t), srv.Dial(t), srv.Dial(t)
-	since := time.Now()
-	require.Equal(t, pong, idle.Do("PING"))
-	blocked.Send(bulks("GETJOB", "FROM", "q"))
-	require.Equal(t, ok, monitor.Do("MONITOR"))
-	blockedClients(t, c, 1)
-	require.Equal(t, ok, c.Do("CONFIG", "SET", "timeout", "1"), "the client has been idle since before timeout was set")
-	eventually(t, "the idle client is gone", func() bool { return c.Info("clients", "connected_clients") == "3" })
-	require.Greater(t, time.Since(since), 998*time.Millisecond)
-	for {
-		line := monitor.Raw()
-		if strings.Contains(line, `"INFO"`) {
-			break
-		}
-	}
-	id := c.Job("q", "x")
-	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), blocked.Raw())
-	idle.Closed()
 }
 
 func TestConfigSetMaxMemory(t *testing.T) {

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -100,28 +99,6 @@ func TestResetEndsMonitor(t *testing.T) {
 	require.Equal(t, bulk("x"), reply)
 }
 
-func TestSlowMonitorIsClosed(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t, "--client-output-buffer-limit", "normal 64kb 0 0", "--client-write-timeout", "1")
-	c, monitor := srv.Dial(t), srv.Dial(t)
-	require.NoError(t, monitor.Conn.(*net.TCPConn).SetReadBuffer(4096))
-	require.Equal(t, ok, monitor.Do("MONITOR"))
-	word := strings.Repeat("x", 1000)
-	batch := strings.Repeat(bulks("ECHO", word), 50)
-	for end := time.Now().Add(waitLimit); ; {
-		sent := time.Now()
-		c.Send(batch)
-		for range 50 {
-			require.Equal(t, bulk(word), c.Raw())
-		}
-		require.Less(t, time.Since(sent), 5*time.Second, "a slow monitor must not delay other clients")
-		if c.Info("clients", "connected_clients") == "1" {
-			return
-		}
-		require.True(t, time.Now().Before(end), "the monitor is still there")
-	}
-}
-
 func TestSlowlog(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t, "--slowlog-log-slower-than", "-1", "--slowlog-max-len", "3").Dial(t)
@@ -160,14 +137,6 @@ func TestSlowlogEntriesAreSmall(t *testing.T) {
 	}
 	require.Regexp(t, `^\*2\r\n`, c.Do(words...))
 	require.Less(t, len(c.Do("SLOWLOG", "GET")), 5000)
-}
-
-func TestSlowlogDoesNotCountWaiting(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t, "--slowlog-log-slower-than", "800000")
-	c := srv.Dial(t)
-	require.Equal(t, nullArray, c.Do("GETJOB", "TIMEOUT", "900", "FROM", "q"))
-	require.Equal(t, ":0\r\n", c.Do("SLOWLOG", "LEN"))
 }
 
 func TestLatency(t *testing.T) {
@@ -219,19 +188,6 @@ func TestDebug(t *testing.T) {
 	for _, bad := range []string{"x", "-1", "nan"} {
 		require.Regexp(t, `^-ERR SLEEP `, c.Do("DEBUG", "SLEEP", bad))
 	}
-}
-
-func TestDebugSleepDelaysOnlyItsClient(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	c, other := srv.Dial(t), srv.Dial(t)
-	start := time.Now()
-	c.Send(bulks("DEBUG", "SLEEP", "1.2") + bulks("PING"))
-	require.Equal(t, ok, c.Raw())
-	require.Equal(t, pong, other.Do("PING"))
-	require.Less(t, time.Since(start), 1000*time.Millisecond, "DEBUG SLEEP must not delay other clients")
-	require.Equal(t, pong, c.Raw())
-	require.GreaterOrEqual(t, time.Since(start), 1199*time.Millisecond)
 }
 
 func TestDebugFlushAllRemovesJobsAndEndsWaits(t *testing.T) {

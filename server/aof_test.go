@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -115,47 +114,6 @@ func TestCommandsWhileLoading(t *testing.T) {
 	require.Equal(t, ":10\r\n", request(t, dial(t, s), "QLEN q"))
 	stop()
 	require.NoError(t, <-done)
-}
-
-// If the log cannot be written or synced, the server ends at once. Clients that wait get no reply. Changes that were
-// confirmed before are there after the next start.
-func TestLogFailureEndsServer(t *testing.T) {
-	t.Parallel()
-	for name, kind := range map[string]memfs.Kind{"write": memfs.Write, "sync": memfs.Sync} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir, disk := t.TempDir(), memfs.New()
-			s, _, done := startWithLog(t, dir, disk)
-			require.Regexp(t, `^\+D-`, request(t, dial(t, s), "ADDJOB q one 0"))
-			waiting := dial(t, s)
-			_, err := io.WriteString(waiting, "GETJOB FROM other\r\n")
-			require.NoError(t, err)
-			require.Eventually(t, func() bool { return s.Stats.Blocked.Load() == 1 }, 30*time.Second, time.Millisecond)
-			var failing atomic.Bool
-			disk.OnOp(func(op memfs.Op) error {
-				if op.Kind == kind && failing.Load() {
-					return syscall.EIO
-				}
-				return nil
-			})
-			adder := dial(t, s)
-			failing.Store(true)
-			began := time.Now()
-			require.NotRegexp(t, `^\+`, request(t, adder, "ADDJOB q two 0"))
-			var failure *LogFailure
-			require.ErrorAs(t, <-done, &failure)
-			require.ErrorIs(t, failure, syscall.EIO)
-			require.Less(t, time.Since(began), 5*time.Second)
-			require.NoError(t, waiting.SetReadDeadline(time.Now().Add(30*time.Second)))
-			_, err = waiting.Read(make([]byte, 1))
-			require.Error(t, err, "a waiting client must get no reply")
-
-			s, stop, done := startWithLog(t, dir, disk.CrashNone())
-			require.Equal(t, ":1\r\n", request(t, dial(t, s), "QLEN q"))
-			stop()
-			require.NoError(t, <-done)
-		})
-	}
 }
 
 // An at-most-once job goes to a waiting consumer only after the log says so on disk. So a crash cannot lead to a second

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -42,7 +41,7 @@ func TestJobAfterDisconnectGoesToNextConsumer(t *testing.T) {
 			}
 			require.NoError(t, nc.Close())
 			id := root.Job("q", "x", "RETRY", w.retry)
-			got := root.Do("GETJOB", "TIMEOUT", "5000", "WITHCOUNTERS", "FROM", "q")
+			got := root.Do("GETJOB", "TIMEOUT", "20000", "WITHCOUNTERS", "FROM", "q")
 			require.True(t, strings.HasSuffix(got, firstDelivery), "%s: %q", w.name, got)
 			root.Do("ACKJOB", id)
 		}
@@ -131,32 +130,6 @@ func TestKilledConsumerGetsNoJob(t *testing.T) {
 		require.Equal(t, ":1\r\n", root.Raw())
 		require.Contains(t, root.Raw(), "x")
 		waits.Closed()
-	}
-}
-
-// A client may send a whole pipeline before it reads a reply. It gets all its jobs, even if it reads nothing for longer
-// than client-write-timeout.
-func TestConsumerMaySendBeforeItReads(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t, "--client-write-timeout", "1")
-	c, body := srv.Dial(t), strings.Repeat("x", 1<<20)
-	const n = 8
-	for range n {
-		c.Job("q", body)
-	}
-	c.Send(strings.Repeat(bulks("GETJOB", "FROM", "q"), n))
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	sent := 0
-	for begun := time.Now(); time.Since(begun) < 2*time.Second; <-tick.C {
-		c.Send(bulks("PING"))
-		sent++
-	}
-	for range n {
-		require.Contains(t, c.Raw(), body)
-	}
-	for range sent {
-		require.Equal(t, pong, c.Raw())
 	}
 }
 

@@ -1,11 +1,8 @@
 package server_test
 
 import (
-	"fmt"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -136,31 +133,6 @@ func TestRetryTimeStartsAtDelivery(t *testing.T) {
 	require.Empty(t, fetchIDs(t, c, "q", 1))
 	srv.Advance(time.Second)
 	require.Equal(t, []string{id}, fetchIDs(t, c, "q", 1))
-}
-
-// GETJOB timeouts are exact, even with many clients. With 50 clients or more, Disque checks timeouts only once a
-// second.
-func TestGetJobTimeoutsAreExactWithManyClients(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	const n = 200
-	late := make([]time.Duration, n)
-	var done sync.WaitGroup
-	for i := range n {
-		c := srv.Dial(t)
-		timeout := time.Duration(100+15*i) * time.Millisecond // over three seconds, so a pause of the machine delays few
-		done.Go(func() {
-			sent := time.Now()
-			if _, err := c.Conn.Write([]byte(bulks("GETJOB", "TIMEOUT", fmt.Sprint(timeout.Milliseconds()), "FROM", "q"))); err == nil {
-				_, _ = c.Conn.Read(make([]byte, 64))
-			}
-			late[i] = time.Since(sent) - timeout
-		})
-	}
-	done.Wait()
-	slices.Sort(late)
-	require.GreaterOrEqual(t, late[0], -2*time.Millisecond, "no timeout is early")
-	require.Less(t, late[n/2], 100*time.Millisecond, "%v", late)
 }
 
 // Clients may disconnect just when CLIENT PAUSE ends. This can crash Disque.

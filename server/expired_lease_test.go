@@ -3,7 +3,6 @@ package server_test
 import (
 	"io"
 	"net/http"
-	"syscall"
 	"testing"
 	"time"
 
@@ -38,34 +37,6 @@ func TestCommandsAfterLeaseExpiryChangeNothing(t *testing.T) {
 			require.Equal(t, ":1\r\n", other.Do("ACKJOB", id), "any client may acknowledge the job")
 		})
 	}
-}
-
-// The broker process is suspended for longer than timeout. Clients that sent something meanwhile are not idle.
-func TestSuspendedBrokerKeepsActiveClients(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t, "--timeout", "1")
-	c := p.Dial(t)
-	require.Equal(t, "+PONG\r\n", c.Do("PING"))
-	require.NoError(t, p.Cmd.Process.Signal(syscall.SIGSTOP))
-	time.AfterFunc(1500*time.Millisecond, func() { _ = p.Cmd.Process.Signal(syscall.SIGCONT) })
-	require.Equal(t, "+PONG\r\n", c.Do("PING"))
-}
-
-// The broker process is suspended for longer than RETRY. It must read the commands that consumers sent meanwhile before
-// it queues their jobs again.
-func TestSuspendedBrokerReadsCommandsBeforeRetry(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t)
-	worker, second := p.Dial(t), p.Dial(t)
-	id := worker.Job("q", "work", "RETRY", "1")
-	require.Contains(t, worker.Do("GETJOB", "FROM", "q"), id)
-	second.Send("GETJOB TIMEOUT 3500 FROM q\r\n")
-	servertest.Until(t, "the second worker waits", 5*time.Second, func() bool { return worker.Info("clients", "blocked_clients") == "1" })
-	require.NoError(t, p.Cmd.Process.Signal(syscall.SIGSTOP))
-	time.AfterFunc(1500*time.Millisecond, func() { _ = p.Cmd.Process.Signal(syscall.SIGCONT) })
-	require.Equal(t, ":1\r\n", worker.Do("WORKING", id), "sent while the broker was suspended")
-	require.Equal(t, ":1\r\n", worker.Do("ACKJOB", id))
-	require.Equal(t, "*-1\r\n", second.Raw())
 }
 
 // Workers that share connections may send NACK on any of them, even on one that had received the same job earlier. Such

@@ -2,15 +2,11 @@ package server_test
 
 import (
 	"fmt"
-	"log/slog"
-	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -184,35 +180,4 @@ func TestChannelRights(t *testing.T) {
 	require.Equal(t, pushed(2, "pmessage", "news.*", "news.a", "x"), c.Raw())
 	require.Equal(t, ok, root.Do("ACL", "SETUSER", "alice", "resetchannels", "&more"))
 	c.Closed()
-}
-
-// A subscriber that does not read is closed at its limit. It delays neither the publisher nor another subscriber, which
-// gets everything.
-func TestSlowSubscriberIsClosed(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct{ limit, reason string }{
-		"hard": {"pubsub 1mb 0 0", "more is unread than client-output-buffer-limit allows"},
-		"soft": {"pubsub 0 64kb 1", "soft limit"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var log servertest.Log
-			srv := servertest.StartWith(t, func(o *server.Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) }, "--client-output-buffer-limit", test.limit)
-			publisher, slow, fast := srv.Dial(t), srv.Dial(t), srv.Dial(t)
-			require.NoError(t, slow.Conn.(*net.TCPConn).SetReadBuffer(4096))
-			for _, c := range []*servertest.Client{slow, fast} {
-				require.Equal(t, confirmed(2, "subscribe", "c", 1), c.Do("SUBSCRIBE", "c"))
-			}
-			text := strings.Repeat("x", 10_000)
-			eventually(t, "the slow subscriber is closed", func() bool {
-				sent := time.Now()
-				receivers := publisher.Do("PUBLISH", "c", text)
-				require.Equal(t, pushed(2, "message", "c", text), fast.Raw())
-				require.Less(t, time.Since(sent), 5*time.Second)
-				return receivers == ":1\r\n"
-			})
-			require.Contains(t, log.String(), "a subscriber does not keep up and is closed")
-			require.Contains(t, log.String(), test.reason)
-		})
-	}
 }

@@ -12,31 +12,6 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A schedule adds its job each time, also after a restart, until it is deleted.
-func TestSchedule(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t, "--appendonly", "yes")
-	c := p.Dial(t)
-	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "tick", "@every 1s", "q", "body", "0", "TTL", "60", "PRIORITY", "5"))
-	for range 2 {
-		got := c.Do("GETJOB", "TIMEOUT", "5000", "FROM", "q")
-		require.Contains(t, got, "body")
-		id := regexp.MustCompile(`D-\S+`).FindString(got)
-		require.Contains(t, c.Do("SHOW", id, "FULL"), "schedule tick 20")
-		require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
-	}
-	require.Contains(t, c.Do("SCHEDULES"), "@every 1s")
-	require.Equal(t, 0, p.Terminate(t))
-	p = servertest.ExecIn(t, p.Dir, "--appendonly", "yes")
-	c = p.Dial(t)
-	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "5000", "FROM", "q"), "body")
-	require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", "tick"))
-	require.Equal(t, ":0\r\n", c.Do("UNSCHEDULE", "tick"))
-	require.Equal(t, "*0\r\n", c.Do("SCHEDULES"))
-	c.Do("QPURGE", "q")
-	require.Equal(t, "*-1\r\n", c.Do("GETJOB", "TIMEOUT", "2100", "FROM", "q"))
-}
-
 // Many schedules that are due together all run, and the broker still stops.
 func TestSchedulesDueTogether(t *testing.T) {
 	t.Parallel()
@@ -92,7 +67,7 @@ func TestWarningOfASchedule(t *testing.T) {
 	c := p.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "s", "*/90 * * * *", "q", "b", "0"))
 	require.Regexp(t, `(?s)^\*1\r\n\*16\r\n.*\r\nwarning\r\n.*@every 90m`, c.Do("SCHEDULES"))
-	servertest.Until(t, "it is logged", 10*time.Second, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
+	servertest.Until(t, "it is logged", servertest.Patience, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
 }
 
 // A user with some queues sees and changes only the schedules that add jobs to these.

@@ -93,7 +93,7 @@ func TestTranscript(t *testing.T) {
 		Nodes:    map[string]servertest.NodeName{"0": {ID: bulkOf(control.Do("CLUSTER", "MYID")), Port: srv.Addr[strings.LastIndexByte(srv.Addr, ':')+1:]}},
 		Intended: intended,
 		Dial:     func(string) *servertest.Client { return srv.Dial(t) },
-		Before:   func(_ *servertest.Replay, e servertest.Exchange) { srv.Advance(pauses[e.Comment]) },
+		Before:   func(e servertest.Exchange) { srv.Advance(pauses[e.Comment]) },
 		Sent: func(e servertest.Exchange) {
 			if strings.Contains(e.Text, `TIMEOUT\r\n$2\r\n50\r\n`) {
 				blockedClients(t, control, 1)

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // stream reads the events of a broker.
@@ -143,22 +141,6 @@ func TestEventsAndPassword(t *testing.T) {
 	}
 	code, _ := s.get("/v1/events")
 	require.Equal(t, 401, code)
-}
-
-// A broker that stops does not wait for clients that read events. It closes their streams.
-func TestEventsEnd(t *testing.T) {
-	t.Parallel()
-	broker := servertest.Start(t, "--http-port", "0")
-	s := &site{t, broker.Dial(t), ""}
-	e := s.events()
-	_, _, ok := e.next()
-	require.True(t, ok)
-	begun := time.Now()
-	broker.Stop(t)
-	require.Less(t, time.Since(begun), 5*time.Second)
-	for ok {
-		_, _, ok = e.next()
-	}
 }
 
 func TestAdminPages(t *testing.T) {

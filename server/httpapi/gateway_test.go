@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -150,7 +149,7 @@ func TestGatewayWait(t *testing.T) {
 		_, v := s.send("POST", "/v1/jobs/"+id+":wait?wait=20s", "", "")
 		answer <- v
 	}()
-	servertest.Until(t, "it waits", 10*time.Second, func() bool { return strings.HasSuffix(s.c.Do("PUBSUB", "NUMSUB", "disqo:job:"+id), ":1\r\n") })
+	servertest.Until(t, "it waits", servertest.Patience, func() bool { return strings.HasSuffix(s.c.Do("PUBSUB", "NUMSUB", "disqo:job:"+id), ":1\r\n") })
 	s.must(204, "DELETE", "/v1/jobs/"+id, "")
 	require.Equal(t, map[string]any{"outcome": "done"}, <-answer)
 	require.Equal(t, map[string]any{"outcome": "gone"}, s.must(200, "POST", "/v1/jobs/"+id+":wait", ""))
@@ -408,29 +407,4 @@ func TestDisconnectBeforeDelivery(t *testing.T) {
 		require.Equal(t, ":1\r\n", s.c.Do("QLEN", "q"))
 		require.Equal(t, ":1\r\n", s.c.Do("ACKJOB", id))
 	}
-}
-
-// Slow requests and requests without end are closed.
-func TestHTTPLimits(t *testing.T) {
-	t.Parallel()
-	s := start(t)
-	addr := strings.TrimPrefix(s.baseURL(), "http://")
-	nc, err := net.Dial("tcp", addr)
-	require.NoError(t, err)
-	defer func() { _ = nc.Close() }()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
-	_, err = nc.Write([]byte("GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\nX: " + strings.Repeat("x", 64<<10)))
-	require.NoError(t, err)
-	reply, _ := io.ReadAll(nc)
-	require.True(t, bytes.HasPrefix(reply, []byte("HTTP/1.1 431")) || len(reply) == 0, "%q", reply)
-
-	slow, err := net.Dial("tcp", addr)
-	require.NoError(t, err)
-	defer func() { _ = slow.Close() }()
-	require.NoError(t, slow.SetDeadline(time.Now().Add(20*time.Second)))
-	_, err = slow.Write([]byte("GET /healthz HTTP/1.1\r\n"))
-	require.NoError(t, err)
-	begun := time.Now()
-	_, _ = io.ReadAll(slow)
-	require.Less(t, time.Since(begun), 10*time.Second)
 }

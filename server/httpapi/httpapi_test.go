@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -214,41 +213,6 @@ func TestMetricsInDocs(t *testing.T) {
 	}
 	require.Regexp(t, `(?m)^disqo_replication_duration_seconds_count 1$`, body)
 	require.Regexp(t, `(?m)^disqo_peer_link_up\{peer="[0-9a-f]{40}"\} 1$`, body)
-}
-
-// A scrape has at most 500 queues and does not take longer if there are more. The test alternates between the two
-// brokers, so that a slow or busy machine affects both.
-func TestScrapeOfManyQueues(t *testing.T) {
-	t.Parallel()
-	const few, many = 500, 10_000
-	scrape := func(queues int) func() time.Duration {
-		s := start(t)
-		var b strings.Builder
-		for i := range queues {
-			b.Write(servertest.Command("ADDJOB", fmt.Sprint("q", i), "b", "0"))
-		}
-		s.c.Send(b.String())
-		for range queues {
-			require.Regexp(t, `^\+D-`, s.c.Raw())
-		}
-		return func() time.Duration {
-			begun := time.Now()
-			code, body := s.get("/metrics")
-			took := time.Since(begun)
-			require.Equal(t, 200, code)
-			require.Contains(t, body, fmt.Sprintf("disqo_queues %d\n", queues))
-			require.Contains(t, body, fmt.Sprintf("disqo_queues_not_listed %d\n", queues-few))
-			require.Less(t, len(body), 4<<20)
-			return took
-		}
-	}
-	ofFew, ofMany := scrape(few), scrape(many)
-	least := [2]time.Duration{time.Hour, time.Hour}
-	for range 5 {
-		least[0], least[1] = min(least[0], ofFew()), min(least[1], ofMany())
-	}
-	t.Log("scrapes take", least)
-	require.Less(t, least[1], 3*least[0])
 }
 
 // Without http-port, the broker does not serve HTTP.

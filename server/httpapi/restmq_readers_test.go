@@ -324,25 +324,3 @@ func TestRestMQReadersNeedPermission(t *testing.T) {
 	require.NoError(t, res.Body.Close())
 	require.Equal(t, 403, res.StatusCode)
 }
-
-// A broker that stops closes WebSockets, also those whose clients do not react.
-func TestStopClosesSockets(t *testing.T) {
-	t.Parallel()
-	server := servertest.Start(t, "--http-port", "0")
-	s := &site{t, server.Dial(t), ""}
-	s.setPolicy("all", "broadcast")
-	var sockets []*websocket.Conn
-	for _, queue := range []string{"one", "all", "all", "all"} {
-		c, _, err := s.dial(queue)
-		require.NoError(t, err)
-		sockets = append(sockets, c)
-	}
-	s.waitForBlocked(2)
-	begun := time.Now()
-	server.Stop(t)
-	require.Less(t, time.Since(begun), 4*time.Second)
-	for _, c := range sockets {
-		_, err := read(c)
-		require.Error(t, err)
-	}
-}

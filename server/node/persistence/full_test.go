@@ -72,7 +72,7 @@ func fillAndEmpty(t *testing.T, seed uint64) {
 	require.Eventually(t, func() bool {
 		_, err := addSafely(n, nodetest.Spec("q", "more"))
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 }
 
 // The disk of a node is full while another node restarts. Later, its waiting consumer still gets a job from there.

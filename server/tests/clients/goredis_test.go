@@ -54,7 +54,7 @@ func goRedisJobLife(t *testing.T, p *servertest.Process, c *redis.Client) {
 	blocked := c.Do
 	done := make(chan []any, 1)
 	go func() {
-		got, _ := blocked(ctx, "GETJOB", "TIMEOUT", 4000, "FROM", "later").Slice()
+		got, _ := blocked(ctx, "GETJOB", "TIMEOUT", 20000, "FROM", "later").Slice()
 		done <- got
 	}()
 	waitBlocked(t, p)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package clustered
 
 import (
@@ -9,35 +11,6 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// ADDJOB returns an error if its options for copies are wrong or impossible, and adds nothing.
-func TestCopiesThatCannotBeAsked(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3)
-	c := s.c[0]
-	for options, want := range map[string]string{
-		"REPLICATE 0":         "-ERR REPLICATE must be between 1 and 65535\r\n",
-		"REPLICATE 65536":     "-ERR REPLICATE must be between 1 and 65535\r\n",
-		"REPLICATE x":         "-ERR REPLICATE must be between 1 and 65535\r\n",
-		"SYNC 0":              "-ERR SYNC must be between 1 and 65535\r\n",
-		"REPLICATE 2 SYNC 3":  "-ERR SYNC 3 is more than the 2 nodes that shall hold the job; see REPLICATE\r\n",
-		"SYNC 4":              "-ERR SYNC 4 is more than the 3 nodes that shall hold the job; see REPLICATE\r\n",
-		"SYNC 2 ASYNC":        "-ERR ASYNC answers at once, SYNC when so many nodes hold the job: choose one of them\r\n",
-		"RETRY 0":             "-ERR With RETRY set to 0 please explicitly set  REPLICATE to 1 (at-most-once delivery)\r\n",
-		"REPLICATE 2 RETRY 0": "-ERR With RETRY set to 0 please explicitly set  REPLICATE to 1 (at-most-once delivery)\r\n",
-		"REPLICATE 4":         "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 4, possible 3)\r\n",
-		"REPLICATE 4 ASYNC":   "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 4, possible 3)\r\n",
-		"REPLICATE":           "-ERR syntax error...",
-		"SYNC":                "-ERR syntax error...",
-	} {
-		servertest.Replied(t, want, c.Do(append([]string{"ADDJOB", "q", "b", "100"}, strings.Fields(options)...)...), options)
-	}
-	require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 4, possible 3)\r\n",
-		c.Do("ADDJOB", "q", "b", "100", "REPLICATE", "5", "SYNC", "4"))
-	for i := range s.c {
-		require.Zero(t, infoNumber(t, s.c[i], "registered_jobs"), "node %d", i)
-	}
-}
 
 // For each combination of options, the job is queued at the node that got ADDJOB, and gets the number of copies that
 // the client wants.

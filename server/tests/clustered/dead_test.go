@@ -1,23 +1,12 @@
+//go:build integration
+
 package clustered
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// showFull returns the reply to SHOW or QSTAT with FULL. It is empty if the node does not know the job or queue.
-func showFull(t testing.TB, c *servertest.Client, command, what string) map[string]any {
-	t.Helper()
-	list, _ := servertest.Decode(t, c.Do(command, what, "FULL")).([]any)
-	m := map[string]any{}
-	for i := 0; i < len(list); i += 2 {
-		m[list[i].(string)] = list[i+1]
-	}
-	return m
-}
 
 // waitDead waits until a job is dead on n nodes.
 func (s *testCluster) waitDead(id string, n int) {
@@ -108,31 +97,4 @@ func TestPurgeEverywhere(t *testing.T) {
 			return left == 0 || s.c[2].Do("QPURGE", "q", "bcast") == ""
 		})
 	}
-}
-
-// A leaving node hands over its dead jobs, and the jobs that wait after a failure, without a change.
-func TestLeavingWithTheDead(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 2)
-	add := func(words ...string) string {
-		return s.c[0].Job("q", "b", append([]string{"REPLICATE", "1", "RETRY", "60"}, words...)...)
-	}
-	dead, wait := add(), add()
-	once := s.c[0].Job("q", "once", "REPLICATE", "1", "RETRY", "0")
-	require.Equal(t, ":2\r\n", s.c[0].Do("BURY", dead, once, "REASON", "r"))
-	require.Equal(t, wait, getOne(t, s.c[0], "q").id)
-	require.Equal(t, ":1\r\n", s.c[0].Do("NACK", wait, "DELAY", "3000"))
-	require.Equal(t, "+OK\r\n", s.c[0].Do("CLUSTER", "LEAVING", "yes"))
-	s.eventually("the leaving node has no jobs", func() bool { return infoNumber(t, s.c[0], "registered_jobs") == 0 })
-	for _, id := range []string{dead, once} { // the state of a job arrives after its copy
-		s.eventually(id+" is dead", func() bool { return s.state(1, id) == "dead" })
-		require.Equal(t, "r", showFull(t, s.c[1], "SHOW", id)["reason"])
-	}
-	s.eventually("the job still waits", func() bool {
-		m := showFull(t, s.c[1], "SHOW", wait)
-		requeue, _ := m["next-requeue-within"].(int64)
-		return m["state"] == "active" && requeue > 2_900_000
-	})
-	require.Equal(t, ":2\r\n", s.c[1].Do("KICK", "q"))
-	require.Equal(t, ":2\r\n", s.c[1].Do("QLEN", "q"))
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package clustered
 
 import (
@@ -12,24 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/aof/memfs"
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// startProcesses starts a cluster whose nodes have their own processes, on ports where they can be restarted.
-func startProcesses(t *testing.T, n int, directives ...string) []*servertest.Process {
-	t.Helper()
-	var list []*servertest.Process
-	var addrs []string
-	for range n {
-		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(bench.FreePort())}, directives...)...)
-		list = append(list, p)
-		addrs = append(addrs, p.Addr)
-	}
-	servertest.JoinAt(t, addrs...)
-	return list
-}
 
 // restartProcess starts a broker again after its process has ended, with the same directory and ports.
 func restartProcess(t *testing.T, p *servertest.Process, directives ...string) *servertest.Process {
@@ -37,18 +24,6 @@ func restartProcess(t *testing.T, p *servertest.Process, directives ...string) *
 	_, port, err := net.SplitHostPort(p.Addr)
 	require.NoError(t, err)
 	return servertest.ExecIn(t, p.Dir, append([]string{"--port", port}, directives...)...)
-}
-
-// dialAll connects to processes.
-func dialAll(t *testing.T, list []*servertest.Process) *testCluster {
-	t.Helper()
-	s := &testCluster{t: t}
-	for _, p := range list {
-		c := p.Dial(t)
-		s.c = append(s.c, c)
-		s.ids = append(s.ids, c.Self().ID)
-	}
-	return s
 }
 
 // With appendonly yes and appendfsync always, jobs survive if all nodes are killed at once. All copies are there, and

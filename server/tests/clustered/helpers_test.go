@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -84,29 +86,6 @@ func (s *testCluster) countStates(id string, states ...string) (n int) {
 	return n
 }
 
-// copies returns how many nodes have a copy of a job that is not acknowledged.
-func (s *testCluster) copies(id string) int {
-	s.t.Helper()
-	return s.countStates(id, "wait-repl", "active", "queued")
-}
-
-// slowReplica is how long a node waits for the confirmation of a copy. Then it asks again, and asks another node too.
-const slowReplica = 50 * time.Millisecond
-
-// waitCopies waits until this many nodes have a copy of a job, and returns how many have. There may be more copies only
-// if a node took longer than slowReplica.
-func (s *testCluster) waitCopies(id string, want int, since time.Time) (have int) {
-	s.t.Helper()
-	s.eventually(fmt.Sprintf("%d copies of %s", want, id), func() bool {
-		have = s.copies(id)
-		return have >= want
-	})
-	if time.Since(since) < slowReplica {
-		require.Equal(s.t, want, have, "copies, and nobody was slow")
-	}
-	return have
-}
-
 // waitGone waits until no node knows a job.
 func (s *testCluster) waitGone(id string) {
 	s.t.Helper()
@@ -159,26 +138,73 @@ func getOne(t testing.TB, c *servertest.Client, queue string) job {
 	return got[0]
 }
 
-// getNone checks that a queue has no job now.
-func getNone(t testing.TB, c *servertest.Client, queue string) {
+// showFull returns the reply to SHOW or QSTAT with FULL. It is empty if the node does not know the job or queue.
+func showFull(t testing.TB, c *servertest.Client, command, what string) map[string]any {
 	t.Helper()
-	require.Equal(t, "*-1\r\n", c.Do("GETJOB", "NOHANG", "FROM", queue))
+	list, _ := servertest.Decode(t, c.Do(command, what, "FULL")).([]any)
+	m := map[string]any{}
+	for i := 0; i < len(list); i += 2 {
+		m[list[i].(string)] = list[i+1]
+	}
+	return m
 }
 
-// configSet runs CONFIG SET.
-func configSet(t testing.TB, c *servertest.Client, name, value string) {
+// startProcesses starts a cluster whose nodes have their own processes, on ports where they can be restarted.
+func startProcesses(t *testing.T, n int, directives ...string) []*servertest.Process {
 	t.Helper()
-	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", name, value))
+	var list []*servertest.Process
+	var addrs []string
+	for range n {
+		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(bench.FreePort())}, directives...)...)
+		list = append(list, p)
+		addrs = append(addrs, p.Addr)
+	}
+	servertest.JoinAt(t, addrs...)
+	return list
 }
 
-// noSpace matches the reply to ADDJOB if other nodes refuse a copy: before and after they have said that their memory
-// is used up.
-const noSpace = `^-NOREPL (no other node can hold a copy now: they have no memory or disk space left, or have paused the queue|` +
-	`Not enough reachable nodes for the requested replication level \(.*, other nodes out of memory \d\))\r\n$`
-
-// jobID returns the ID from the reply to ADDJOB.
-func jobID(t testing.TB, reply string) string {
+// dialAll connects to processes.
+func dialAll(t *testing.T, list []*servertest.Process) *testCluster {
 	t.Helper()
-	require.Regexp(t, servertest.IDReply, reply)
-	return reply[1 : len(reply)-2]
+	s := &testCluster{t: t}
+	for _, p := range list {
+		c := p.Dial(t)
+		s.c = append(s.c, c)
+		s.ids = append(s.ids, c.Self().ID)
+	}
+	return s
+}
+
+// leader waits until some nodes agree on one of them as the leader, and returns its number. Without numbers, these are all.
+func (s *testCluster) leader(nodes ...int) (leader int) {
+	s.t.Helper()
+	if nodes == nil {
+		for i := range s.nodes {
+			nodes = append(nodes, i)
+		}
+	}
+	s.eventually("the nodes agree on a leader", func() bool {
+		id, _ := s.nodes[nodes[0]].Broker.Node.Leader.ID()
+		leader = slices.Index(s.ids, id)
+		return slices.Contains(nodes, leader) && !slices.ContainsFunc(nodes, func(i int) bool {
+			other, _ := s.nodes[i].Broker.Node.Leader.ID()
+			return other != id || s.nodes[i].Broker.Node.Leader.VacantSince() != 0
+		})
+	})
+	return leader
+}
+
+// do sends commands as one pipeline, and returns the replies.
+func do(t testing.TB, c *servertest.Client, commands ...string) (replies []any) {
+	t.Helper()
+	for _, raw := range servertest.Each(c, commands, strings.Fields) {
+		replies = append(replies, servertest.Decode(t, raw))
+	}
+	return replies
+}
+
+// requireReplies sends commands as one pipeline, and compares the replies as fmt prints them.
+func requireReplies(t testing.TB, c *servertest.Client, want string, commands ...string) {
+	t.Helper()
+	require.Equal(t, "["+want+"]", fmt.Sprint(do(t, c, commands...)))
 }

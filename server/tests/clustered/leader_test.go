@@ -1,3 +1,5 @@
+//go:build integration
+
 package clustered
 
 import (
@@ -12,25 +14,6 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// leader waits until some nodes agree on one of them as the leader, and returns its number. Without numbers, these are all.
-func (s *testCluster) leader(nodes ...int) (leader int) {
-	s.t.Helper()
-	if nodes == nil {
-		for i := range s.nodes {
-			nodes = append(nodes, i)
-		}
-	}
-	s.eventually("the nodes agree on a leader", func() bool {
-		id, _ := s.nodes[nodes[0]].Broker.Node.Leader.ID()
-		leader = slices.Index(s.ids, id)
-		return slices.Contains(nodes, leader) && !slices.ContainsFunc(nodes, func(i int) bool {
-			other, _ := s.nodes[i].Broker.Node.Leader.ID()
-			return other != id || s.nodes[i].Broker.Node.Leader.VacantSince() != 0
-		})
-	})
-	return leader
-}
 
 // followers returns the numbers of the nodes that follow the leader.
 func (s *testCluster) followers() (list []int) {
@@ -47,21 +30,6 @@ func (s *testCluster) followers() (list []int) {
 func (s *testCluster) roles() (leader *servertest.Client, followers []*servertest.Client) {
 	i := s.leader()
 	return s.c[i], slices.Delete(slices.Clone(s.c), i, i+1)
-}
-
-// do sends commands as one pipeline, and returns the replies.
-func do(t testing.TB, c *servertest.Client, commands ...string) (replies []any) {
-	t.Helper()
-	for _, raw := range servertest.Each(c, commands, strings.Fields) {
-		replies = append(replies, servertest.Decode(t, raw))
-	}
-	return replies
-}
-
-// requireReplies sends commands as one pipeline, and compares the replies as fmt prints them.
-func requireReplies(t testing.TB, c *servertest.Client, want string, commands ...string) {
-	t.Helper()
-	require.Equal(t, "["+want+"]", fmt.Sprint(do(t, c, commands...)))
 }
 
 // block sends a command that waits over a new connection to a node.

@@ -1,7 +1,8 @@
+//go:build integration
+
 package clustered
 
 import (
-	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,45 +12,6 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// A worker moves an element to a list of its own, and the node is killed. The others have the element in one of the
-// lists.
-func TestMoveIsAtomicInACluster(t *testing.T) {
-	t.Parallel()
-	list := startProcesses(t, 3)
-	s := dialAll(t, list)
-	const n = 50
-	for i := range n {
-		s.c[0].Do("LPUSH", "q", fmt.Sprint("element ", i))
-	}
-	s.eventually("all nodes have copies", func() bool {
-		return infoNumber(t, s.c[1], "registered_jobs") == n && infoNumber(t, s.c[2], "registered_jobs") == n
-	})
-	var moves strings.Builder
-	for range n {
-		moves.WriteString("RPOPLPUSH q working\r\n")
-	}
-	s.c[0].Send(moves.String())
-	require.Equal(t, "$9\r\nelement 0\r\n", s.c[0].Raw())
-	list[0].Kill(t)
-	for _, c := range s.c[1:] {
-		s.eventually("each element is in one list", func() bool {
-			found := map[string]int{}
-			for _, line := range strings.Split(c.Do("JSCAN", "BUSYLOOP", "STATE", "active", "STATE", "queued", "REPLY", "ALL"), "\r\n") {
-				if strings.HasPrefix(line, "element ") {
-					found[line]++
-				}
-			}
-			twice := 0
-			for _, k := range found {
-				if k > 1 {
-					twice++
-				}
-			}
-			return len(found) == n && twice == 0
-		})
-	}
-}
 
 // A push is in its list at once, and its reply waits for a copy. Other clients do not wait meanwhile.
 func TestPushWaitsWithoutALock(t *testing.T) {

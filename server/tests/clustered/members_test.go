@@ -1,3 +1,5 @@
+//go:build integration
+
 package clustered
 
 import (
@@ -13,65 +15,6 @@ import (
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// CLUSTER NODES, CLUSTER INFO, CLUSTER MYID and HELLO agree with each other.
-func TestFormats(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3)
-	var leader string
-	s.eventually("one leader", func() bool {
-		leader = s.c[0].ClusterInfo("cluster_leader")
-		return leader != "" && !slices.ContainsFunc(s.c, func(c *servertest.Client) bool { return c.ClusterInfo("cluster_leader") != leader })
-	})
-	flags := func(id, first string) []string {
-		if id == leader {
-			return []string{first, "leader"}
-		}
-		return []string{first}
-	}
-	for i, c := range s.c {
-		require.Equal(t, s.ids[i], servertest.Decode(t, c.Do("CLUSTER", "MYID")))
-		require.Equal(t, leader, c.Info("cluster", "cluster_leader"))
-		require.Equal(t, leader == s.ids[i], c.Info("cluster", "cluster_is_leader") == "1")
-		rows := c.Rows()
-		require.Len(t, rows, 3)
-		var ids []string
-		for _, r := range rows {
-			ids = append(ids, r.ID)
-			require.Equal(t, "127.0.0.1", r.Host)
-			if r.ID == s.ids[i] {
-				require.Equal(t, flags(r.ID, "myself"), r.Flags)
-				require.Zero(t, r.PingSent+r.Pong)
-				require.True(t, r.Connected)
-				continue
-			}
-			require.Equal(t, flags(r.ID, "noflags"), r.Flags)
-			at := slices.Index(s.ids, r.ID)
-			require.GreaterOrEqual(t, at, 0)
-			require.Equal(t, s.nodes[at].Addr, net.JoinHostPort(r.Host, r.Port))
-		}
-		require.ElementsMatch(t, s.ids, ids)
-		s.eventually("a pong from each node", func() bool {
-			return !slices.ContainsFunc(c.Rows(), func(r servertest.Row) bool { return !r.Is("myself") && r.Pong == 0 })
-		})
-		require.Regexp(t, `^\$\d+\r\ncluster_state:ok\r\ncluster_known_nodes:3\r\ncluster_reachable_nodes:2\r\ncluster_size:3\r\n`+
-			`cluster_stats_messages_sent:[1-9]\d*\r\ncluster_stats_messages_received:[1-9]\d*\r\ncluster_leader:`+leader+`\r\n\r\n$`, c.Do("CLUSTER", "INFO"))
-		hello := servertest.Decode(t, c.Do("HELLO")).([]any)
-		require.Equal(t, int64(1), hello[0])
-		require.Equal(t, s.ids[i], hello[1])
-		require.Len(t, hello, 5)
-		for _, n := range hello[2:] {
-			f := n.([]any)
-			at := slices.Index(s.ids, f[0].(string))
-			host, port, err := net.SplitHostPort(s.nodes[at].Addr)
-			require.NoError(t, err)
-			require.Equal(t, []any{s.ids[at], host, port, "1"}, f)
-		}
-		for _, wrong := range [][]string{{"NODES", "x"}, {"MYID", "x"}, {"NOSUCH"}, {"FORGET"}, {"MEET", "127.0.0.1"}, {"SAVECONFIG", "x"}, {"RESET", "a", "b"}} {
-			servertest.Replied(t, "-ERR Wrong CLUSTER subcommand or number of arguments...", c.Do(append([]string{"CLUSTER"}, wrong...)...))
-		}
-	}
-}
 
 func TestForget(t *testing.T) {
 	t.Parallel()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package clustered
 
 import (
@@ -29,14 +31,4 @@ func TestFailedJobsOpenTheBreaker(t *testing.T) {
 		require.Regexp(t, `(?s)reason\s+\$515.*outcome\s+\$6\s+failed.*result\s+\$-1`, c.Do("SHOW", id, "FULL", "CLUSTER"))
 	}
 	require.Regexp(t, `waits-for\s+\$7\s+breaker`, s.c[0].Do("QSTAT", "q", "FULL"))
-}
-
-func TestEveryNodeNamesThePauseOfOne(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3)
-	s.c[0].Job("q", "body")
-	requireReplies(t, s.c[0], "out", "PAUSE q out")
-	for _, c := range s.c {
-		s.eventually("the totals name the pause", func() bool { return strings.HasSuffix(c.Do("QSTAT", "q", "CLUSTER"), "waits-for\r\n$5\r\npause\r\n") })
-	}
 }

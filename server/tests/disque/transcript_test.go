@@ -86,7 +86,7 @@ func TestTranscript(t *testing.T) {
 }
 
 // event does what a comment in the transcript says, for example it kills a node.
-func (u *unit) event(_ *servertest.Replay, e servertest.Exchange) {
+func (u *unit) event(e servertest.Exchange) {
 	switch {
 	case e.Text == "wait until CLUSTER INFO on each node reports cluster_reachable_nodes:2":
 		u.waitConnected()

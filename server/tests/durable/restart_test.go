@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -73,31 +72,6 @@ func TestRestartKeepsJobs(t *testing.T) {
 		require.Regexp(t, `^-PAUSED`, c.Do("ADDJOB", "paused", "x", "0"))
 		require.Equal(t, "4", info(c, "registered_jobs"))
 	})
-}
-
-// A restart does not change when the RETRY and the DELAY of a job end.
-func TestRestartKeepsClocks(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	p := startWithLog(t, dir, "always")
-	c := p.Dial(t)
-	started := time.Now()
-	c.Job("q", "delivered", "RETRY", "4")
-	require.Equal(t, "delivered", get(c, "q"))
-	c.Job("d", "delayed", "DELAY", "4")
-	c.Job("x", "gone", "TTL", "1", "RETRY", "1")
-	c.Job("sync", "")
-	p.Kill(t)
-
-	c = startWithLog(t, dir, "always").Dial(t)
-	require.Equal(t, "", get(c, "q"), "a consumer has the job")
-	for _, q := range []string{"q", "d"} {
-		eventually(t, q, func() bool { return get(c, q) != "" })
-		took := time.Since(started)
-		require.Greater(t, took, 3900*time.Millisecond)
-		require.Less(t, took, 10*time.Second, "the time must not start again")
-	}
-	require.Equal(t, "", get(c, "x"))
 }
 
 // After a restart, an at-most-once job does not come again if it was delivered. If the broker cannot know that, it does

@@ -1,9 +1,7 @@
 package durable
 
 import (
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,23 +41,4 @@ func TestJobsInMemoryOnly(t *testing.T) {
 			}
 		})
 	}
-}
-
-// With shutdown-delay, a broker still serves clients for some time after SIGTERM, because load balancers still send
-// them. Then it closes the connections of blocked consumers.
-func TestShutdownDelay(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t, "--shutdown-delay", "2")
-	waiting := p.Dial(t)
-	waiting.Send("GETJOB FROM nothing\r\n")
-	begun := time.Now()
-	ended := make(chan int, 1)
-	go func() { ended <- p.Terminate(t) }()
-	servertest.Until(t, "the broker has got the signal", 10*time.Second, func() bool { return strings.Contains(p.Log(), "told to stop") })
-	late := p.Dial(t)
-	id := late.Job("q", "x")
-	require.Contains(t, late.Do("GETJOB", "FROM", "q"), id)
-	waiting.Closed()
-	require.Equal(t, 0, <-ended)
-	require.GreaterOrEqual(t, time.Since(begun), 2*time.Second)
 }

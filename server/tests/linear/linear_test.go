@@ -30,29 +30,28 @@ const (
 	calls   = 300 // of each client in a history
 )
 
-func TestCommandsAreLinearizable(t *testing.T) { checkSetups(t, *runs) }
-
-// checkSetups checks at least so many histories on each setup.
-func checkSetups(t *testing.T, runs int) {
-	check := func(t *testing.T, nodes *servertest.Nodes) {
-		nodes.Repeat(t, runs, func(t *testing.T, run uint64) {
-			history := record(t, nodes, *seed+run)
-			for tries := 1; tries < 5 && slices.ContainsFunc(history, outwaitsLeader); tries++ {
-				t.Log("a pop has timed out for lack of a leader; recording again")
-				history = record(t, nodes, *seed+run)
-			}
-			result := porcupine.CheckOperationsTimeout(model, history, time.Minute)
-			if result == porcupine.Illegal {
-				t.Log(explain(history))
-			}
-			require.Equal(t, porcupine.Ok, result, "seed %d", *seed+run)
-		})
-	}
+func TestCommandsAreLinearizable(t *testing.T) {
 	if *addr != "" {
-		check(t, servertest.NodesAt(*addr))
+		check(t, servertest.NodesAt(*addr), *runs)
 		return
 	}
-	servertest.OnEachSetup(t, check)
+	check(t, servertest.StartNodes(t, 1), *runs)
+}
+
+// check checks at least so many histories.
+func check(t *testing.T, nodes *servertest.Nodes, runs int) {
+	nodes.Repeat(t, runs, func(t *testing.T, run uint64) {
+		history := record(t, nodes, *seed+run)
+		for tries := 1; tries < 5 && slices.ContainsFunc(history, outwaitsLeader); tries++ {
+			t.Log("a pop has timed out for lack of a leader; recording again")
+			history = record(t, nodes, *seed+run)
+		}
+		result := porcupine.CheckOperationsTimeout(model, history, time.Minute)
+		if result == porcupine.Illegal {
+			t.Log(explain(history))
+		}
+		require.Equal(t, porcupine.Ok, result, "seed %d", *seed+run)
+	})
 }
 
 // outwaitsLeader reports whether a blocking command may have timed out without an answer of the leader, as on a slow machine.

@@ -4,7 +4,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -91,8 +90,5 @@ func records(t *testing.T, reply string) (list []map[string]string) {
 
 // bulks returns an array of strings in RESP.
 func bulks(words ...string) string { return string(servertest.Command(words...)) }
-
-// switched returns the text of +switch-master.
-func switched(from, to string) string { return strings.ReplaceAll("mymaster "+from+" "+to, ":", " ") }
 
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

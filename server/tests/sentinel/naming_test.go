@@ -21,22 +21,3 @@ func TestHostnames(t *testing.T) {
 	})
 	require.Equal(t, "localhost", records(t, c.Do("SENTINEL", "SENTINELS", "mymaster"))[0]["ip"])
 }
-
-func TestNodeWithoutMajorityNamesNoMaster(t *testing.T) {
-	t.Parallel()
-	exec := func() *servertest.Process {
-		return servertest.Exec(t, "--sentinel-port", "any", "--cluster-require-majority", "yes")
-	}
-	survivor, a, b := exec(), exec(), exec()
-	servertest.JoinAt(t, survivor.Addr, a.Addr, b.Addr)
-	c := servertest.Dial(t, "127.0.0.1:"+survivor.Dial(t).Info("server", "sentinel_port"))
-	await := func(status string) {
-		servertest.Until(t, status, waitTimeout, func() bool { return strings.Contains(c.Info("sentinel", "master0"), status) })
-	}
-	await("status=ok")
-	a.Kill(t)
-	b.Kill(t)
-	await("status=sdown")
-	c.Send("HELLO 3\r\n")
-	c.Closed()
-}

@@ -25,7 +25,7 @@ type Replay struct {
 	// Dial opens a connection. conn is its name in the transcript.
 	Dial func(conn string) *Client
 	// Before causes the event that a line describes, or that the comment on a request asks for.
-	Before func(r *Replay, e Exchange)
+	Before func(e Exchange)
 	// Sent is called after each request. It may be nil.
 	Sent func(e Exchange)
 	// Blocked waits until the broker has received a request that blocks its client. The transcript then continues
@@ -55,10 +55,10 @@ func (r *Replay) Run(t testing.TB, lines []Exchange, pairs int) {
 	for i, e := range lines {
 		switch {
 		case e.Conn == "":
-			r.Before(r, e)
+			r.Before(e)
 		case e.Request:
 			if e.Comment != "" {
-				r.Before(r, e)
+				r.Before(e)
 			}
 			r.conn(e.Conn).Send(r.names.fill(e.Text))
 			if r.Sent != nil {
@@ -88,13 +88,6 @@ func (r *Replay) Run(t testing.TB, lines []Exchange, pairs int) {
 	}
 	require.Equal(t, pairs, r.pairs, "a part of the transcript was not replayed")
 	t.Logf("%d request/reply pairs compared, %d of them differ on purpose", r.pairs, len(r.used))
-}
-
-// Job returns the id of the job in a line.
-func (r *Replay) Job(e Exchange) string {
-	m := jobMask.FindStringSubmatch(e.Text)
-	require.NotNil(r.t, m, "line %d names no job", e.Line)
-	return r.names.jobs[m[1]]
 }
 
 func (r *Replay) conn(name string) *Client {

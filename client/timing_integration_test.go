@@ -1,0 +1,174 @@
+//go:build integration
+
+package client_test
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/disqotest"
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// A job that another node takes over has used up no try.
+func TestTakeoverIsNoTry(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2, "--cluster-node-timeout", "1000")
+	id := nodes[0].Dial(t).Job("q", "b", "RETRY", "1", "REPLICATE", "2", "SYNC", "2")
+	nodes[0].Stop(t)
+	j := next(t, ended(t, connect(t, nodes[1].Addr), returning(nil)))
+	require.Equal(t, id, j.ID)
+	require.Zero(t, j.Tries)
+}
+
+// A node of version 0.2 knows no WITHTRIES, and may refuse WORKING. Then the handler hears when its lease is over.
+func TestOlderNode(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c := refusing(t, srv.Addr, func(request string) string {
+		switch {
+		case strings.Contains(request, "WITHTRIES"):
+			return "ERR syntax error: 'WITHTRIES', expected FROM"
+		case strings.Contains(request, "WORKING"):
+			return "TOOLATE Half of job TTL already elapsed"
+		}
+		return ""
+	})
+	d := srv.Dial(t)
+	id := d.Job("q", "b", "RETRY", "1")
+	d.Do("GETJOB", "FROM", "q")
+	d.Do("NACK", id)
+	causes := make(chan error, 10)
+	jobs := ended(t, c, func(ctx context.Context, _ *client.Job) error {
+		<-ctx.Done()
+		causes <- context.Cause(ctx)
+		return nil
+	})
+	require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
+	require.Equal(t, 1, next(t, jobs).Tries)
+}
+
+// A job that has waited for most of its TTL stays with its worker. The handler hears when the TTL ends.
+func TestLeaseUntilTTL(t *testing.T) {
+	t.Parallel()
+	b := disqotest.Start(t)
+	beats := make(chan struct{}, 100)
+	c := refusing(t, b.Addr, func(request string) string {
+		if strings.Contains(request, "WORKING") {
+			beats <- struct{}{}
+		}
+		return ""
+	})
+	id := add(t, c, "q", client.Retry(2*time.Second), client.TTL(10*time.Minute))
+	b.Advance(8 * time.Minute)
+	causes := make(chan error, 10)
+	ended(t, c, func(ctx context.Context, _ *client.Job) error {
+		<-ctx.Done()
+		causes <- context.Cause(ctx)
+		return nil
+	})
+	for range 5 {
+		next(t, beats)
+	}
+	require.Empty(t, causes)
+	require.Subset(t, show(t, c, id), map[string]any{"state": "active", "additional-deliveries": int64(0)})
+	b.Advance(2 * time.Minute)
+	require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
+}
+
+// The node that delivered a job answers no WORKING. The lease is renewed at another node from then on.
+func TestLeaseAtAnotherNode(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 2)
+	beats := make(chan string, 100)
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{nodes[0].Addr}, Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return failingConn{conn, func(request []byte) bool {
+			beat := strings.Contains(string(request), "WORKING")
+			if beat {
+				beats <- addr
+			}
+			return beat && addr == nodes[0].Addr
+		}}, err
+	}})
+	add(t, c, "q", client.Retry(2*time.Second), client.Sync(2))
+	ended(t, c, func(context.Context, *client.Job) error {
+		<-t.Context().Done()
+		return nil
+	})
+	for _, i := range []int{0, 1, 1, 1} {
+		require.Equal(t, nodes[i].Addr, next(t, beats))
+	}
+}
+
+func TestReadTimeout(t *testing.T) {
+	t.Parallel()
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{servertest.Start(t).Addr}, ReadTimeout: 50 * time.Millisecond})
+	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 4000, "FROM", "q")
+	require.ErrorIs(t, err, client.ErrUnanswered)
+}
+
+// After many failed attempts, the first job is added as soon as any node is back, and a worker gets it.
+func TestLongOutage(t *testing.T) {
+	t.Parallel()
+	dir, err := os.MkdirTemp("", "outage") // the path of a socket must be short
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
+	socket, port := filepath.Join(dir, "sock"), strconv.Itoa(bench.FreePort())
+	for addr, directives := range map[string][]string{"127.0.0.1:" + port: {"--port", port}, socket: {"--unixsocket", socket}} {
+		c := connect(t, filepath.Join(dir, "a"), addr, filepath.Join(dir, "b"))
+		c.Log = slog.New(slog.DiscardHandler)
+		jobs := ended(t, c, returning(nil))
+		var producers sync.WaitGroup
+		for range 30 {
+			producers.Go(func() {
+				for range 30 {
+					if _, err := c.Add(t.Context(), "q", nil); err == nil {
+						t.Error("no node runs, but a job was added")
+					}
+				}
+			})
+		}
+		producers.Wait()
+		servertest.Start(t, directives...)
+		id := add(t, c, "q")
+		require.Equal(t, id, next(t, jobs).ID)
+	}
+}
+
+// A job that takes longer than its RETRY runs once.
+func TestLongJob(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c := connect(t, srv.Addr)
+	_, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
+	require.NoError(t, err)
+	var runs atomic.Int32
+	done := make(chan struct{})
+	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 2, Handle: func(ctx context.Context, _ *client.Job) error {
+		runs.Add(1)
+		select {
+		case <-time.After(2500 * time.Millisecond):
+		case <-ctx.Done():
+		}
+		close(done)
+		return ctx.Err()
+	}})
+	<-done
+	servertest.Until(t, "the job is done", 10*time.Second, func() bool { return srv.Dial(t).Info("jobs", "registered_jobs") == "0" })
+	require.EqualValues(t, 1, runs.Load())
+}

@@ -1,0 +1,101 @@
+//go:build integration
+
+package server_test
+
+import (
+	"crypto/tls"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+// A client may read slowly, or send a pipeline before it reads, and still gets all replies. A client that reads nothing
+// is closed.
+func TestTLSOutput(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	_, addr := startTLS(t, ca, "--client-write-timeout", "1")
+	body := strings.Repeat("x", 1<<20)
+	c := servertest.DialTLS(t, addr, ca.Client(""))
+	id := c.Job("q", body)
+	const n = 40
+	c.Send(strings.Repeat(string(servertest.Command("SHOW", id)), n) + strings.Repeat(string(servertest.Command("PING")), 10_000))
+	for range n {
+		require.Contains(t, c.Raw(), body)
+	}
+	for range 10_000 {
+		require.Equal(t, pong, c.Raw())
+	}
+
+	stuck := servertest.DialTLS(t, addr, ca.Client(""))
+	stuck.Send(strings.Repeat(string(servertest.Command("SHOW", id)), n))
+	began := time.Now()
+	servertest.Until(t, "the client that reads nothing is closed", waitLimit, func() bool { return c.Info("clients", "connected_clients") == "2" })
+	require.Less(t, time.Since(began), 6*time.Second, "closing must not wait for the last message of TLS")
+}
+
+// A client that does not complete the TLS handshake is closed after five seconds. It does not delay other clients.
+func TestIncompleteTLSHandshake(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	srv, addr := startTLS(t, ca)
+	root := srv.Dial(t)
+	for i := range 50 {
+		nc, err := net.Dial("tcp", addr)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = nc.Close() })
+		_, err = nc.Write([]byte("\x16\x03\x01\x02\x00\x01")[:i%7])
+		require.NoError(t, err)
+	}
+	require.Equal(t, pong, servertest.DialTLS(t, addr, ca.Client("")).Do("PING"))
+	began := time.Now()
+	servertest.Until(t, "the clients are gone", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "3" })
+	require.Less(t, time.Since(began), 10*time.Second)
+}
+
+// The time for AUTH starts after the TLS handshake, however long that takes.
+func TestAuthTimeoutStartsAfterHandshake(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	cert, key := ca.Issue("broker")
+	srv := servertest.Start(t, "--requirepass", "pw", "--auth-timeout", "1", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+	root := srv.Dial(t)
+	require.Equal(t, ok, root.Do("AUTH", "pw"))
+	nc, err := net.Dial("tcp", "127.0.0.1:"+root.Info("server", "tls_port"))
+	require.NoError(t, err)
+	time.Sleep(1200 * time.Millisecond) // like a client with a slow network
+	config := ca.Client("")
+	config.ServerName = "localhost"
+	tc := tls.Client(nc, config)
+	defer tc.Close()
+	_, err = io.WriteString(tc, "AUTH pw\r\n")
+	require.NoError(t, err)
+	reply := make([]byte, len(ok))
+	_, err = io.ReadFull(tc, reply)
+	require.NoError(t, err)
+	require.Equal(t, ok, string(reply))
+}
+
+// A broker that stops does not wait for TLS handshakes.
+func TestStopDuringHandshake(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	srv, addr := startTLS(t, ca)
+	root := srv.Dial(t)
+	nc, err := net.Dial("tcp", addr)
+	require.NoError(t, err)
+	defer nc.Close()
+	servertest.Until(t, "the client is connected", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "3" })
+	began := time.Now()
+	srv.Broker.Shutdown()
+	require.NoError(t, nc.SetReadDeadline(time.Now().Add(waitLimit)))
+	_, err = nc.Read(make([]byte, 1))
+	require.Error(t, err)
+	require.Less(t, time.Since(began), 3*time.Second, "the server must not wait for the handshake timeout of five seconds")
+}
