@@ -115,6 +115,7 @@ func TestEachCommandNeedsItsRight(t *testing.T) {
 				} else {
 					require.NotContains(t, reply, "NOPERM", name)
 				}
+				require.NoError(t, c.Conn.Close())
 			}
 		}
 	}

@@ -122,6 +122,7 @@ func TestCertificateIsRenewed(t *testing.T) {
 	_, addr := startTLS(t, ca)
 	serial := func() string {
 		c := servertest.DialTLS(t, addr, ca.Client(""))
+		defer func() { _ = c.Conn.Close() }()
 		require.Equal(t, pong, c.Do("PING"))
 		return c.Conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}

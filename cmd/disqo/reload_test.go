@@ -23,7 +23,7 @@ func TestSIGHUP(t *testing.T) {
 		require.NoError(t, os.WriteFile(conf, []byte("port any\nbind 127.0.0.1\ncluster-port 0\ndir "+dir+"\nlogfile disqo.log\n"+text), 0o600))
 	}
 	write("timeout 100\n")
-	s := start(t, dir, "", conf)
+	s := start(t, dir, "", conf, "--maxclients", "100") // a value that had to be lowered would change with each reload
 	c := servertest.Dial(t, logged(t, log, `addresses=\[([0-9.]+:\d+)`))
 	hup := func(wait string) {
 		t.Helper()

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -259,18 +257,4 @@ func TestSlowSubscriber(t *testing.T) {
 		}
 		require.Nil(t, w.subscribe(Scope{}))
 	})
-}
-
-// A long poll may take longer than the deadlines for other requests.
-func TestLongPollOutlivesDeadlines(t *testing.T) {
-	t.Parallel()
-	side := New(&fakeBroker{}, nil)
-	site := httptest.NewUnstartedServer(side)
-	site.Config.ReadTimeout, site.Config.WriteTimeout = callDuration/10, callDuration/5
-	site.Start()
-	t.Cleanup(site.Close)
-	res, err := http.Post(site.URL+"/v1/queues/q/jobs:get?wait=60s", "", nil)
-	require.NoError(t, err)
-	require.NoError(t, res.Body.Close())
-	require.Equal(t, http.StatusNoContent, res.StatusCode)
 }

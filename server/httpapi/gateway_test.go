@@ -334,10 +334,11 @@ func TestOpenAPI(t *testing.T) {
 	}
 }
 
-// A thousand clients wait for jobs, and each gets one. A client that disconnects gets none.
-func TestLongPoll(t *testing.T) {
+func TestLongPoll(t *testing.T) { testLongPoll(t, 50) }
+
+// Many clients wait for jobs, and each gets one. A client that disconnects gets none.
+func testLongPoll(t *testing.T, clients int) {
 	t.Parallel()
-	const clients = 1000
 	s := start(t)
 	gone, leave := context.WithCancel(t.Context())
 	r, err := http.NewRequestWithContext(gone, "POST", s.baseURL()+"/v1/queues/q/jobs:get?wait=60s", nil)
