@@ -219,7 +219,7 @@ func (c *Cluster) meta() meta {
 		tls = port
 	}
 	return meta{low: versionLow, high: versionHigh, leaving: c.leaving, isolated: c.isolated, port: port, tls: tls,
-		removed: c.removed.Load(), met: c.metEpoch == c.epoch, metEpoch: c.metEpoch, hostname: asHostname(c.o.Advertise),
+		removed: c.removed.Load(), since05: true, metEpoch: c.metEpoch, hostname: asHostname(c.o.Advertise),
 		bus: cmp.Or(c.o.AdvertiseBusPort, c.bus.port), epoch: c.epoch, ip: c.ip, zone: c.o.Zone, sentinel: c.o.SentinelPort}
 }
 

@@ -14,7 +14,7 @@
 //   - maintain.go, member_changes.go: the loop that retries lost nodes and reports changes
 //   - meet.go, meet_reply.go, message.go: CLUSTER MEET
 //   - join.go, target.go: the nodes that the configuration names
-//   - outdated.go: nodes of versions 0.1 and 0.2, which are refused
+//   - outdated.go: nodes of version 0.3 and older, which are refused
 //   - twin.go: another process with this node's id
 //   - forget.go, forget_saved.go: CLUSTER FORGET
 //   - reset.go: CLUSTER RESET

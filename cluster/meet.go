@@ -11,8 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/disqo/disqo/cluster/admission"
 )
 
 const (
@@ -42,8 +40,8 @@ type handshake struct {
 	until      time.Time // when to give up
 	answeredBy []string  // ids of the nodes that replied; guarded by Cluster.mu
 
-	outdated atomic.Bool   // an outdated node replied
-	tried    chan struct{} // capacity 1; signals a reply, or a failed try
+	outdated atomic.Pointer[Member] // an outdated node that replied
+	tried    chan struct{}          // capacity 1; signals a reply by a node whose version is known, or a failed try
 }
 
 // Meet forms one cluster with the node at a host and client port. If busPort is 0, it is port + 10000. If a host name
@@ -76,10 +74,7 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 	case <-h.tried:
 	case <-time.After(meetPause):
 	}
-	if h.outdated.Load() {
-		return admission.ErrOutdated
-	}
-	return nil
+	return h.refusal()
 }
 
 // addHandshake registers a handshake with a target.
@@ -110,7 +105,7 @@ func newNonce() uint64 {
 // runHandshake repeats a handshake until it succeeds, the other node is refused, or its time is over.
 func (c *Cluster) runHandshake(h *handshake, t target) {
 	defer c.wake()
-	var last error
+	var reason string
 tries:
 	for c.ctx.Err() == nil {
 		ips, err := c.lookup(t.host)
@@ -120,11 +115,11 @@ tries:
 		if err != nil {
 			signal(h.tried)
 		}
-		last = cmp.Or(err, errNoAnswer)
+		reason = shortReason(cmp.Or(err, errNoAnswer))
 		for range 10 {
 			c.sleep(meetPause / 10)
-			if h.outdated.Load() {
-				last = admission.ErrOutdated
+			if err := h.refusal(); err != nil {
+				reason = err.Error()
 				break tries
 			}
 			if c.finishHandshake(h, len(ips)) {
@@ -137,7 +132,7 @@ tries:
 	}
 	c.dropHandshake(h)
 	if c.ctx.Err() == nil {
-		c.log.Warn("cluster: MEET failed", "address", t, "error", shortReason(last))
+		c.log.Warn("cluster: MEET failed", "address", t, "error", reason)
 	}
 }
 
@@ -169,7 +164,7 @@ func (c *Cluster) contact(h *handshake, to netip.AddrPort) error {
 }
 
 // finishHandshake reports whether a handshake is over, and removes it if so. A handshake is over when a node that
-// replied is a living member, or when this node itself replied and there is no other address. RESET ends all
+// replied is a living member of a known version, or when this node itself replied and there is no other address. RESET ends all
 // handshakes.
 func (c *Cluster) finishHandshake(h *handshake, addresses int) bool {
 	c.mu.Lock()
@@ -177,7 +172,7 @@ func (c *Cluster) finishHandshake(h *handshake, addresses int) bool {
 	over := c.handshakes[h.ID] != h
 	for _, id := range h.answeredBy {
 		p := c.peers[id]
-		joined := p != nil && p.alive && p.shown()
+		joined := p != nil && p.alive && p.shown() && p.versionKnown()
 		onlySelf := id == c.id && addresses == 1
 		over = over || joined || onlySelf
 	}

@@ -43,11 +43,13 @@ func (c *Cluster) handleMeetReply(m message) {
 		if h.nonce != m.nonce || slices.Contains(h.answeredBy, m.id) || len(h.answeredBy) >= addressesMax {
 			continue
 		}
-		if m.meta.outdated {
-			h.outdated.Store(true)
-		} else {
+		p, sender := c.peers[m.id], m.meta.member(m.id)
+		checked := p != nil && p.meta.epoch == m.meta.epoch && p.versionKnown()
+		if checked {
+			sender = p.member(m.id)
+		}
+		if !sender.Outdated {
 			h.answeredBy = append(h.answeredBy, m.id)
-			p := c.peers[m.id]
 			known := p != nil && p.knownBefore(h.began)
 			if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
 				c.beginEpoch(true)
@@ -55,7 +57,9 @@ func (c *Cluster) handleMeetReply(m message) {
 			}
 			c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
 		}
-		signal(h.tried)
+		if checked || m.meta.showsVersion() {
+			h.noteVersion(sender)
+		}
 	}
 }
 

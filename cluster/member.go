@@ -36,7 +36,7 @@ type Member struct {
 	Handshake bool // a MEET is in progress, and ID is temporary
 	NoAddr    bool // its address is not known
 	Failed    bool // gossip considers it dead, or it is Outdated
-	Outdated  bool // it ran version 0.1 or 0.2 when gossip last reported it
+	Outdated  bool // it ran version 0.3 or older when it was last heard of
 	Leaving   bool
 	Leader    bool // only for Format; this package never sets it
 }

@@ -12,7 +12,7 @@ const (
 	msgMeetReply = 2 // has the nonce of the MEET
 	msgReset     = 3 // the sender forgets all nodes; forget the sender
 	msgMet       = 4 // a MEET joined two nodes that knew each other: begin a new epoch
-	msgForgotten = 5 // the sender has forgotten these nodes; version 0.3 ignores it
+	msgForgotten = 5 // the sender has forgotten these nodes
 )
 
 // message is one such message: kind u8 | nonce u64 | id 20 bytes | meta. msgForgotten ends with its tombstones, each

@@ -16,11 +16,12 @@ const (
 const (
 	flagLeaving  = 1 << iota
 	flagIsolated // after RESET, until a MEET: the node is not a member of any cluster
-	flagMet      // the epoch began with a MEET
+	_            // versions up to 0.4 set and read this bit
 	flagRemoved
 	flagForgotYou
 	flagMetEpoch // the met epoch is present
 	flagHostname // the host name is present
+	flagSince05
 )
 
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
@@ -34,10 +35,10 @@ const (
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
-	met               bool // the epoch began with a MEET; version 0.3 has this instead of metEpoch
 	removed           bool // see Cluster.Removed
 	forgotYou         bool // only in the reply to a MEET: the sender has forgotten the receiver
 	outdated          bool // the node runs version 0.1 or 0.2; see outdated.go
+	since05           bool // the node runs version 0.5 or later
 	port, bus, tls    int
 	sentinel          int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
@@ -65,8 +66,8 @@ func (m meta) append(b []byte) []byte {
 	if m.hostname != "" {
 		flags |= flagHostname
 	}
-	if m.met {
-		flags |= flagMet
+	if m.since05 {
+		flags |= flagSince05
 	}
 	if m.removed {
 		flags |= flagRemoved
@@ -104,7 +105,7 @@ func decodeMeta(b []byte) (meta, error) {
 	if len(b) < metaBytesMin {
 		return meta{}, errMeta
 	}
-	m.leaving, m.isolated, m.met = b[2]&flagLeaving != 0, b[2]&flagIsolated != 0, b[2]&flagMet != 0
+	m.leaving, m.isolated, m.since05 = b[2]&flagLeaving != 0, b[2]&flagIsolated != 0, b[2]&flagSince05 != 0
 	m.removed, m.forgotYou = b[2]&flagRemoved != 0, b[2]&flagForgotYou != 0
 	m.port, m.bus = int(binary.BigEndian.Uint16(b[3:])), int(binary.BigEndian.Uint16(b[5:]))
 	m.epoch = int64(binary.BigEndian.Uint64(b[7:]))
@@ -147,13 +148,8 @@ func decodeMeta(b []byte) (meta, error) {
 	return m, nil
 }
 
-// metAfter reports whether a MEET has begun a later epoch than the given one.
-func (m meta) metAfter(epoch int64) bool {
-	if m.met {
-		return m.epoch > epoch
-	}
-	return m.metEpoch > epoch
-}
+// showsVersion reports whether the node is known to be outdated or not. Versions 0.3 and 0.4 cannot be told apart.
+func (m meta) showsVersion() bool { return m.outdated || m.since05 }
 
 // member returns the node as a Member.
 func (m meta) member(id string) Member {

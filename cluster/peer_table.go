@@ -29,7 +29,10 @@ type peer struct {
 	failed     bool       // shown as failed, because it is dead, outdated, or was silent for too long
 
 	onlyFromLink bool // known from the hello of a link but not from gossip, so it is not shown
-	refused      bool // outdated, and was no member before, so it is not shown
+
+	linkVersion linkVersion
+	admitted    bool // it is from nodes.conf, or has been a member with a supported version
+	refused     bool // outdated and not admitted, so it is not shown
 
 	hidden      bool // because of FORGET, or because it was RESET
 	didReset    bool // hidden because it was RESET
@@ -50,16 +53,16 @@ type peer struct {
 
 // visibleState is the part of a peer that is visible in Members.
 type visibleState struct {
-	shown, failed bool
-	meta          meta
-	knownIP       netip.Addr
+	shown, failed, outdated bool
+	meta                    meta
+	knownIP                 netip.Addr
 }
 
 func (p *peer) visible() visibleState {
 	if !p.shown() {
 		return visibleState{}
 	}
-	return visibleState{true, p.failed, p.meta, p.knownIP}
+	return visibleState{true, p.failed, p.outdated(), p.meta, p.knownIP}
 }
 
 // shown reports whether the peer is shown as a member.
@@ -76,7 +79,7 @@ func (p *peer) shown() bool {
 }
 
 // forgotten reports whether the peer is hidden because of a FORGET that no MEET has undone.
-func (p *peer) forgotten() bool { return p.hidden && !p.didReset && !p.meta.metAfter(p.hiddenEpoch) }
+func (p *peer) forgotten() bool { return p.hidden && !p.didReset && p.meta.metEpoch <= p.hiddenEpoch }
 
 // knownBefore reports whether the peer was alive before t, or is hidden because of a FORGET.
 func (p *peer) knownBefore(t time.Time) bool {
@@ -106,7 +109,7 @@ func (p *peer) member(id string) Member {
 	if p.knownIP.IsValid() {
 		m.Host = p.knownIP.String()
 	}
-	m.NoAddr, m.Failed = m.Host == "", p.failed
+	m.NoAddr, m.Failed, m.Outdated = m.Host == "", p.failed, p.outdated()
 	return m
 }
 
@@ -121,6 +124,7 @@ func (t peerTable) addSaved(m Member, now time.Time) {
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
 		p.meta.ip = ip.Unmap()
 	}
+	p.admitted = true
 	t[m.ID] = p
 }
 
@@ -135,15 +139,22 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 		p = &peer{}
 		t[id] = p
 	}
-	p.refused = m.outdated && !wasMember
+	if !wasMember {
+		p.admitted = false
+	}
 	if m.epoch != p.meta.epoch {
 		p.notified, p.nextNotice = false, time.Time{}
+		if !wasMember {
+			p.linkVersion = linkUnanswered // it may have been upgraded, and only members are dialled
+		}
 	}
 	old := p.ip()
 	p.meta, p.knownIP = m, netip.Addr{}
 	if !m.ip.IsValid() {
 		p.knownIP = old // the node was restarted and does not know its address yet
 	}
+	p.admitted = p.admitted || m.since05
+	p.refused = p.outdated() && !p.admitted
 	p.markAlive(now)
 }
 
@@ -151,7 +162,7 @@ func (p *peer) markAlive(now time.Time) {
 	if !p.alive {
 		p.stateSince = now
 	}
-	p.alive, p.dead, p.failed, p.onlyFromLink, p.tries, p.nextTry = true, false, p.meta.outdated, false, 0, time.Time{}
+	p.alive, p.dead, p.failed, p.onlyFromLink, p.tries, p.nextTry = true, false, p.outdated(), false, 0, time.Time{}
 }
 
 // setDead notes that a node died or left. memberlist does not say which. A node that was RESET also sends msgReset,

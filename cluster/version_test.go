@@ -10,9 +10,10 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 )
 
-// The tests in server/tests/released run the real versions 0.1 and 0.2. These give a node the gossip about one.
+// The tests in server/tests/released run the real versions 0.1 to 0.4. These give a node the gossip about one.
 
-// gossipAbout returns what gossip says about a node without an address, which is never contacted.
+// gossipAbout returns what gossip says about a node without an address, which is never contacted. It runs 0.2 if it is
+// outdated, and else 0.3 or 0.4.
 func gossipAbout(id string, epoch int64, outdated bool) *memberlist.Node {
 	b := meta{low: versionLow, high: versionHigh, epoch: epoch}.append(nil)
 	if outdated {
@@ -49,12 +50,13 @@ func TestOutdatedMemberCountsAsFailed(t *testing.T) {
 	a, id := startNode(t, nil), newID()
 	g := a.gossip.Load()
 	g.NotifyJoin(gossipAbout(id, 1, false))
+	a.NoteVersion(id, false)
 	for epoch := range int64(2) {
 		g.NotifyUpdate(gossipAbout(id, 2+epoch, true))
 		m, ok := a.find(id)
 		require.True(t, ok && m.Failed && m.Outdated, "%+v", m)
 	}
-	eventually(t, "logged", func() bool { return a.log.count("upgrade every node to 0.3 first") == 1 })
+	eventually(t, "logged", func() bool { return a.log.count("upgrade every node to 0.4 first") == 1 })
 	require.Zero(t, a.log.count("node failed"))
 	require.NoError(t, a.Save())
 	require.Len(t, a.ident.Peers(), 1, "it stays in nodes.conf")
@@ -62,6 +64,44 @@ func TestOutdatedMemberCountsAsFailed(t *testing.T) {
 	g.NotifyUpdate(gossipAbout(id, 4, false))
 	m, ok := a.find(id)
 	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
+}
+
+func TestNodeWithOutdatedHelloCannotJoin(t *testing.T) {
+	t.Parallel()
+	a, id := startNode(t, nil), newID()
+	g := a.gossip.Load()
+	for epoch := range int64(2) {
+		g.NotifyJoin(gossipAbout(id, 1+epoch, false))
+		require.Len(t, a.Members(), 2, "it is dialled after each start")
+		a.NoteVersion(id, true)
+		g.NotifyUpdate(gossipAbout(id, 1+epoch, false))
+		require.Len(t, a.Members(), 1)
+	}
+	require.NoError(t, a.Save())
+	require.Empty(t, a.ident.Peers())
+
+	g.NotifyUpdate(gossipAbout(id, 3, false))
+	a.NoteVersion(id, false)
+	m, ok := a.find(id)
+	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
+}
+
+func TestMemberWithOutdatedHelloCountsAsFailed(t *testing.T) {
+	t.Parallel()
+	a, id := startNode(t, nil), newID()
+	g := a.gossip.Load()
+	g.NotifyJoin(gossipAbout(id, 1, false))
+	a.NoteVersion(id, false)
+	a.NoteVersion(id, true)
+	g.NotifyUpdate(gossipAbout(id, 2, false))
+	m, ok := a.find(id)
+	require.True(t, ok && m.Failed && m.Outdated, "a restart alone changes nothing: %+v", m)
+	require.ErrorContains(t, a.CheckVersions(), id)
+
+	a.NoteVersion(id, false)
+	m, ok = a.find(id)
+	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
+	require.NoError(t, a.CheckVersions())
 }
 
 func TestCheckVersions(t *testing.T) {

@@ -1,9 +1,12 @@
 package replication
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
+	"strconv"
 
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store/nodeset"
@@ -21,7 +24,7 @@ type Hello struct {
 	Session  uint64     // identifies the connection; the dialling node chooses it, and the other repeats it
 	Leaving  bool       // the node is leaving the cluster
 	Boot     uint64     // identifies the process; changes at each start
-	Kinds    uint8      // the highest frame type that the node knows; versions 0.1 and 0.2 know too few, and are refused
+	Kinds    uint8      // the highest frame type that the node knows; versions up to 0.3 know too few, and are refused
 	To       nodeset.ID // the node that was dialled; zeros in an answer
 }
 
@@ -99,6 +102,15 @@ func appendCloseFrame(dst []byte, reason string) []byte {
 	return AppendFrame(dst, typeClose, func(dst []byte) []byte { return append(dst, reason...) })
 }
 
+// address returns where clients reach the node.
+func (h *Hello) address() string { return net.JoinHostPort(h.Host, strconv.Itoa(int(h.Port))) }
+
+// addressSeenAt is like address, but takes the host from a connection if the node does not know it.
+func (h *Hello) addressSeenAt(remote net.Addr) string {
+	host, _, _ := net.SplitHostPort(remote.String())
+	return net.JoinHostPort(cmp.Or(h.Host, host), strconv.Itoa(int(h.Port)))
+}
+
 // checkPeer returns an error if this node cannot talk to a node with the hello other.
 func (h *Hello) checkPeer(other *Hello) error {
 	switch {
@@ -111,7 +123,7 @@ func (h *Hello) checkPeer(other *Hello) error {
 	case other.Cluster != h.Cluster:
 		return fmt.Errorf("node %x is of the cluster %q, not %q", other.ID, other.Cluster, h.Cluster)
 	case other.Kinds < uint8(wire.CommonKinds):
-		return admission.ErrOutdated
+		return admission.Outdated(hexID(other.ID), other.address())
 	case max(h.Versions[0], other.Versions[0]) > min(h.Versions[1], other.Versions[1]):
 		return fmt.Errorf("node %x speaks the versions %d to %d, not %d to %d",
 			other.ID, other.Versions[0], other.Versions[1], h.Versions[0], h.Versions[1])

@@ -83,7 +83,7 @@ func (l *Links) serveInbound(nc net.Conn) {
 	}
 	switch {
 	case outdated:
-		l.lines.SayOutdated(about, hexID(in.hello.ID), nc.RemoteAddr().String())
+		l.lines.SayOutdated(about, hexID(in.hello.ID), in.hello.addressSeenAt(nc.RemoteAddr()))
 	case l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) && !errors.Is(err, errSuspended):
 		l.lines.Say(slog.LevelWarn, about, "link from a node dropped", "node", hexID(in.hello.ID), "address", nc.RemoteAddr().String(), "error", err)
 	}

@@ -87,11 +87,18 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 	if err == nil && other.ID != p.id {
 		err = otherNodeError{fmt.Errorf("found node %x, not %x", other.ID, p.id)}
 	}
-	if errors.Is(err, admission.ErrOutdated) {
-		p.links.lines.SayOutdated(logSource(p.id), hexID(other.ID), nc.RemoteAddr().String())
+	outdated := errors.Is(err, admission.ErrOutdated)
+	if outdated {
+		p.links.lines.SayOutdated(logSource(p.id), hexID(other.ID), other.addressSeenAt(nc.RemoteAddr()))
 	}
 	if err != nil {
-		p.links.sendCloseReason(nc, err)
+		p.links.sendCloseReason(nc, err) // first, because Answered may remove the peer
+	}
+	identified := err == nil || outdated
+	if identified && other.ID == p.id && p.links.o.Answered != nil {
+		p.links.o.Answered(p.id, outdated)
+	}
+	if err != nil {
 		return nil, err
 	}
 	k.boot, k.kinds = other.Boot, other.Kinds

@@ -25,7 +25,7 @@ func outdatedHello(i byte) []byte {
 // A node of version 0.1 gets no link in either direction. It is told why, and the log names it once a minute.
 func TestOutdatedNodeIsRefused(t *testing.T) {
 	t.Parallel()
-	const path = "upgrade every node to 0.3 first"
+	const path = "upgrade every node to 0.4 first"
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &testNet{}
@@ -39,7 +39,11 @@ func TestOutdatedNodeIsRefused(t *testing.T) {
 				reasons <- string(f.payload)
 			}
 		})
-		a := n.add(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+		answers := map[nodeset.ID]bool{}
+		a := n.add(t, 1, func(o *Options) {
+			o.Log = slog.New(slog.NewTextHandler(&log, nil))
+			o.Answered = func(id nodeset.ID, outdated bool) { answers[id] = outdated }
+		})
 		a.links.SetPeers([]nodeset.ID{old.id})
 		require.Contains(t, <-reasons, path)
 		for range 90 {
@@ -55,6 +59,7 @@ func TestOutdatedNodeIsRefused(t *testing.T) {
 		}
 		require.Zero(t, a.links.State(old.id).Pong)
 		a.links.Close()
+		require.Equal(t, map[nodeset.ID]bool{old.id: true}, answers)
 		require.Empty(t, a.heard)
 		require.Empty(t, a.received())
 		lines := strings.Split(strings.TrimSpace(log.String()), "\n")

@@ -26,7 +26,7 @@ const (
 	defaultMaxFrame    = 8 << 20
 )
 
-// Options connect Links to the node that they belong to. All functions except Opened and Memory are required. They may be called
+// Options connect Links to the node that they belong to. All functions except Answered, Opened and Memory are required. They may be called
 // from any goroutine.
 type Options struct {
 	// Self returns how the node introduces itself. Kinds must be set. If Versions is empty, only Version is spoken.
@@ -37,6 +37,9 @@ type Options struct {
 	// Heard is called when a node has introduced itself on an inbound link, before the first Receive from this link.
 	// The node may not be a peer.
 	Heard func(h Hello, remote net.Addr)
+	// Answered is called when a peer has answered a dial with its hello. If it is outdated, it gets no link. The calls for
+	// one peer come one at a time.
+	Answered func(id nodeset.ID, outdated bool)
 	// Opened is called before the first frame of an inbound link. From then on, what the node posts is not dropped for lack of a link.
 	Opened func(from nodeset.ID, session uint64)
 	// Receive gets the frames from a peer whose type is FirstType or higher, up to MaxRun of one type in a call. The calls for one peer

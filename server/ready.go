@@ -20,7 +20,7 @@ const (
 
 	catchUpPause    = 200 * time.Millisecond // between two questions to the peers
 	catchUpPauseMax = 2 * time.Second        // the same, if they need long to count their jobs
-	catchUpPatience = 10 * time.Second       // without progress; peers of version 0.3 never report any
+	catchUpPatience = 10 * time.Second       // without progress
 	catchUpMax      = 10 * time.Minute
 
 	// owedPart has two arguments: the id of the node that asks, and for how many milliseconds it has been back. The reply is
@@ -41,6 +41,7 @@ func (s *Server) unready() string {
 
 // unable returns why the node cannot serve clients, or "" if it can.
 func (s *Server) unable() string {
+	outdated := s.Cluster.CheckVersions()
 	switch sick := s.Sickness(); {
 	case s.Stopping() || s.delaying.Load():
 		return "it is stopping"
@@ -50,8 +51,8 @@ func (s *Server) unable() string {
 		return sick.Reason
 	case s.Node.Self.Leaving():
 		return "it is leaving the cluster"
-	case s.Cluster.CheckVersions() != nil:
-		return "most other nodes run version 0.1 or 0.2: upgrade them to 0.3 first (from 0.1 by way of 0.2)"
+	case outdated != nil:
+		return outdated.Error()
 	case len(s.Config.Get().Join) > 0 && s.Node.Peers.Size() == 1 && time.Since(s.Started) < joinTimeout:
 		return "it has not found the nodes that it shall join"
 	}
