@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,10 +48,13 @@ func unpack(t *testing.T, archive string) string {
 }
 
 // releases are the commits that wrote the archives in testdata.
-var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40"}
+var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773"}
 
-// opener starts a broker on a directory of an archive, and returns its address.
-type opener func(t *testing.T, dir string) string
+// addresses are where a broker serves RESP and the protocol of beanstalkd.
+type addresses struct{ resp, tubes string }
+
+// opener starts a broker on a directory of an archive, and returns its addresses.
+type opener func(t *testing.T, dir string) addresses
 
 // eachArchive runs a test on the archive with this name of each release: today, and with a clock that is twenty years
 // ahead. The second run shows that nothing which the test expects will expire.
@@ -65,18 +69,21 @@ func eachArchive(t *testing.T, releases []string, name string, test func(t *test
 	}
 }
 
-func openToday(t *testing.T, dir string) string {
+func openToday(t *testing.T, dir string) addresses {
 	t.Helper()
-	p := startWithLog(t, dir, "always", "--aof-segment-size", "1mb")
+	p := startWithLog(t, dir, "always", "--aof-segment-size", "1mb", "--beanstalk-port", "any")
 	require.NotContains(t, p.Log(), "torn")
-	return p.Addr
+	tubes := regexp.MustCompile(`beanstalk=(\S+)`).FindStringSubmatch(p.Log())
+	require.NotNil(t, tubes, p.Log())
+	return addresses{p.Addr, tubes[1]}
 }
 
-func openLater(t *testing.T, dir string) string {
+func openLater(t *testing.T, dir string) addresses {
 	t.Helper()
 	const ahead = 20 * 365 * 24 * time.Hour
 	later := func(o *server.Options) { o.Clock.Now = func() int64 { return time.Now().Add(ahead).UnixMilli() } }
-	return servertest.StartWith(t, later, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb").Addr
+	s := servertest.StartWith(t, later, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb", "--beanstalk-port", "any")
+	return addresses{s.Addr, s.Broker.BeanstalkAddr().String()}
 }
 
 // A broker opens the logs that the released commits wrote, after a normal end and after a kill. All jobs are there and
@@ -86,7 +93,7 @@ func TestReleasedData(t *testing.T) {
 	eachArchive(t, releases, "one-node", func(t *testing.T, data string, open opener) {
 		for _, kind := range []string{"clean", "killed"} {
 			t.Run(kind, func(t *testing.T) {
-				checkReleasedJobs(t, servertest.Dial(t, open(t, filepath.Join(data, kind))))
+				checkReleasedJobs(t, servertest.Dial(t, open(t, filepath.Join(data, kind)).resp))
 			})
 		}
 	})
@@ -118,7 +125,7 @@ func TestReleasedFeatures(t *testing.T) {
 	t.Parallel()
 	eachArchive(t, releases[1:], "features", func(t *testing.T, data string, open opener) {
 		dir := filepath.Join(data, "features")
-		c := servertest.Dial(t, open(t, dir))
+		c := servertest.Dial(t, open(t, dir).resp)
 		do := func(words ...string) any { return servertest.Decode(t, c.Do(words...)) }
 		require.Equal(t, []any{"a", "b", "c"}, do("LRANGE", "list", "0", "-1"))
 		require.Equal(t, []any{"d"}, do("LRANGE", "moved", "0", "-1"))
@@ -166,7 +173,7 @@ func TestReleasedSettings(t *testing.T) {
 	t.Parallel()
 	eachArchive(t, releases[2:], "settings", func(t *testing.T, data string, open opener) {
 		dir := filepath.Join(data, "settings")
-		c := servertest.Dial(t, open(t, dir))
+		c := servertest.Dial(t, open(t, dir).resp)
 		do := func(words ...string) any { return servertest.Decode(t, c.Do(words...)) }
 		require.Equal(t, "[pattern api:* maxtries 5 rate [50 1]]", fmt.Sprint(do("QGET", "api:x")))
 		require.ElementsMatch(t, []string{"open a", "open b"}, []string{get(c, "accounts"), get(c, "accounts")})
@@ -178,6 +185,34 @@ func TestReleasedSettings(t *testing.T) {
 
 		require.Equal(t, []any{"a", "b", "c", "d"}, do("LRANGE", "edited", "0", "-1"))
 		require.InDelta(t, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).Unix(), do("EXPIRETIME", "edited"), 30)
+	})
+}
+
+// A broker opens a log with what 0.4 added: sorted sets, tubes, replaced bodies and long reasons. The broker that wrote it was killed.
+func TestReleasedTubes(t *testing.T) {
+	t.Parallel()
+	eachArchive(t, releases[3:], "tubes", func(t *testing.T, data string, open opener) {
+		dir := filepath.Join(data, "tubes")
+		noted := func(name string) string {
+			text, err := os.ReadFile(filepath.Join(dir, name))
+			require.NoError(t, err)
+			return strings.TrimSpace(string(text))
+		}
+		broker := open(t, dir)
+		c := servertest.Dial(t, broker.resp)
+		do := func(words ...string) string { return fmt.Sprint(servertest.Decode(t, c.Do(words...))) }
+		require.Equal(t, "[first -inf b 2.5 c 3 a 11]", do("ZRANGE", "ranked", "0", "-1", "WITHSCORES"))
+		require.Equal(t, "[pattern fragile maxcrashes 2]", do("QGET", "fragile"))
+		require.Equal(t, "new", show(t, c, noted("revised"), "body"))
+		require.Contains(t, c.Do("SHOW", noted("revised"), "FULL"), fmt.Sprintf("failed\n%04000d\r\n", 7))
+
+		tube := servertest.Dial(t, broker.tubes)
+		tube.Send("use tube\r\npeek-ready\r\npeek-delayed\r\npeek-buried\r\nstats-job " + noted("number") + "\r\nquit\r\n")
+		require.NoError(t, tube.Conn.SetReadDeadline(time.Now().Add(time.Minute)))
+		replies, err := io.ReadAll(tube.Conn)
+		require.NoError(t, err)
+		require.Regexp(t, `(?s)\nready\r.*\nlater\r.*\nburied\r`, string(replies))
+		require.Subset(t, strings.Split(string(replies), "\n"), []string{"state: buried", "pri: 7", "reserves: 2", "releases: 1", "buries: 1"})
 	})
 }
 
@@ -203,7 +238,7 @@ func checkReleasedCluster(t *testing.T, data string, open opener) {
 	var addrs []string
 	var nodes []*servertest.Client
 	for _, name := range []string{"n1", "n2", "n3"} {
-		addr := open(t, filepath.Join(data, name))
+		addr := open(t, filepath.Join(data, name)).resp
 		addrs, nodes = append(addrs, addr), append(nodes, servertest.Dial(t, addr))
 	}
 	servertest.JoinAt(t, addrs...)

@@ -25,7 +25,8 @@ full: fails 0, fails 1, fails 2
 	}{
 		{"old package", sources(t, release), []string{current}},
 		{"old broker", checkout, []string{old}},
-		{"mixed cluster", checkout, []string{current, old}},
+		{"latest package", sources(t, latest), []string{current}},
+		{"mixed cluster", checkout, []string{current, releasedBinary(t, latest)}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()

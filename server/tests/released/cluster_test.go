@@ -25,6 +25,8 @@ const noJobs = "*2\r\n$1\r\n0\r\n*0\r\n"
 var (
 	withLog    = []string{"--appendonly", "yes", "--appendfsync", "always"}
 	withoutLog = []string{"--appendonly", "no"}
+
+	withLogAndTubes = slices.Concat(withLog, withTubes)
 )
 
 // node is a broker that keeps its directory and its address when its program changes.
@@ -39,6 +41,9 @@ func startNode(t *testing.T, program string, directives []string) *node {
 	t.Helper()
 	n := &node{dir: t.TempDir()}
 	n.args = append(bench.Flags("127.0.0.1", bench.FreePort(), n.dir, "--http-port", "0"), directives...)
+	if i := slices.Index(n.args, "--beanstalk-port"); i >= 0 {
+		n.args[i+1] = strconv.Itoa(bench.FreePort())
+	}
 	n.start(t, program)
 	return n
 }

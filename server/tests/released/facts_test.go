@@ -18,7 +18,7 @@ import (
 )
 
 // releases are the released commits, the oldest first.
-var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40"}
+var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773"}
 
 var latest = releases[len(releases)-1]
 

@@ -114,6 +114,17 @@ GET /v1/jobs/ID?cluster=true
 POST /v1/jobs:delete {"ids":["ID"]}
 DELETE /v1/settings/api:*
 GET /v1/settings/api:*
+PUT /v1/settings/steps {"maxcrashes":2}
+POST /v1/queues/steps/jobs?keep=60&followup=true first
+POST /v1/queues/steps/jobs:get?withkicks=true
+POST /v1/jobs/ID:nack?newbody=true&ttl=95000&yield=true&reason=broken second
+GET /v1/jobs?queue=steps&search=BROKEN
+GET /v1/jobs?queue=steps&latest=true
+DELETE /v1/jobs/ID?failed=broken
+GET /v1/queues/steps/times
+GET /v1/queues/steps/history
+GET /v1/history
+DELETE /v1/settings/steps
 `
 
 // routes records the status and the fields of each HTTP reply, and what OpenAPI says about the paths.

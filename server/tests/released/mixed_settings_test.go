@@ -30,8 +30,8 @@ func mixedSettings(t *testing.T, nodes []*servertest.Client) mixedSteps {
 	return mixedSteps{
 		act: func(t *testing.T, origin *servertest.Client) {
 			require.Equal(t, one, origin.Do("QUNSET", "set:removed"))
-			require.Equal(t, ok, origin.Do("QSET", "set:replaced", "RETRY", "7", "BACKOFF", "1", "60", "ONEXPIRE", "dead"))
-			require.Equal(t, ok, origin.Do("QSET", "set:added:*", "RATE", "50", "1", "GROUPACTIVE", "2", "MAXJOBS", "9"))
+			require.Equal(t, ok, origin.Do("QSET", "set:replaced", "RETRY", "7", "BACKOFF", "1", "60", "ONEXPIRE", "dead", "MAXCRASHES", "2"))
+			require.Equal(t, ok, origin.Do("QSET", "set:added:[0-9]*", "RATE", "50", "1", "GROUPACTIVE", "2", "MAXJOBS", "9"))
 			for _, queue := range []string{"set:removed", "set:replaced", "set:added:1"} {
 				want[queue] = origin.Do("QGET", queue)
 			}

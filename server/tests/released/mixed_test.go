@@ -34,7 +34,7 @@ func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string
 func TestMixedCluster(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, func(t *testing.T, origin, other string) {
-		nodes := startCluster(t, withLog, origin, other, other)
+		nodes := startCluster(t, withLogAndTubes, origin, other, other)
 		r := beginCases(t, nodes, mixedCases)
 		r.act(t)
 		r.check(t, nodes[0], nodes[1])
@@ -47,7 +47,7 @@ func TestMixedCluster(t *testing.T) {
 func TestMixedClusterCatchesUp(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, func(t *testing.T, origin, other string) {
-		nodes := startCluster(t, withLog, origin, origin, other)
+		nodes := startCluster(t, withLogAndTubes, origin, origin, other)
 		r := beginCases(t, nodes, mixedCases)
 		nodes[2].Kill()
 		r.act(t)
@@ -69,7 +69,7 @@ func TestMixedClusterRelays(t *testing.T) {
 		}
 	}
 	inBothDirections(t, func(t *testing.T, origin, other string) {
-		nodes := startCluster(t, withLog, origin, other, other)
+		nodes := startCluster(t, withLogAndTubes, origin, other, other)
 		r := beginCases(t, nodes, relayed)
 		nodes[2].Kill()
 		r.act(t)

@@ -80,6 +80,17 @@ dead: no money
 			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "account 7")
 		},
 	},
+	{ // exceeds a quota, gives a job another body, and lets it fail for good
+		since: "4ec6773", dir: "testdata/programs/retries", prepare: []string{"QSET", "steps", "MAXJOBS", "1"},
+		transcript: `first after 0 kicks
+follow-up after 0 kicks
+changed after 0 kicks
+dead
+`,
+		check: func(t *testing.T, c *servertest.Client) {
+			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "no such user")
+		},
+	},
 }
 
 // The client packages of each release work with today's broker.

@@ -79,6 +79,7 @@ func programs(t *testing.T, broker *servertest.Process, seen *facts) {
 		"disqo completion bash", "disqo completion zsh", "disqo completion fish", "disqo completion nosuch",
 		"disqo top --help", "disqo top --once --interval 100ms 127.0.0.1:PORT", "disqo top --once 127.0.0.1:1", "disqo top --nosuch",
 		"disqo import-disque --help", "disqo import-disque", "disqo import-disque nosuch.aof",
+		"disqo import --help", "disqo import", "disqo import nosuch://", "disqo --configcheck --maxmemory=1gb", "disqo-bench scale -h",
 		"disqo-check-aof --help", "disqo-check-aof", "disqo-check-aof " + unused,
 		"disqo-bench load -h", "disqo-bench compare -h", "disqo-bench page -h", "disqo-bench torture kill -h",
 		"disqo-bench torture cluster -h", "disqo-bench sim -h", "disqo-bench nosuch",

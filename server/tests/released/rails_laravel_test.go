@@ -115,7 +115,7 @@ func TestRailsAndLaravelAcrossVersions(t *testing.T) {
 		queues        []string
 	}{
 		{"old broker", []string{oldBroker}, checkout, checkout, []string{"plain", "ordered"}},
-		{"old node", []string{today, oldBroker}, checkout, checkout, []string{"plain", "ordered"}},
+		{"mixed cluster and packages", []string{today, releasedBinary(t, latest)}, sources(t, latest), checkout, []string{"plain", "ordered"}},
 		{"old package", []string{today}, old, old, []string{"plain"}},
 		{"package upgraded", []string{today}, old, checkout, []string{"plain"}},
 		{"package downgraded", []string{today}, checkout, old, []string{"plain"}},

@@ -3,6 +3,7 @@
 package released
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,13 +14,18 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const upgradePath = "upgrade every node to 0.3 first (from 0.1 by way of 0.2), or, with appendonly yes, stop all nodes and start them with this version"
+const upgradePath = "upgrade every node to 0.4 first, one release at a time, or, with appendonly yes, stop all nodes and start them with this version"
 
 // This version works with nodes of the latest release only.
 var (
 	refusedReleases = releases[:len(releases)-1]
 	refusedRelease  = refusedReleases[len(refusedReleases)-1] // its nodes work with those of the latest release
 )
+
+// refusalOf returns the error about an outdated node.
+func refusalOf(t *testing.T, n *node) string {
+	return "node " + n.dial(t).Self().ID + " at " + n.Addr + " runs version 0.3 or older: " + upgradePath
+}
 
 // awaitRefusal waits until the log of a node names the upgrade path in a line about another node.
 func awaitRefusal(t *testing.T, at, about *node) {
@@ -32,17 +38,21 @@ func awaitRefusal(t *testing.T, at, about *node) {
 	})
 }
 
-// awaitReadiness waits until /readyz of a node answers with a status.
-func awaitReadiness(t *testing.T, n *node, status int) {
+// awaitReadiness waits until /readyz of a node answers with a status, and returns the text.
+func awaitReadiness(t *testing.T, n *node, status int) (text string) {
 	t.Helper()
 	url := "http://127.0.0.1:" + n.dial(t).Info("server", "http_port") + "/readyz"
 	client := http.Client{Timeout: upgradeWithin}
 	servertest.Until(t, "/readyz says "+http.StatusText(status), upgradeWithin, func() bool {
 		response, err := client.Get(url)
 		require.NoError(t, err)
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
+		text = string(body)
 		return response.StatusCode == status
 	})
+	return text
 }
 
 // upgradeAtOnce stops all nodes, and then starts them with this version.
@@ -76,7 +86,7 @@ func TestUpgradeAtOnce(t *testing.T) {
 	}
 }
 
-// An operator begins a rolling upgrade from 0.2 by mistake. Both sides say what is wrong and go on working. After either
+// An operator begins a rolling upgrade from 0.3 by mistake. Both sides say what is wrong and go on working. After either
 // way out, each job comes once, and none that was acknowledged meanwhile.
 func TestSkippedRelease(t *testing.T) {
 	t.Parallel()
@@ -95,8 +105,8 @@ func TestSkippedRelease(t *testing.T) {
 		directives []string
 		wayOut     func(*testing.T, cluster)
 	}{
-		"through 0.3":               {withLog, throughLatest},
-		"through 0.3 without a log": {withoutLog, throughLatest},
+		"through 0.4":               {withLog, throughLatest},
+		"through 0.4 without a log": {withoutLog, throughLatest},
 		"all at once":               {withLog, upgradeAtOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,16 +132,21 @@ func TestSkippedRelease(t *testing.T) {
 	}
 }
 
-// checkRefusal checks a cluster whose first node has this version, and the others 0.2.
+// checkRefusal checks a cluster whose first node has this version, and the others 0.3.
 func checkRefusal(t *testing.T, nodes cluster) {
 	t.Helper()
 	c := nodes[0].dial(t)
+	var refusals []string
 	for _, old := range nodes[1:] {
+		refusals = append(refusals, refusalOf(t, old))
 		awaitRefusal(t, nodes[0], old)
 		awaitRefusal(t, old, nodes[0])
 	}
 	servertest.Until(t, "the old nodes count as failed", upgradeWithin, func() bool { return reachable(t, c) == 0 })
-	awaitReadiness(t, nodes[0], http.StatusServiceUnavailable)
+	servertest.Until(t, "/readyz names an old node", upgradeWithin, func() bool {
+		text := awaitReadiness(t, nodes[0], http.StatusServiceUnavailable)
+		return slices.ContainsFunc(refusals, func(refusal string) bool { return strings.Contains(text, refusal) })
+	})
 	rows := c.Rows()
 	require.Len(t, rows, len(nodes), "they stay members")
 	for _, r := range rows {
@@ -161,9 +176,9 @@ func meetOutdatedNode(t *testing.T, release string) {
 			if at == "the old node" {
 				old.dial(t).Meet(c)
 			} else {
-				r := old.dial(t).Self()
+				r, refusal := old.dial(t).Self(), refusalOf(t, old)
 				servertest.Until(t, "MEET names the upgrade path", upgradeWithin, func() bool { // a slow answer is only logged
-					return strings.Contains(c.Do("CLUSTER", "MEET", "127.0.0.1", r.Port, r.Bus), upgradePath)
+					return strings.Contains(c.Do("CLUSTER", "MEET", "127.0.0.1", r.Port, r.Bus), refusal)
 				})
 			}
 			awaitRefusal(t, today, old)
@@ -178,13 +193,17 @@ func meetOutdatedNode(t *testing.T, release string) {
 	}
 }
 
-// A node joins a cluster in which one node still runs 0.2, and hears of that from a node of 0.3. It works with the node
-// of 0.3 only, and the old one still hears of its acknowledgements.
+// A node joins a cluster in which one node still runs 0.3, and hears of that from a node of 0.4. It works with the node
+// of 0.4 only, and the old one still hears of its acknowledgements.
 func TestGossipAboutOutdatedNode(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, withLog, releasedBinary(t, refusedRelease), releasedBinary(t, latest))
 	old, between := nodes[0], nodes[1]
-	id := between.dial(t).Job("q", "held by 0.2", "REPLICATE", "2")
+	require.NoError(t, old.Stop()) // the new node could not reach a leader of 0.3
+	followerOrOnlyNode(t, nodes[1:].dial(t))
+	old.start(t, old.program)
+	nodes.awaitLinks(t)
+	id := between.dial(t).Job("q", "held by 0.3", "REPLICATE", "2")
 	today := startNode(t, servertest.Binary(t), withLog)
 	c := today.dial(t)
 	c.Meet(between.dial(t))
@@ -199,9 +218,9 @@ func TestGossipAboutOutdatedNode(t *testing.T) {
 	require.Equal(t, id, got)
 	require.Equal(t, one, c.Do("ACKJOB", id))
 
-	// The node of 0.3 follows no leader while it has a peer of 0.2. Lists work at each node, and are one list afterwards.
+	// Lists work at each node, and are one list afterwards.
 	nodes = append(nodes, today)
-	pushed := []string{"at 0.2", "at 0.3", "here"}
+	pushed := []string{"at 0.3", "at 0.4", "here"}
 	for i, n := range nodes.dial(t) {
 		require.IsType(t, int64(0), servertest.Decode(t, n.Do("RPUSH", "list", pushed[i])))
 	}

@@ -123,10 +123,13 @@ DBSIZE
 FLUSHALL
 `
 
-// settings records the replies to what 0.3 added. Of errors only the code is recorded.
+// settings records the replies to what 0.3 and 0.4 added. Of errors only the code is recorded.
 func settings(t *testing.T, _ *servertest.Process, seen *facts) {
 	for _, protocol := range []string{"2", "3"} {
-		for _, s := range []struct{ name, script string }{{"settings:", settingsScript}, {"search:", searchScript}, {"edits:", editScript}} {
+		for _, s := range []struct{ name, script string }{
+			{"settings:", settingsScript}, {"search:", searchScript}, {"edits:", editScript},
+			{"failures:", failureScript}, {"sets:", sortedSetScript},
+		} {
 			c := servertest.Exec(t, "--appendonly", "no").Dial(t)
 			c.Do("HELLO", protocol)
 			converse(t, c, s.script, func(line, reply string) {

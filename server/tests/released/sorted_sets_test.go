@@ -3,7 +3,6 @@
 package released
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,34 +10,64 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// ZADD is refused until the last node of 0.3 is upgraded, whichever node leads. A transaction with it pops nothing.
-func TestSortedSetBesideOldNode(t *testing.T) {
-	t.Parallel()
-	old, current := releasedBinary(t, latest), servertest.Binary(t)
-	nodes := startCluster(t, withLog, old, current)
-	require.Equal(t, one, nodes[0].dial(t).Do("RPUSH", "l", "x"))
-	for _, n := range nodes {
-		n.restart(t, n.program) // the other one leads now
-		nodes.awaitLinks(t)
-		c := nodes[1].dial(t)
-		awaitReply(t, c, one, "LLEN", "l")
-		replies := servertest.Each(c, []string{"LLEN l", "ZADD s 1 x", "MULTI", "LPOP l", "ZADD s 1 x", "EXEC", "LLEN l"}, strings.Fields)
-		servertest.Replied(t, "-OLDNODE ...", replies[1])
-		require.Contains(t, replies[5], "-OLDNODE ")
-		require.Equal(t, one, replies[6])
-	}
-	nodes[0].restart(t, current)
-	awaitReply(t, nodes[1].dial(t), one, "ZADD", "s", "1", "x")
-}
+const sortedSetScript = `
+ZADD s 3 c 1 a 2.5 b -inf first 9 last
+ZADD s NX 7 a 4 d
+ZADD s XX GT CH 5 d
+ZADD s INCR 1 d
+ZADD s nan x
+ZINCRBY s 0.5 a
+TYPE s
+ZCARD s
+ZCOUNT s (1.5 +inf
+ZSCORE s b
+ZMSCORE s a none
+ZRANK s b
+ZREVRANK s b
+ZRANK s none
+ZRANGE s 0 -1 WITHSCORES
+ZRANGE s 9 2 BYSCORE REV LIMIT 1 2
+ZREVRANGE s 0 1
+ZRANGEBYSCORE s 1 3 WITHSCORES
+ZREVRANGEBYSCORE s 3 1 LIMIT 0 1
+QPEEK s 1
+LPUSH s x
+ADDJOB s x 0
+GETJOB NOHANG FROM s
+ZPOPMIN s
+ZPOPMAX s 1
+ZMPOP 2 none s MIN COUNT 1
+BZPOPMIN s 1
+BZPOPMAX s 1
+ZSCAN s 0
+BZMPOP 1 1 s MAX
+BZPOPMIN s 0.01
+ZPOPMIN s
+ZADD s 1 a 2 b 3 c
+ZREM s a none
+ZREMRANGEBYRANK s 0 0
+ZREMRANGEBYSCORE s -inf +inf
+EXISTS s
+RPUSH l a
+ZADD l 1 a
+`
 
-// Version 0.3 loads a sorted set as a list. The scores stay in the log until it compacts that.
-func TestSortedSetAfterGoingBack(t *testing.T) {
-	t.Parallel()
-	n := startNode(t, servertest.Binary(t), withLog)
-	require.Equal(t, ":3\r\n", n.dial(t).Do("ZADD", "s", "3", "c", "1", "a", "2", "b"))
-	n.restart(t, releasedBinary(t, latest))
-	require.ElementsMatch(t, []string{"a", "b", "c"}, lrange(t, n.dial(t), "s"))
-	require.Equal(t, one, n.dial(t).Do("LREM", "s", "1", "b"))
-	n.restart(t, servertest.Binary(t))
-	require.Equal(t, []any{"a", "1", "c", "3"}, servertest.Decode(t, n.dial(t).Do("ZRANGE", "s", "0", "-1", "WITHSCORES")))
+func mixedSortedSets(t *testing.T, nodes []*servertest.Client) mixedSteps {
+	require.Equal(t, ":3\r\n", nodes[2].Do("ZADD", "ranked", "1", "raised", "2", "removed", "0", "popped"))
+	return mixedSteps{
+		act: func(t *testing.T, origin *servertest.Client) {
+			require.Equal(t, one, origin.Do("ZADD", "ranked", "2.5", "added"))
+			require.Equal(t, "11", servertest.Decode(t, origin.Do("ZINCRBY", "ranked", "10", "raised")))
+			require.Equal(t, one, origin.Do("ZREM", "ranked", "removed"))
+			require.Contains(t, origin.Do("ZPOPMIN", "ranked"), "popped")
+		},
+		check: func(t *testing.T, _, other *servertest.Client) {
+			awaitReply(t, other, string(servertest.Command("added", "2.5", "raised", "11")), "ZRANGE", "ranked", "0", "-1", "WITHSCORES")
+		},
+		finish: func(t *testing.T, nodes []*servertest.Client) {
+			require.Contains(t, nodes[2].Do("BZPOPMAX", "ranked", "20"), "raised")
+			require.Contains(t, nodes[0].Do("BZPOPMIN", "ranked", "20"), "added")
+			awaitEmpty(t, nodes, "ranked")
+		},
+	}
 }

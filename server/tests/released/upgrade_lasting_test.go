@@ -17,7 +17,7 @@ import (
 )
 
 // lasting is what each phase of an upgrade leaves for the later ones: elements of a list, keys, deliveries with tokens,
-// schedules, results and settings of queues.
+// schedules, results, settings of queues, members of a sorted set, revised jobs and jobs of a tube.
 type lasting struct {
 	elements   []string
 	keys       map[string]string // the ids of their jobs
@@ -25,6 +25,9 @@ type lasting struct {
 	schedules  map[string]map[any]any // their fields, by name
 	results    map[string]string      // by the id of the kept job
 	settings   map[string]string      // the reply of QGET, by queue
+	members    []string               // each followed by its score
+	revised    []string               // ids
+	buried     []string               // numbers of jobs in a tube
 }
 
 // fenced is a job that was delivered twice.
@@ -70,6 +73,16 @@ func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 		s.settings[queue] = c.Do("QGET", queue)
 	}
 
+	score := fmt.Sprint(len(s.members), ".5")
+	require.Equal(t, ":2\r\n", c.Do("ZADD", "ranked", score, phase, "-1", "popped"))
+	require.Contains(t, c.Do("ZPOPMIN", "ranked"), "popped")
+	s.members = append(s.members, phase, score)
+
+	revised := c.Job("revised", "first", "REPLICATE", "3", "TTL", "900")
+	revise(t, c, "revised", revised)
+	s.revised = append(s.revised, revised)
+	s.buried = append(s.buried, dialTubes(t, c).putBuried(t))
+
 	id := c.Job("fenced", phase, "RETRY", "3600")
 	deliver := func() int64 {
 		job := servertest.Decode(t, c.Do("GETJOB", "WITHTOKEN", "FROM", "fenced")).([]any)[0].([]any)
@@ -104,7 +117,7 @@ func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
 	return all
 }
 
-// check verifies that each node has the schedules, keys, latest tokens, results and settings that add has left in earlier phases.
+// check verifies that each node has what add has left in earlier phases.
 func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	for _, c := range nodes {
@@ -123,6 +136,15 @@ func (s *lasting) check(t *testing.T, nodes []*servertest.Client) {
 		for queue, settings := range s.settings {
 			awaitReply(t, c, settings, "QGET", queue)
 		}
+		awaitReply(t, c, string(servertest.Command(s.members...)), "ZRANGE", "ranked", "0", "-1", "WITHSCORES")
+		for _, id := range s.revised {
+			awaitRevision(t, c, id)
+			awaitField(t, c, id, "reason", longReason)
+		}
+		tube := dialTubes(t, c)
+		for _, id := range s.buried {
+			tube.checkBuried(t, id)
+		}
 	}
 }
 
@@ -138,13 +160,18 @@ func awaitListCopies(t *testing.T, nodes []*servertest.Client) {
 	}
 }
 
-// finish verifies that the latest tokens count, and that each element is there once.
+// finish verifies that the latest tokens count, and that each element and each job of the tube is there once.
 func (s *lasting) finish(t *testing.T, nodes []*servertest.Client) {
 	t.Helper()
 	c := nodes[0]
 	for _, d := range s.deliveries {
 		require.Equal(t, ":1\r\n", c.Do("ACKJOB", fmt.Sprint(d.id, ":", d.current)))
 	}
+	tube := dialTubes(t, c)
+	for _, id := range s.buried {
+		tube.finishBuried(t, id)
+	}
+	awaitEmpty(t, nodes, "tube")
 	var elements []string
 	for range s.elements {
 		reply := servertest.Decode(t, c.Do("BLPOP", "stays", "db3:moved", "20"))

@@ -15,7 +15,8 @@ import (
 
 // A cluster is upgraded from the latest release to this version and back, one node after the other. All the time, clients
 // use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
-// deliveries, schedules, results, settings of queues and dead jobs behind, which must stay what they are in all later mixes.
+// deliveries, schedules, results, settings of queues, members of a sorted set, and revised, buried and dead jobs behind. These must
+// stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	old := releasedBinary(t, latest)
@@ -62,7 +63,7 @@ type upgrade struct {
 // startUpgrade starts three nodes of a program. Their load is jobLoad, and the others.
 func startUpgrade(t *testing.T, program string, others ...*load) *upgrade {
 	t.Helper()
-	return &upgrade{cluster: startCluster(t, withLog, program, program, program), loads: append(others, jobLoad())}
+	return &upgrade{cluster: startCluster(t, withLogAndTubes, program, program, program), loads: append(others, jobLoad())}
 }
 
 // roll gives all nodes each of the programs in turn, and then checks all that the clients have seen.
