@@ -24,7 +24,7 @@ import (
 )
 
 // version is the release. The linker sets it.
-var version = "0.4.0"
+var version = "0.5.0"
 
 func main() {
 	if c, _ := findCommand(os.Args[1:]); c == nil {
