@@ -1,4 +1,4 @@
-# A cluster of three nodes on this machine. See docs/cluster.md, and .env.example for the optional settings.
+# A cluster of three nodes on this machine. See docs/operate/cluster.md, and .env.example for the optional settings.
 #
 #     docker compose up         # or docker-compose, from 1.29 on
 #     docker compose down       # keeps the jobs; down -v deletes them

@@ -1,4 +1,4 @@
-# A cluster that can scale. Its ports change at each start, and `down` leaves its jobs behind. See docs/cluster.md.
+# A cluster that can scale. Its ports change at each start, and `down` leaves its jobs behind. See docs/operate/cluster.md.
 #
 # To use this file, or to go on with containers that are named like disqo-disqo-1, put these lines into the .env at the
 # top of the repository, beside DISQO_CLUSTER_SECRET:

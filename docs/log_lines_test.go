@@ -18,7 +18,7 @@ import (
 // operations.md explains each warning and error that the broker logs, and no others.
 func TestLogLinesAreExplained(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("operations.md")
+	page, err := os.ReadFile("operate/monitoring.md")
 	require.NoError(t, err)
 	_, table, found := strings.Cut(string(page), "| message (`msg`) begins with |")
 	require.True(t, found)

@@ -10,7 +10,7 @@ import (
 // Config is an immutable snapshot of all directives. It may be kept and shared; nobody may change it, including its
 // slices. All sizes are in bytes. The defaults are in the tables of directives, see [Default].
 //
-// The comments without a field are the headings of docs/configuration.md.
+// The comments without a field are the headings of docs/reference/configuration.md.
 type Config struct {
 	// Network.
 

@@ -13,14 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "TestDocs: write docs/configuration.md anew")
+var update = flag.Bool("update", false, "TestDocs: write docs/reference/configuration.md anew")
 
-const docsPage = "../../docs/configuration.md"
+const docsPage = "../../docs/reference/configuration.md"
 
 // docsMarker ends the part of the page that is not generated.
 const docsMarker = "<!-- The rest is made by: go test ./server/config -run Docs -update -->\n"
 
-// docs/configuration.md describes all directives as they are in the code.
+// docs/reference/configuration.md describes all directives as they are in the code.
 func TestDocs(t *testing.T) {
 	t.Parallel()
 	head, _, found := strings.Cut(readText(t, docsPage), docsMarker)

@@ -33,10 +33,10 @@ var notByTestConsole = map[string]map[string]string{
 		"make build":                       "needs systemd and changes the machine: TestSystemd in docs checks the files",
 		"kubectl apply -f kubernetes.yaml": "needs Kubernetes: TestKubernetes in docs checks the file",
 	},
-	"docs/http.md": {
+	"docs/reference/http.md": {
 		"curl -d 'hello' http://127.0.0.1:8711/v1/queues/mail/jobs": "TestCurl also checks the output",
 	},
-	"docs/operations.md": {
+	"docs/operate/monitoring.md": {
 		"redis-cli -p 7711 BACKUP backup-monday":            "TestBackupAsDocumented in server/tests/durable runs it with other directories",
 		"disqo-check-aof /mnt/backups/monday/backup-monday": "the same",
 	},
@@ -48,9 +48,9 @@ var notByTestConsole = map[string]map[string]string{
 
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
-	"docs/operations.md":  "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
-	"docs/security.md":    "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
-	"docs/differences.md": `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
+	"docs/operate/monitoring.md": "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
+	"docs/operate/security.md":   "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
+	"docs/migrate/disque.md":     `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
 }
 
 // shorter replaces options that take too long for a test.
@@ -184,7 +184,7 @@ until grep -q 'mail welcome' worker.out; do sleep 0.05; done
 
 // needsDocker reports whether a block is left to server/tests/compose.
 func needsDocker(page, block string) bool {
-	return (page == "README.md" || page == "docs/cluster.md" || page == "docs/upgrading.md") && strings.Contains(block, "docker ")
+	return (page == "README.md" || page == "docs/operate/cluster.md" || page == "docs/operate/upgrading.md") && strings.Contains(block, "docker ")
 }
 
 // listed reports whether a block starts with a key of the list.

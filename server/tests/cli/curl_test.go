@@ -13,11 +13,11 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// TestCurl executes the commands in docs/http.md, with another port.
+// TestCurl executes the commands in docs/reference/http.md, with another port.
 func TestCurl(t *testing.T) {
 	t.Parallel()
 	servertest.Need(t, "curl")
-	text, err := os.ReadFile("../../../docs/http.md")
+	text, err := os.ReadFile("../../../docs/reference/http.md")
 	require.NoError(t, err)
 	blocks := consoleBlock.FindAllStringSubmatch(string(text), -1)
 	require.Len(t, blocks, 2, "one block starts the broker, one has the requests")

@@ -16,7 +16,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const tutorial = "docs/tutorial.md"
+const tutorial = "docs/start/tutorial.md"
 
 // TestTutorial pastes the tutorial, unchanged, into one shell. Its folder has only files of a release archive.
 func TestTutorial(t *testing.T) {

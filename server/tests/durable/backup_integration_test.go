@@ -21,11 +21,11 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The commands in docs/operations.md make a backup and restore it.
+// The commands in docs/operate/monitoring.md make a backup and restore it.
 func TestBackupAsDocumented(t *testing.T) {
 	t.Parallel()
 	servertest.Need(t, "redis-cli")
-	page, err := os.ReadFile("../../../docs/operations.md")
+	page, err := os.ReadFile("../../../docs/operate/monitoring.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(page), "\n## Backup\n")
 	require.True(t, found)

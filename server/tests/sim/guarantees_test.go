@@ -18,7 +18,7 @@ type proof struct {
 	fault planted.Bug
 }
 
-// proofs has the promises of docs/guarantees.md by their titles. TestPlanted runs the proofs.
+// proofs has the promises of docs/reference/guarantees.md by their titles. TestPlanted runs the proofs.
 var proofs = map[string][]proof{
 	"At least once": {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoAudit}},
 	"At most once":  {{"twice", planted.UnloggedOnce}},
@@ -81,7 +81,7 @@ var proofs = map[string][]proof{
 
 // Each promise of the manual is a list item that begins with its title in bold.
 func TestEachPromiseHasAProof(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/guarantees.md")
+	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
 	require.NoError(t, err)
 	var titles []string
 	for _, m := range regexp.MustCompile(`(?m)^\* \*\*(.+?)\.\*\*`).FindAllSubmatch(page, -1) {

@@ -16,7 +16,7 @@ import (
 )
 
 // One node is the model. A single node and a cluster without faults get the same random commands, the cluster each at a random node.
-// Their replies must be the same, apart from the differences that docs/cluster.md lists.
+// Their replies must be the same, apart from the differences that docs/operate/cluster.md lists.
 //
 // A timer of the cluster begins a few milliseconds after that of the model. So commands come in short rounds, and all times in
 // model_commands.go are chosen to end between two rounds.
