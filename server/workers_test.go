@@ -83,8 +83,8 @@ func TestWorkers(t *testing.T) {
 
 func TestWorkersLoseJobs(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t)
-	c, w := s.Dial(t), named(t, s, "w")
+	s := servertest.StartVirtual(t)
+	c, w := s.Dial(t), named(t, s.Server, "w")
 	for _, end := range [][]string{{"ACKJOB"}, {"DELJOB"}, {"BURY"}, {"ENQUEUE"}, {"NACK"}, {"NACK", "DELAY", "100"}} {
 		queue := fmt.Sprint(end)
 		id := c.Job(queue, "x")
@@ -96,7 +96,8 @@ func TestWorkersLoseJobs(t *testing.T) {
 	}
 	once, short := c.Job("q", "x", "RETRY", "0"), c.Job("q", "x", "RETRY", "1")
 	fetchIDs(t, w, "q", 2)
-	eventually(t, "the lease has ended", func() bool { return workerOf(t, c, short) == nil })
+	s.Advance(2 * time.Second)
+	require.Nil(t, workerOf(t, c, short), "the lease has ended")
 	require.Equal(t, []string{once}, workersOf(t, c)["w"]["ids"])
 }
 
