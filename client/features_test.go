@@ -19,6 +19,7 @@ func TestWait(t *testing.T) {
 	t.Parallel()
 	nodes := servertest.Cluster(t, 3)
 	c, other := connect(t, nodes[0].Addr), nodes[2].Dial(t)
+	all := []*servertest.Client{nodes[0].Dial(t), nodes[1].Dial(t), other}
 	for command, want := range map[string]string{"ACKJOB": client.Done, "BURY": client.Dead} {
 		servertest.Until(t, command+" is "+want, 20*time.Second, func() bool {
 			id := other.Job("q", "b")
@@ -31,7 +32,7 @@ func TestWait(t *testing.T) {
 				ends <- outcome
 			}()
 			servertest.Until(t, "it waits", servertest.Patience, func() bool {
-				return slices.ContainsFunc(nodes, func(n *servertest.Server) bool { return n.Dial(t).Do("PUBSUB", "CHANNELS", "disqo:job:*") != "*0\r\n" })
+				return slices.ContainsFunc(all, func(n *servertest.Client) bool { return n.Do("PUBSUB", "CHANNELS", "disqo:job:*") != "*0\r\n" })
 			})
 			require.Equal(t, ":1\r\n", other.Do(command, id))
 			outcome := <-ends

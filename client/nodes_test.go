@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,34 +85,6 @@ func TestNodeIsForgotten(t *testing.T) {
 	require.NoError(t, add())
 	given.Stop(t)
 	require.Error(t, add())
-}
-
-// The node that delivered a job is killed while the job fails, and the next node does not know the job.
-func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
-	t.Parallel()
-	nodes := []*servertest.Server{servertest.Start(t), servertest.Start(t), servertest.Start(t)}
-	servertest.Join(t, nodes...)
-	var queue string
-	servertest.Until(t, "one node has no copy", 20*time.Second, func() bool { // a slow node causes a third copy
-		queue += "q"
-		id := nodes[0].Dial(t).Job(queue, "x", "REPLICATE", "2")
-		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
-		if knows(1) {
-			nodes[1], nodes[2] = nodes[2], nodes[1]
-		}
-		return !knows(1)
-	})
-	var count atomic.Int32
-	runs := make(chan int32, 2)
-	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(context.Context, *client.Job) error {
-		if runs <- count.Add(1); count.Load() > 1 {
-			return nil
-		}
-		nodes[0].Stop(t)
-		return errors.New("busy")
-	}})
-	require.EqualValues(t, 1, next(t, runs))
-	require.EqualValues(t, 2, next(t, runs), "long before its RETRY of five minutes")
 }
 
 func TestWrongPassword(t *testing.T) {

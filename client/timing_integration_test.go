@@ -4,6 +4,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -171,4 +172,32 @@ func TestLongJob(t *testing.T) {
 	<-done
 	servertest.Until(t, "the job is done", 10*time.Second, func() bool { return srv.Dial(t).Info("jobs", "registered_jobs") == "0" })
 	require.EqualValues(t, 1, runs.Load())
+}
+
+// The node that delivered a job is killed while the job fails, and the next node does not know the job.
+func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
+	t.Parallel()
+	nodes := []*servertest.Server{servertest.Start(t), servertest.Start(t), servertest.Start(t)}
+	servertest.Join(t, nodes...)
+	var queue string
+	servertest.Until(t, "one node has no copy", 20*time.Second, func() bool { // a slow node causes a third copy
+		queue += "q"
+		id := nodes[0].Dial(t).Job(queue, "x", "REPLICATE", "2")
+		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
+		if knows(1) {
+			nodes[1], nodes[2] = nodes[2], nodes[1]
+		}
+		return !knows(1)
+	})
+	var count atomic.Int32
+	runs := make(chan int32, 2)
+	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(context.Context, *client.Job) error {
+		if runs <- count.Add(1); count.Load() > 1 {
+			return nil
+		}
+		nodes[0].Stop(t)
+		return errors.New("busy")
+	}})
+	require.EqualValues(t, 1, next(t, runs))
+	require.EqualValues(t, 2, next(t, runs), "long before its RETRY of five minutes")
 }

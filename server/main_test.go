@@ -6,4 +6,4 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-func TestMain(m *testing.M) { servertest.MainParallel(m, 12) }
+func TestMain(m *testing.M) { servertest.MainParallel(m, 6) }

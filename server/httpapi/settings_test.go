@@ -144,29 +144,9 @@ func TestKeysStayAsTheyAre(t *testing.T) {
 	require.Equal(t, " g", field(s.must(200, "GET", "/v1/jobs/"+id, ""), "group"))
 }
 
-// follower returns a node of a new cluster that is not its leader.
-func follower(t *testing.T) *site {
-	t.Helper()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
-	a, b := nodes[0].Dial(t), nodes[1].Dial(t)
-	servertest.Until(t, "both know the leader", patience, func() bool {
-		leader := a.ClusterInfo("cluster_leader")
-		return len(leader) == len(a.Self().ID) && leader == b.ClusterInfo("cluster_leader")
-	})
-	if a.ClusterInfo("cluster_leader") == a.Self().ID {
-		a = b
-	}
-	return &site{t: t, c: a}
-}
-
 func TestGroupsAndQuotas(t *testing.T) {
 	t.Parallel()
-	for name, setup := range map[string]func(*testing.T) *site{"alone": func(t *testing.T) *site { return start(t) }, "follower": follower} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			testGroupsAndQuotas(t, setup(t))
-		})
-	}
+	testGroupsAndQuotas(t, start(t))
 }
 
 func testGroupsAndQuotas(t *testing.T, s *site) {

@@ -8,6 +8,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// An at-most-once job is delivered by one node and acknowledged at another. Then no node keeps it.
+func TestAtMostOnceJobAcknowledgedElsewhere(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	for _, command := range []string{"ACKJOB", "FASTACK"} {
+		id := s.c[0].Job("q", "b", "RETRY", "0", "REPLICATE", "1")
+		require.Equal(t, id, getOne(t, s.c[0], "q").id)
+		require.Equal(t, ":1\r\n", s.c[1].Do(command, id))
+		s.waitGone(id)
+	}
+	s.waitEmpty()
+}
+
 // FASTACK deletes a job while a copy of it is on its way from another node. The copy is deleted too.
 func TestFastAckFollowsCopies(t *testing.T) {
 	t.Parallel()

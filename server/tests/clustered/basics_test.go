@@ -12,19 +12,6 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// An at-most-once job is delivered by one node and acknowledged at another. Then no node keeps it.
-func TestAtMostOnceJobAcknowledgedElsewhere(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3)
-	for _, command := range []string{"ACKJOB", "FASTACK"} {
-		id := s.c[0].Job("q", "b", "RETRY", "0", "REPLICATE", "1")
-		require.Equal(t, id, getOne(t, s.c[0], "q").id)
-		require.Equal(t, ":1\r\n", s.c[1].Do(command, id))
-		s.waitGone(id)
-	}
-	s.waitEmpty()
-}
-
 // ADDJOB returns an error if its options for copies are wrong or impossible, and adds nothing.
 func TestCopiesThatCannotBeAsked(t *testing.T) {
 	t.Parallel()
@@ -187,20 +174,4 @@ func TestEveryNodeNamesThePauseOfOne(t *testing.T) {
 	for _, c := range s.c {
 		s.eventually("the totals name the pause", func() bool { return strings.HasSuffix(c.Do("QSTAT", "q", "CLUSTER"), "waits-for\r\n$5\r\npause\r\n") })
 	}
-}
-
-// With five nodes, two hold no copy.
-func TestSortedSetAtAnyNode(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 5)
-	s.leader()
-	for i, c := range s.c {
-		set, next, far := fmt.Sprint("s", i), s.c[(i+1)%5], s.c[(i+3)%5]
-		requireReplies(t, c, "3", "ZADD "+set+" 1 a 2 b 3 c")
-		requireReplies(t, far, "zset 6", "TYPE "+set, "ZINCRBY "+set+" 5 a")
-		require.Contains(t, next.Do("LLEN", set), "-WRONGTYPE")
-		requireReplies(t, next, "1", "ZREM "+set+" b")
-		requireReplies(t, far, "0 [c 3 a 6]", "ZREM "+set+" b", "ZPOPMIN "+set+" 9")
-	}
-	s.waitEmpty()
 }

@@ -2,7 +2,6 @@ package clustered
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -75,42 +74,12 @@ func (s *testCluster) state(node int, id string) string {
 	return m["state"].(string)
 }
 
-// countStates returns on how many nodes a job is in one of these states.
-func (s *testCluster) countStates(id string, states ...string) (n int) {
-	s.t.Helper()
-	for i := range s.c {
-		if slices.Contains(states, s.state(i, id)) {
-			n++
-		}
-	}
-	return n
-}
-
-// waitGone waits until no node knows a job.
-func (s *testCluster) waitGone(id string) {
-	s.t.Helper()
-	s.eventually("nobody knows "+id, func() bool { return s.countStates(id, "wait-repl", "active", "queued", "dead", "acked") == 0 })
-}
-
 // infoNumber returns a number from INFO.
 func infoNumber(t testing.TB, c *servertest.Client, field string) int {
 	t.Helper()
 	n, err := strconv.Atoi(c.Info("default", field))
 	require.NoError(t, err, field)
 	return n
-}
-
-// emptyTimeout is how long a node may keep an acknowledgement without a fault. A node gives up a holder that is no
-// longer in the cluster after half a minute, because gossip may still bring it back. After that, another node that has
-// not given up yet can send the acknowledgement again.
-const emptyTimeout = time.Minute
-
-// waitEmpty waits until no node has a job or an acknowledgement.
-func (s *testCluster) waitEmpty() {
-	s.t.Helper()
-	for i, c := range s.c {
-		servertest.Until(s.t, "node "+strconv.Itoa(i)+" holds nothing", emptyTimeout, func() bool { return infoNumber(s.t, c, "registered_jobs") == 0 })
-	}
 }
 
 // job is a job that GETJOB returned.
@@ -173,25 +142,6 @@ func dialAll(t *testing.T, list []*servertest.Process) *testCluster {
 		s.ids = append(s.ids, c.Self().ID)
 	}
 	return s
-}
-
-// leader waits until some nodes agree on one of them as the leader, and returns its number. Without numbers, these are all.
-func (s *testCluster) leader(nodes ...int) (leader int) {
-	s.t.Helper()
-	if nodes == nil {
-		for i := range s.nodes {
-			nodes = append(nodes, i)
-		}
-	}
-	s.eventually("the nodes agree on a leader", func() bool {
-		id, _ := s.nodes[nodes[0]].Broker.Node.Leader.ID()
-		leader = slices.Index(s.ids, id)
-		return slices.Contains(nodes, leader) && !slices.ContainsFunc(nodes, func(i int) bool {
-			other, _ := s.nodes[i].Broker.Node.Leader.ID()
-			return other != id || s.nodes[i].Broker.Node.Leader.VacantSince() != 0
-		})
-	})
-	return leader
 }
 
 // do sends commands as one pipeline, and returns the replies.

@@ -11,6 +11,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// With five nodes, two hold no copy.
+func TestSortedSetAtAnyNode(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 5)
+	s.leader()
+	for i, c := range s.c {
+		set, next, far := fmt.Sprint("s", i), s.c[(i+1)%5], s.c[(i+3)%5]
+		requireReplies(t, c, "3", "ZADD "+set+" 1 a 2 b 3 c")
+		requireReplies(t, far, "zset 6", "TYPE "+set, "ZINCRBY "+set+" 5 a")
+		require.Contains(t, next.Do("LLEN", set), "-WRONGTYPE")
+		requireReplies(t, next, "1", "ZREM "+set+" b")
+		requireReplies(t, far, "0 [c 3 a 6]", "ZREM "+set+" b", "ZPOPMIN "+set+" 9")
+	}
+	s.waitEmpty()
+}
+
 // The leader is killed while a client moves tasks from a sorted set to a list.
 func TestSortedSetThroughAFailover(t *testing.T) {
 	t.Parallel()

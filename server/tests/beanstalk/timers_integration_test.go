@@ -1,0 +1,30 @@
+//go:build integration
+
+package beanstalk
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
+)
+
+func TestTimersEnd(t *testing.T) {
+	aloneAndForwarded(t, func(t *testing.T, a, b *servertest.Server) {
+		empty, delayed, paused, slow := connect(t, a), connect(t, a).only("delayed"), connect(t, a).only("paused"), connect(t, a).only("slow")
+		empty.send("reserve-with-timeout 1")
+		late, kept, abandoned := delayed.insert(put(0, 1, hour, "x")), paused.insert(plainPut), slow.insert(put(0, 0, 0, "x"))
+		slow.is("reserve", reserved(abandoned))
+		paused.is("pause-tube paused 3600", "PAUSED")
+		paused.is(poll, "TIMED_OUT")
+		paused.is("pause-tube paused 1", "PAUSED")
+
+		require.Equal(t, "TIMED_OUT", empty.read())
+		delayed.is("reserve", reserved(late))
+		paused.is("reserve", reserved(kept))
+		connect(t, b).awaits("stats-job "+abandoned, "state: ready")
+		slow.shows("stats-job "+abandoned, "ttr: 1", "timeouts: 1")
+		slow.is("touch "+abandoned, "NOT_FOUND")
+	})
+}
