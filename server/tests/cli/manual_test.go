@@ -27,12 +27,12 @@ func TestEveryBlockHasATest(t *testing.T) {
 
 var anyFence = regexp.MustCompile("(?m)^[ \t>]*(```|~~~).*$")
 
-// notRun returns the first lines of the code blocks that no test runs.
+// notRun returns the first lines of the code blocks that no test runs. Diagrams and sample output are not code.
 func notRun(page string) (fences []string) {
 	rest := anyBlock.ReplaceAllStringFunc(page, func(block string) string {
 		lang := anyBlock.FindStringSubmatch(block)[2]
-		isDiagram := lang == "mermaid"
-		if !isDiagram && lang != "console" && !shBlock.MatchString(block) && !slices.Contains(languages, lang) {
+		isIllustration := lang == "mermaid" || lang == "text"
+		if !isIllustration && lang != "console" && !shBlock.MatchString(block) && !slices.Contains(languages, lang) {
 			fences = append(fences, anyFence.FindString(block))
 		}
 		return ""
@@ -43,7 +43,7 @@ func notRun(page string) (fences []string) {
 func TestNotRun(t *testing.T) {
 	t.Parallel()
 	const block = "text\n\n%[1]s%[2]s\ncode\n%[1]s\n"
-	for _, lang := range []string{"console", "sh", "go", "conf"} {
+	for _, lang := range []string{"console", "sh", "go", "conf", "text"} {
 		require.Empty(t, notRun(fmt.Sprintf(block, "```", lang)))
 	}
 	for _, start := range [][2]string{{"```", "rust"}, {"```", ""}, {"```", "c#"}, {"   ```", "sh"}, {"~~~", "go"}, {"> ```", "go"}} {
