@@ -14,6 +14,8 @@ import (
 //     of 0.3 is listed until it has answered the first dial; see NoteVersion.
 //   - If it is a member already, it stays one, and counts as failed. It holds copies of jobs, so it must hear of their
 //     acknowledgements after its upgrade.
+//   - A node of 0.3 also stays while a member runs 0.4, because that one shares jobs with both. Removing it would strike it
+//     from the holders of those jobs.
 
 // linkVersion is what a peer's answer to the latest dial has shown about its version.
 type linkVersion uint8
@@ -38,19 +40,40 @@ func (c *Cluster) NoteVersion(id string, outdated bool) {
 		return
 	}
 	if outdated {
-		p.linkVersion, p.failed, p.refused = linkOutdated, true, !p.admitted
+		p.linkVersion, p.failed = linkOutdated, true
 	} else {
 		p.linkVersion, p.admitted = linkSupported, true
 	}
 	if p.alive {
 		p.failed = p.outdated()
 	}
+	c.peers.settleOutdated()
 	for _, h := range c.handshakes {
 		if slices.Contains(h.answeredBy, id) {
 			h.noteVersion(p.member(id))
 		}
 	}
 	c.wake()
+}
+
+// settleOutdated admits or refuses the new nodes of 0.3, as soon as it is certain whether a member runs 0.4.
+func (t peerTable) settleOutdated() {
+	shared, certain := false, true
+	for _, p := range t {
+		if p.shown() && !p.meta.showsVersion() {
+			unanswered := p.alive && p.linkVersion == linkUnanswered
+			shared = shared || p.linkVersion == linkSupported
+			certain = certain && !unanswered
+		}
+	}
+	if !shared && !certain {
+		return
+	}
+	for _, p := range t {
+		if p.shown() && p.outdated() && !p.admitted {
+			p.admitted, p.refused = shared, !shared
+		}
+	}
 }
 
 // noteVersion is called when it is certain whether a node that has replied is outdated.

@@ -31,7 +31,7 @@ type peer struct {
 	onlyFromLink bool // known from the hello of a link but not from gossip, so it is not shown
 
 	linkVersion linkVersion
-	admitted    bool // it is from nodes.conf, or has been a member with a supported version
+	admitted    bool // it may hold copies of jobs, so it stays a member if it is outdated
 	refused     bool // outdated and not admitted, so it is not shown
 
 	hidden      bool // because of FORGET, or because it was RESET
@@ -154,7 +154,8 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 		p.knownIP = old // the node was restarted and does not know its address yet
 	}
 	p.admitted = p.admitted || m.since05
-	p.refused = p.outdated() && !p.admitted
+	unsettled := wasMember && !m.outdated // see settleOutdated
+	p.refused = p.outdated() && !p.admitted && !unsettled
 	p.markAlive(now)
 }
 

@@ -86,6 +86,22 @@ func TestNodeWithOutdatedHelloCannotJoin(t *testing.T) {
 	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
 }
 
+// A node of 0.3 stays a member beside one of 0.4, even if that one answers later. Beside another one of 0.3, both are refused.
+func TestOutdatedNodeStaysIfItSharesJobs(t *testing.T) {
+	t.Parallel()
+	for otherOutdated, members := range map[bool]int{false: 3, true: 1} {
+		a, old, other := startNode(t, nil), newID(), newID()
+		g := a.gossip.Load()
+		g.NotifyJoin(gossipAbout(old, 1, false))
+		g.NotifyJoin(gossipAbout(other, 1, false))
+		a.NoteVersion(old, true)
+		g.NotifyUpdate(gossipAbout(old, 1, false))
+		require.Len(t, a.Members(), 3)
+		a.NoteVersion(other, otherOutdated)
+		require.Len(t, a.Members(), members)
+	}
+}
+
 func TestMemberWithOutdatedHelloCountsAsFailed(t *testing.T) {
 	t.Parallel()
 	a, id := startNode(t, nil), newID()

@@ -210,9 +210,11 @@ func TestGossipAboutOutdatedNode(t *testing.T) {
 	cluster{between, today}.awaitLinks(t)
 	awaitRefusal(t, today, old)
 	awaitReadiness(t, today, http.StatusOK)
-	servertest.Until(t, "the node has one peer", upgradeWithin, func() bool { return c.Linked(1) })
-	require.Len(t, servertest.Decode(t, c.Do("HELLO")), 2+2)
-	require.Equal(t, int64(2), jobFields(t, c, c.Job("other", "two copies"))["repl"])
+	servertest.Until(t, "the old node counts as failed", upgradeWithin, func() bool { return reachable(t, c) == 1 })
+	oldID := old.dial(t).Self().ID
+	isFailedMember := func(r servertest.Row) bool { return r.ID == oldID && r.Is("fail") }
+	require.True(t, slices.ContainsFunc(c.Rows(), isFailedMember), "it is a member, because it holds copies")
+	require.Len(t, jobFields(t, c, c.Job("other", "two copies"))["nodes-delivered"], 2)
 
 	got, _ := fetch(t, c, "q")
 	require.Equal(t, id, got)
