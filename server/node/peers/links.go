@@ -24,6 +24,9 @@ func (p *Peers) newLinks(o *Options) Links {
 			return p.Bus.Dial(ctx, hex.EncodeToString(id[:]))
 		},
 	}
+	if p.Bus.Answered != nil {
+		options.Answered = func(id nodeset.ID, outdated bool) { p.Bus.Answered(hex.EncodeToString(id[:]), outdated) }
+	}
 	if p.Bus.Links != nil {
 		return p.Bus.Links(options)
 	}
