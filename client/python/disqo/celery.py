@@ -68,16 +68,6 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     keep: Optional[float] = None
     """For how many seconds the broker keeps the job of a task after it was acknowledged, as history."""
 
-    count_retries: Optional[bool] = None
-    """Whether a retry after an error counts for MAXTRIES. None means yes, with a warning if that ends a task."""
-
-    early_ack: Optional[bool] = None
-    """Whether a task without acks_late is acknowledged at its start despite KEEP, MAXTRIES, FAIR or a rate. None means
-    no, with a warning."""
-
-    keep_place: Optional[bool] = None
-    """Whether a task that waits without a bound blocks its ORDERED group. None means no, with a warning."""
-
     # These mean what they do in kombu's Redis transport.
     fanout_patterns = True
     fanout_prefix: Union[bool, str] = True
@@ -87,6 +77,16 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     retry_on_timeout = False
     socket_timeout: Optional[float] = None
     visibility_timeout: Optional[float] = None
+
+    count_retries: Optional[bool] = None
+    """Whether a retry after an error counts for MAXTRIES. None means yes, with a warning if that ends a task."""
+
+    early_ack: Optional[bool] = None
+    """Whether a task without acks_late is acknowledged at its start despite KEEP, MAXTRIES, FAIR or a rate. None means
+    no, with a warning."""
+
+    keep_place: Optional[bool] = None
+    """Whether a task that waits without a bound blocks its ORDERED group. None means no, with a warning."""
 
     def __init__(self, connection: Any, **kwargs: Any) -> None:
         super().__init__(connection, **kwargs)
