@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 )
@@ -15,6 +16,10 @@ const (
 	beanstalkPart    = "beanstalk"
 )
 
+// olderRelease matches the name of a system such as "0.3". The data file has such systems to reveal regressions. The
+// page leaves them out, because it describes only the current release.
+var olderRelease = regexp.MustCompile(`^\d+(\.\d+)+$`)
+
 // ratioTable returns these parts in Markdown: the rates of the first system as multiples of the others. It returns "" if
 // the results have none of them.
 func ratioTable(results []Result) (string, error) {
@@ -24,6 +29,9 @@ func ratioTable(results []Result) (string, error) {
 	ratios := map[cell]float64{}
 	for _, r := range results {
 		if !slices.Contains([]string{redisPart, redisPopsPart, redisSortedPart, redisPrimaryPart, beanstalkPart}, r.Part) || r.Metric != "ratio" {
+			continue
+		}
+		if olderRelease.MatchString(r.System) {
 			continue
 		}
 		ratio, err := strconv.ParseFloat(r.Median, 64)
