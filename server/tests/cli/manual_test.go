@@ -108,10 +108,10 @@ func TestCodeBlocks(t *testing.T) {
 	}
 }
 
-// readme returns the console blocks of README.md.
-func readme(t *testing.T) (blocks []string) {
+// consoleBlocks returns the console blocks of a page.
+func consoleBlocks(t *testing.T, page string) (blocks []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../../README.md")
+	text, err := os.ReadFile("../../../" + page)
 	require.NoError(t, err)
 	for _, block := range consoleBlock.FindAllStringSubmatch(string(text), -1) {
 		blocks = append(blocks, block[1])
@@ -125,7 +125,7 @@ func readme(t *testing.T) (blocks []string) {
 func TestReadmeCanBePasted(t *testing.T) {
 	t.Parallel()
 	runs := regexp.MustCompile(`^(go run \./cmd/disqo( |$)|disqo( [^ -]\S*)?( --\S+ \S+)*$)`)
-	for _, block := range readme(t) {
+	for _, block := range consoleBlocks(t, "README.md") {
 		lines := strings.Split(strings.TrimSpace(block), "\n")
 		for i, line := range lines {
 			require.NotRegexp(t, `(^| )#|<[a-z]`, line)

@@ -13,13 +13,13 @@ import (
 // TestReadme executes the first commands of README.md, with another port.
 func TestReadme(t *testing.T) {
 	t.Parallel()
-	blocks := readme(t)
+	blocks := consoleBlocks(t, "README.md")
 	require.Contains(t, blocks[2], "ADDJOB")
 	out := redisCLI(t, broker(t)).shell(blocks[2])
 	require.Regexp(t, `^mail\n`+jobID+`\nhello\n1$`, out)
 }
 
-// shell runs lines of the README with sh.
+// shell runs lines of the manual with sh.
 func (c tool) shell(lines string) string {
 	c.t.Helper()
 	port := c.host[len(c.host)-1]
@@ -29,12 +29,12 @@ func (c tool) shell(lines string) string {
 	return strings.TrimSuffix(string(out), "\n")
 }
 
-// TestReadmeMail executes the example of dead jobs as one script.
-func TestReadmeMail(t *testing.T) {
+// TestRetriesGuide executes the example of dead jobs as one script.
+func TestRetriesGuide(t *testing.T) {
 	t.Parallel()
 	var script string
-	for _, block := range readme(t) {
-		if strings.Contains(block, "MAXTRIES") || strings.Contains(block, "$news") {
+	for _, block := range consoleBlocks(t, "docs/develop/retries.md") {
+		if strings.Contains(block, "redis-cli") {
 			script += block
 		}
 	}
