@@ -21,20 +21,20 @@ func (c column) as(title string) column {
 }
 
 var (
-	queuedColumn    = column{"QUEUED", 8, byLength, 0, func(r *row) string { return formatCount(r.length) }}
-	failingColumn   = column{"FAILING", 8, byFailing, 0, func(r *row) string { return dashUnless(r.failingSince != 0, formatAge(r.failingFor)) }}
-	waitsColumn     = column{"WAITS", 8, 0, 1, func(r *row) string { return cmp.Or(printable(r.waitsFor), "-") }}
-	retryingColumn  = column{"RETRYING", 9, 0, 2, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.retrying)) }}
-	deadColumn      = column{"DEAD", 7, byDead, 3, func(r *row) string { return formatCount(r.dead) }}
-	failedColumn    = column{"FAILED/S", 9, 0, 4, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.failedRate)) }}
-	doneColumn      = column{"DONE/S", 7, 0, 5, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.doneRate)) }}
-	pauseColumn     = column{"PAUSE", 6, 0, 6, func(r *row) string { return dashUnless(r.pause != "none", r.pause) }}
-	runningColumn   = column{"RUNNING", 7, 0, 7, func(r *row) string { return formatCount(r.active) }}
-	scheduledColumn = column{"SCHEDULED", 10, 0, 8, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.delayed-r.retrying)) }}
-	delayedColumn   = column{"DELAYED", 8, 0, 8, func(r *row) string { return formatCount(r.delayed) }}
-	oldestColumn    = column{"OLDEST", 8, 0, 9, func(r *row) string { return dashUnless(r.length > 0, formatAge(r.age)) }}
-	inColumn        = column{"IN/S", 7, byIn, 10, func(r *row) string { return formatRate(r.inRate) }}
-	outColumn       = column{"OUT/S", 7, byOut, 11, func(r *row) string { return formatRate(r.outRate) }}
+	queuedColumn     = column{"QUEUED", 8, byLength, 0, func(r *row) string { return formatCount(r.length) }}
+	failingColumn    = column{"FAILING", 8, byFailing, 0, func(r *row) string { return dashUnless(r.failingSince != 0, formatAge(r.failingFor)) }}
+	waitsColumn      = column{"WAITS", 8, 0, 1, func(r *row) string { return cmp.Or(printable(r.waitsFor), "-") }}
+	retryingColumn   = column{"RETRYING", 9, 0, 2, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.retrying)) }}
+	deadColumn       = column{"DEAD", 7, byDead, 3, func(r *row) string { return formatCount(r.dead) }}
+	failedColumn     = column{"FAILED/S", 9, 0, 4, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.failedRate)) }}
+	doneColumn       = column{"DONE/S", 7, 0, 5, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.doneRate)) }}
+	pauseColumn      = column{"PAUSE", 6, 0, 6, func(r *row) string { return dashUnless(r.pause != "none", r.pause) }}
+	leasedColumn     = column{"LEASED", 7, 0, 7, func(r *row) string { return formatCount(r.active) }}
+	delayedColumn    = column{"DELAYED", 8, 0, 8, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.delayed-r.retrying)) }}
+	allDelayedColumn = column{"DELAYED", 8, 0, 8, func(r *row) string { return formatCount(r.delayed) }}
+	oldestColumn     = column{"OLDEST", 8, 0, 9, func(r *row) string { return dashUnless(r.length > 0, formatAge(r.age)) }}
+	inColumn         = column{"IN/S", 7, byIn, 10, func(r *row) string { return formatRate(r.inRate) }}
+	outColumn        = column{"OUT/S", 7, byOut, 11, func(r *row) string { return formatRate(r.outRate) }}
 )
 
 func dashUnless(applies bool, text string) string {
@@ -46,8 +46,8 @@ func dashUnless(applies bool, text string) string {
 
 // scriptColumns are those of a file or a pipe. Scripts rely on their titles and places, so new ones go to the end.
 var scriptColumns = []column{
-	queuedColumn.as("LENGTH"), inColumn, outColumn, runningColumn.as("ACTIVE"), delayedColumn, deadColumn, oldestColumn, pauseColumn, waitsColumn,
-	retryingColumn, scheduledColumn, doneColumn, failedColumn, failingColumn,
+	queuedColumn.as("LENGTH"), inColumn, outColumn, leasedColumn.as("ACTIVE"), allDelayedColumn, deadColumn, oldestColumn, pauseColumn, waitsColumn,
+	retryingColumn, delayedColumn.as("SCHEDULED"), doneColumn, failedColumn, failingColumn,
 }
 
 // Widths of the column for the name, in characters.
@@ -91,14 +91,14 @@ func (p *display) usefulColumns() []column {
 			list = append(list, c)
 		}
 	}
-	running := runningColumn.as("RUNNING")
+	leased := leasedColumn
 	if !p.now.seesAllJobs() {
-		running = runningColumn.as("ACTIVE") // it includes copies of the jobs of other nodes
+		leased = leasedColumn.as("ACTIVE") // it includes copies of the jobs of other nodes
 	}
 	if p.now.countsFailures() {
-		list = []column{queuedColumn, running, retryingColumn, scheduledColumn, deadColumn, inColumn, outColumn, doneColumn, failedColumn, oldestColumn}
+		list = []column{queuedColumn, leased, retryingColumn, delayedColumn, deadColumn, inColumn, outColumn, doneColumn, failedColumn, oldestColumn}
 	} else {
-		list = []column{queuedColumn, running, delayedColumn, deadColumn, inColumn, outColumn, oldestColumn}
+		list = []column{queuedColumn, leased, allDelayedColumn, deadColumn, inColumn, outColumn, oldestColumn}
 	}
 	addIfAny(pauseColumn, func(r row) bool { return r.pause != "none" })
 	addIfAny(waitsColumn, func(r row) bool { return r.hasSettings || r.waitsFor != "" })

@@ -101,7 +101,7 @@ func (p *display) jobs() string {
 		if s.cluster {
 			scope = "cluster"
 		}
-		return fmt.Sprintf("%s %s queued, %s running, %s retrying, %s scheduled, %s dead", scope, formatCount(sum.length),
+		return fmt.Sprintf("%s %s queued, %s leased, %s retrying, %s delayed, %s dead", scope, formatCount(sum.length),
 			formatCount(sum.active), formatCount(sum.retrying), formatCount(sum.delayed-sum.retrying), formatCount(sum.dead))
 	}
 	return fmt.Sprintf("cluster %s queued, %s active, %s delayed, %s dead", formatCount(sum.length), formatCount(sum.active),

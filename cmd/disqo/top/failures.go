@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/cmd/disqo/client"
 )
 
-// countsFailures reports whether the broker tells retries from scheduled jobs, and counts outcomes. Version 0.3 does not.
+// countsFailures reports whether the broker tells retrying from delayed jobs, and counts outcomes. Version 0.3 does not.
 func (s *sample) countsFailures() bool {
 	return len(s.queues) == 0 || slices.ContainsFunc(s.queues, func(q queue) bool { return q.countsFailures })
 }

@@ -27,8 +27,8 @@ func TestFailingQueue(t *testing.T) {
 				require.Contains(t, c.Do("GETJOB", "FROM", "webhooks"), id)
 				require.Equal(t, ":1\r\n", c.Do("NACK", id, "DELAY", "10000"))
 			}
-			want := regexp.MustCompile(`(?s) 5 queued, 0 running, 5 retrying, 5 scheduled, 0 dead\n.*` +
-				`\nQUEUE QUEUED RUNNING RETRYING SCHEDULED DEAD IN/S OUT/S DONE/S FAILED/S OLDEST FAILING\n` +
+			want := regexp.MustCompile(`(?s) 5 queued, 0 leased, 5 retrying, 5 delayed, 0 dead\n.*` +
+				`\nQUEUE QUEUED LEASED RETRYING DELAYED DEAD IN/S OUT/S DONE/S FAILED/S OLDEST FAILING\n` +
 				`webhooks 0 0 5 0 0 [^\n]*\ds\nbacklog 5 [^\n]* -\nreminders 0 0 0 5 0 [^\n]* -\n`)
 			for _, n := range nodes {
 				servertest.Until(t, want.String(), time.Minute, func() bool { return want.MatchString(shownOnTerminal(sampleOf(t, n.Addr))) })

@@ -42,7 +42,8 @@ export function expiryWarning(k) {
   })
   const el = h('div', { id: 'expired', class: 'problem warn', hidden: true },
     h('div', null, h('b', null, 'Jobs have expired before they were done.'), items, rest,
-      h('p', null, 'They are lost, unless the ', h('a', { href: '#/settings' }, 'settings'), ' of their queue keep expired jobs as dead jobs. Add consumers, or raise the TTL.')),
+      h('p', null, 'To save the jobs that still wait, keep expired jobs as dead jobs (ONEXPIRE dead) in the queue ', h('a', { href: '#/settings' }, 'settings'),
+        '. Without that, they are lost. Then add workers, or raise the TTL of new jobs.')),
     close)
 
   function update() {

@@ -11,8 +11,11 @@ const traceOf = (reason) => /\n([^]*)/.exec(reason ?? '')?.[1] ?? ''
 // hasFailed tells a delayed job that waits for a retry from a scheduled one, as the broker does.
 export const hasFailed = (job) => job.nacks > 0 || job.tries > 0 || job.crashes > 0
 
-// stateOf returns the state of a job as the pages name it.
+// stateOf returns the state of a job as URLs name it.
 export const stateOf = (job) => (job.state !== 'delayed' ? job.state : hasFailed(job) ? 'retrying' : 'scheduled')
+
+// stateName returns the word that users see for a state in a URL.
+export const stateName = (state) => ({ active: 'leased', scheduled: 'delayed', delayed: 'retrying or delayed' })[state] ?? state
 
 // lastError says in one line why a job has last failed, or returns ''. After a crash, the reason is that of an earlier failure.
 export const lastError = (job) => (job.crashed && job.state !== 'dead' ? 'Its worker was lost' : errorOf(job.reason))

@@ -5,7 +5,7 @@ import { obstacleName } from './options.js'
 import { pager } from './pager.js'
 
 const columns = [
-  { name: 'group', label: 'Group', class: 'first' }, { name: 'len', label: 'Queued', num: true }, { name: 'active', label: 'Active', num: true },
+  { name: 'group', label: 'Group', class: 'first' }, { name: 'len', label: 'Queued', num: true }, { name: 'active', label: 'Leased', num: true },
   { name: 'jobs', label: 'All jobs', num: true }, { name: 'waits', label: 'Why it waits' },
 ]
 

@@ -1,7 +1,7 @@
 import { act, ask, changedMessage, get, idsBody, incomplete, jobPath, mayAct, poll } from './api.js'
 import { confirmDelete } from './bulk.js'
 import { badge, button, fill, h, keyed, refill, say, text } from './dom.js'
-import { crashBadge, lastFailure, stateOf } from './failure.js'
+import { crashBadge, lastFailure, stateName, stateOf } from './failure.js'
 import { count, queueKey, shortNode, span, time } from './format.js'
 import { scoreText, stateBadge, workerName } from './jobrow.js'
 import { live, nodeName, now } from './live.js'
@@ -137,7 +137,7 @@ export function job([id], leaving) {
     refill(actions, `${j.state} ${j.priority} ${j.crashed} ${Boolean(j.reason)}`, () => buttonsOf(j, () => load(true)))
     result.update(j.result, j.resultEncoding)
     drawTimeline(line, j)
-    drawFacts(facts, { ...j, state: stateOf(j) })
+    drawFacts(facts, { ...j, state: stateName(stateOf(j)) })
     const holders = (j.nodesDelivered ?? []).map((n) => copyOf(j, n))
     refill(copies, holders.map((li) => li.textContent).join(), () => holders)
   }

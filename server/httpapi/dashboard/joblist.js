@@ -17,7 +17,7 @@ const selectedMax = 1_000_000 // IDs in the memory of the browser
 const newestFirst = { words: 'latest first', rank: (j) => -(j.endedAt || j.diedAt || j.failedAt || j.ctime / 1e6) }
 const orders = {
   queued: { words: 'oldest first', rank: (j) => j.ctime },
-  active: { words: 'longest running first', rank: (j) => j.worker?.since ?? j.ctime / 1e6 },
+  active: { words: 'longest leased first', rank: (j) => j.worker?.since ?? j.ctime / 1e6 },
   scheduled: { words: 'soonest first', rank: dueAt },
   delayed: { words: 'soonest first', rank: dueAt },
 }

@@ -1,15 +1,15 @@
 // This file shows a job as a row of a table.
 
 import { attr, badge, h, refill, row, text, visible } from './dom.js'
-import { crashBadge, lastError, stateOf } from './failure.js'
+import { crashBadge, lastError, stateName, stateOf } from './failure.js'
 import { jobLink, queueKey, shortJob, span } from './format.js'
 import { now } from './live.js'
 import { excerpt, indexOfText, showSummary } from './summary.js'
 
 // stateBadge returns the badge with the state of a job. That of a finished job is its outcome.
 export function stateBadge(job) {
-  const word = job.state === 'finished' ? job.outcome : stateOf(job)
-  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', active: 'busy', retrying: 'warn', expired: 'warn' }[word])
+  const word = job.state === 'finished' ? job.outcome : stateName(stateOf(job))
+  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', leased: 'busy', retrying: 'warn', expired: 'warn' }[word])
 }
 
 // workerName returns who has a job.

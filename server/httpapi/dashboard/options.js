@@ -11,14 +11,14 @@ export const sections = {
   'Limits of the queue': {
     rate: { parts: { count: ['Rate: deliveries', 'no limit'], seconds: ['Rate: in seconds', 'such as 1'] }, say: (v) => `rate ${perTime(v)}` },
     burst: { field: ['Burst', '0'], say: (v) => `burst ${count(v)}` },
-    active: { field: ['Active jobs', 'no limit'], say: (v) => `at most ${count(v)} active` },
+    active: { field: ['Leased jobs', 'no limit'], say: (v) => `at most ${count(v)} leased` },
     breaker: {
       parts: { failures: ['Breaker: failures', 'none'], seconds: ['Breaker: rest, s', 'such as 60'] }, say: (v) => `rests ${seconds(v.seconds)} after ${plural(v.failures, 'failure')} in a row`,
     },
   },
   'Limits of each group': {
     groupRate: { parts: { count: ['Rate: deliveries', 'no limit'], seconds: ['Rate: in seconds', 'such as 1'] }, say: (v) => `rate ${perTime(v)} per group` },
-    groupActive: { field: ['Active jobs', 'no limit'], say: (v) => `at most ${count(v)} active per group` },
+    groupActive: { field: ['Leased jobs', 'no limit'], say: (v) => `at most ${count(v)} leased per group` },
     fair: { flag: 'Fair: groups take turns, as they do with any of these limits', on: true, say: () => 'fair' },
     ordered: { flag: 'Ordered: one job of a group at a time, in order of arrival', on: true, say: () => 'ordered' },
   },
@@ -53,7 +53,7 @@ const obstacles = {
   pause: ['paused', 'Delivery is paused.'],
   leader: ['waits for leader', 'The jobs wait until the leader has collected them, because it applies the limits.'],
   breaker: ['breaker open', 'Deliveries have failed one after another, so the queue rests. Then one job is tried, and a success ends the rest.'],
-  active: ['active limit', 'Consumers have as many jobs as the limit allows. The next one is delivered when one of them ends.'],
+  active: ['lease limit', 'Workers have as many jobs as the limit allows. The next one is delivered when one of them ends.'],
   rate: ['rate limit', 'The jobs wait for the rate limit.'],
   groups: ['all groups wait', 'Each group with queued jobs waits for a limit of its own.'],
   rest: ['rests after a NACK'],

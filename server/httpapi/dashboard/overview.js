@@ -37,7 +37,7 @@ function badgesOf(q) {
   const { refuses, holds } = pauses(q.pause)
   const paused = holds || q.waitsFor === 'pause'
   const limited = q.waitsFor && q.waitsFor !== 'pause' && badge(obstacleName(q.waitsFor), q.waitsFor === 'breaker' ? 'bad' : 'busy')
-  const unserved = !paused && !limited && hasNoConsumers(q) && badge('backlog, no consumer', 'bad')
+  const unserved = !paused && !limited && hasNoConsumers(q) && badge('backlog, no worker', 'bad')
   return [q.sorted && badge('sorted set'), q.failingSince && failingBadge(q.failingSince), paused && badge('paused', 'warn'), refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
 }
 
@@ -52,7 +52,7 @@ const age = ({ oldest }) => (oldest === 0 ? 0 : Math.max(0, now() - oldest))
 
 // jobsHere says how many jobs this node has, of a queue or in all. It is for clusters, where a node counts the copies that it keeps for
 // others as active.
-export const jobsHere = (jobs) => `This node stores ${count(jobs.queued)} queued, ${count(jobs.delayed)} delayed and ${count(jobs.dead)} dead jobs, and ${count(jobs.active)} that are running or are spare copies.`
+export const jobsHere = (jobs) => `This node stores ${count(jobs.queued)} queued, ${count(jobs.delayed)} delayed and ${count(jobs.dead)} dead jobs, and ${count(jobs.active)} that are leased or are spare copies.`
 
 // partialTotals returns a warning if the totals lack some nodes or queues, and otherwise ''.
 export function partialTotals() {
@@ -218,7 +218,7 @@ export function overview(_, leaving) {
     rest.hidden = unlisted <= 0
     text(rest, `${count(live.queues.size)} queues are listed, chosen by their need for attention; ${count(unlisted)} more are not: search for their exact names, above.`)
     empty.hidden = found.length > 0
-    text(empty, live.queues.size > 0 ? 'No queue is called so.' : 'There is no queue. The first job, or the first consumer that waits, makes one.')
+    text(empty, live.queues.size > 0 ? 'No queue has such a name.' : 'There is no queue. The first job, or the first worker that waits, makes one.')
   }
 
   const el = h('div', { class: 'overview' },

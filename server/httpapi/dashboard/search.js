@@ -1,5 +1,6 @@
 import { get } from './api.js'
 import { h, keyed, refill, text } from './dom.js'
+import { stateName } from './failure.js'
 import { count, decoded, key, sameKey, short } from './format.js'
 import { jobList } from './joblist.js'
 import { live, totals } from './live.js'
@@ -65,7 +66,7 @@ export function search([typed = '', state = '', queue = ''], leaving) {
   const queues = matchingQueues(query.text, leaving)
   const byState = filter(query, 'state', 'State')
   const byQueue = filter(query, 'queue', 'Queue')
-  byState.offer([['', 'All states'], ...states.map((s) => [s, s])])
+  byState.offer([['', 'All states'], ...states.map((s) => [s, stateName(s)])])
   const title = query.text === '' ? 'Jobs' : `Search: ${query.text}`
   const focus = changedFilter
   changedFilter = null

@@ -7,16 +7,16 @@ import { now } from './live.js'
 // What the numbers of a queue are called, and what they mean, in the order in which they are shown.
 export const figures = {
   queued: ['Queued', 'Jobs that are ready for a worker'],
-  active: ['Active', 'Jobs that workers have now'],
+  active: ['Leased', 'Jobs that workers have now'],
   retrying: ['Retrying', 'Jobs that have failed and wait for their next try'],
-  scheduled: ['Scheduled', 'Jobs that wait for their time and have not failed'],
+  scheduled: ['Delayed', 'Jobs that wait for their time and have not failed'],
   dead: ['Dead', 'Jobs that are not tried again until somebody retries them'],
   oldest: ['Oldest', 'The age of the oldest queued job'],
   in: ['In /s', 'Jobs queued per second, retries included'],
   out: ['Out /s', 'Jobs that leave the queue per second, mostly for a worker'],
   done: ['Done /s', 'Deliveries that succeeded per second, over the last ten seconds'],
   failed: ['Failed /s', 'Deliveries that failed per second, over the last ten seconds'],
-  consumers: ['Idle consumers', 'Connections that wait for a job'],
+  consumers: ['Idle workers', 'Connections that wait for a job'],
 }
 
 export const jobStates = ['queued', 'active', 'retrying', 'scheduled', 'dead']
@@ -52,7 +52,7 @@ export function figureText(name, q, most) {
 }
 
 // queueTiles returns tiles with the numbers of a queue, or of all queues together. linkOf returns the URL of the jobs in a state. others
-// are tiles that take the place of Oldest and Idle consumers.
+// are tiles that take the place of Oldest and Idle workers.
 export function queueTiles(linkOf, others) {
   const names = Object.keys(figures).filter((n) => n !== 'out' && !(others && ['oldest', 'consumers'].includes(n)))
   const label = (n) => (linkOf && jobStates.includes(n) ? h('a', { href: linkOf(n) }, figures[n][0]) : figures[n][0])

@@ -27,7 +27,7 @@ func TestUse(t *testing.T) {
 
 	c.Job("mail", "from redis-cli", "REPLICATE", "1")
 	b.tile("queued", "1")
-	b.see("backlog, no consumer")
+	b.see("backlog, no worker")
 	b.click("mail")
 	b.see("from redis-cli")
 	b.click("Add a job")
@@ -163,8 +163,8 @@ func TestBusyConsumers(t *testing.T) {
 	}
 	require.Contains(t, c.Do("GETJOB", "FROM", "busy"), "busy")
 	b := open(t, c, "", false)
-	b.see("backlog, no consumer")
-	require.Equal(t, "left", b.eval("[...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes('no consumer')).map((e) => e.querySelector('a').textContent).join()"))
+	b.see("backlog, no worker")
+	require.Equal(t, "left", b.eval("[...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes('no worker')).map((e) => e.querySelector('a').textContent).join()"))
 }
 
 // Names and bodies with HTML are shown as text.
@@ -364,10 +364,10 @@ func TestClusterTotals(t *testing.T) {
 	b := open(t, c, "", false)
 	b.see("All 2 nodes")
 	b.tile("active", "2")
-	b.until("[...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes('no consumer')).map((e) => e.querySelector('a').textContent).join() === 'left'")
+	b.until("[...document.querySelectorAll('tbody tr')].filter((e) => e.textContent.includes('no worker')).map((e) => e.querySelector('a').textContent).join() === 'left'")
 	b.click("far")
 	b.tile("active", "1")
-	b.see("This node stores 0 queued, 0 delayed and 0 dead jobs, and 0 that are running or are spare copies.")
+	b.see("This node stores 0 queued, 0 delayed and 0 dead jobs, and 0 that are leased or are spare copies.")
 }
 
 // If a node is lost, the page shows how many jobs have too few copies, until another node has copies of them.

@@ -81,7 +81,7 @@ func TestFiveNodes(t *testing.T) {
 	b.hasNoMarkup()
 
 	b.visit("#/queue/mail/active")
-	b.see("No job is active.") // although the other nodes have copies
+	b.see("No job is leased.") // although the other nodes have copies
 	b.click("Dead 8")
 	b.rows(8)
 	b.until("[...document.querySelectorAll('#reasons td.num')].map((e) => e.innerText).join() === '4,4'")

@@ -19,7 +19,7 @@ func TestSortedSet(t *testing.T) {
 	b.seeIn(".badge", "sorted set")
 	b.visit("#/queue/due")
 	b.until(`/reset\s+-inf.*alpha\s+0.1\s.*beta\s+0.1\s.*remind\s+1798689064123/s.test(document.querySelector('#jobs')?.innerText)`)
-	require.NotRegexp(t, "Add a job|dead jobs…|no consumer", b.eval("document.body.innerText"))
+	require.NotRegexp(t, "Add a job|dead jobs…|no worker", b.eval("document.body.innerText"))
 	b.clickInRow("alpha", "a")
 	b.seeIn(".facts", "Score")
 	b.see("Delete…")
