@@ -121,7 +121,7 @@ func (b *bus) accept(l net.Listener) {
 			return
 		}
 		if err != nil {
-			b.log.Warn("cluster: accepting failed", "error", err)
+			b.log.Warn("cluster: accepting failed; if there are too many open files, raise the limit (ulimit -n, LimitNOFILE)", "error", err)
 			select {
 			case <-time.After(pause):
 			case <-b.ctx.Done():

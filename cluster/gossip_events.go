@@ -35,7 +35,8 @@ func (g *gossip) NodeMeta(int) []byte {
 func (g *gossip) NotifyMsg(b []byte) {
 	m, err := decodeMessage(b)
 	if err != nil {
-		g.c.warnAbout(m.id, "cluster: a node cannot be understood", "node", m.id, "error", err)
+		g.c.warnAbout(m.id, "cluster: a node cannot be understood; compare the versions of both nodes, and report a bug if they are the same",
+			"node", m.id, "error", err)
 		return
 	}
 	if g.stopped.Load() {
@@ -77,7 +78,8 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 		err = c.checkAddress(m.ip)
 	}
 	if err != nil {
-		c.warnAbout(n.Name, "cluster: a node is refused", "node", fmt.Sprintf("%.*s", IDLen, n.Name), "error", err)
+		c.warnAbout(n.Name, "cluster: a node is refused; check the error, and report a bug if both nodes run the same version",
+			"node", fmt.Sprintf("%.*s", IDLen, n.Name), "error", err)
 		return err
 	}
 	c.mu.Lock()
@@ -85,7 +87,8 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	switch {
 	case n.Name == g.id:
 		if c.hintAtTwin(m); m.epoch > c.epoch {
-			c.warn("", "cluster: another node has this node's id; was nodes.conf copied?", "node", g.id, "address", m.member(g.id).Address())
+			c.warn("", "cluster: another node has this node's id; was nodes.conf copied? Stop the node whose INFO says health:clone, and empty its dir",
+				"node", g.id, "address", m.member(g.id).Address())
 		}
 	case c.isolated:
 		return errIsolated

@@ -64,12 +64,13 @@ func (c *Cluster) missing(targets []target, known map[netip.AddrPort]string) (li
 	for _, t := range targets {
 		ips, err := c.lookup(t.host)
 		if err != nil && c.ctx.Err() == nil {
-			c.warn(t.String(), "cluster: looking up a node to join failed; it is tried again", "join", t, "error", err)
+			c.warn(t.String(), "cluster: looking up a node to join failed; it is tried again; if this persists, check the name in the join directive",
+				"join", t, "error", err)
 		}
 		for _, ip := range ips {
 			addr := netip.AddrPortFrom(ip, uint16(t.bus))
 			if err := c.checkAddress(ip); err != nil {
-				c.warn(addr.String(), "cluster: a node to join is refused", "join", t, "error", err)
+				c.warn(addr.String(), "cluster: a node to join is refused; check the address in the join directive", "join", t, "error", err)
 				continue
 			}
 			if !seen[addr] && !c.isOwnAddress(addr) && !c.isMemberAt(addr, known[addr]) {
@@ -128,7 +129,8 @@ func (c *Cluster) contactMissing(list []netip.AddrPort, known map[netip.AddrPort
 			if err = c.contact(h, addr); err == nil {
 				c.sleep(joinAnswerTime)
 			} else if c.ctx.Err() == nil {
-				c.warn(addr.String(), "cluster: a node to join is not there; it is tried again", "address", addr, "error", shortReason(err))
+				c.warn(addr.String(), "cluster: a node to join is not there; it is tried again; "+
+					"if this persists, check the join directive and that node's bus port", "address", addr, "error", shortReason(err))
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()

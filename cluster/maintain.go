@@ -59,7 +59,7 @@ func (c *Cluster) applyTimeout() {
 		return
 	}
 	if err := c.restartGossip(); err != nil {
-		c.warn("", "cluster: starting gossip failed; it is tried again", "error", err)
+		c.warn("", "cluster: starting gossip failed; it is tried again; make sure that the bus port is free for TCP and UDP", "error", err)
 	}
 }
 

@@ -132,7 +132,7 @@ tries:
 	}
 	c.dropHandshake(h)
 	if c.ctx.Err() == nil {
-		c.log.Warn("cluster: MEET failed", "address", t, "error", reason)
+		c.log.Warn("cluster: MEET failed; check the address and the bus port, then repeat CLUSTER MEET", "address", t, "error", reason)
 	}
 }
 

@@ -86,7 +86,8 @@ func (c *Cluster) handleMeet(m message) {
 	}
 	to := m.meta.member(m.id).bus()
 	if !to.IsValid() || c.checkAddress(to.Addr()) != nil {
-		c.warnAbout(m.id, "cluster: a node that wants to be met has no address to answer to", "node", m.id, "address", to)
+		c.warnAbout(m.id, "cluster: a node that wants to be met has no address to answer to; set advertise-addr and advertise-bus-port on that node",
+			"node", m.id, "address", to)
 		return
 	}
 	c.endIsolation()
@@ -114,6 +115,8 @@ func (c *Cluster) sendMeetReply(m message, to netip.AddrPort) {
 		err = g.join(to)
 	}
 	if err != nil && c.ctx.Err() == nil {
-		c.warnAbout(m.id, "cluster: a node that wants to be met cannot be reached", "node", m.id, "address", to, "error", shortReason(err))
+		c.warnAbout(m.id, "cluster: a node that wants to be met cannot be reached; "+
+			"open the bus port both ways, or set advertise-addr and advertise-bus-port on that node",
+			"node", m.id, "address", to, "error", shortReason(err))
 	}
 }

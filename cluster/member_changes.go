@@ -71,7 +71,8 @@ func (c *Cluster) logMember(old, m Member, known bool) {
 	case m.Outdated && !old.Outdated:
 		c.lines.SayOutdated(admission.Known(m.ID), m.ID, m.Address())
 	case m.Failed && !old.Failed:
-		c.log.Warn("cluster: node failed", "node", m.ID, "address", m.Address())
+		c.log.Warn("cluster: node failed; restart it or fix the network, or remove it with CLUSTER FORGET if it will never return",
+			"node", m.ID, "address", m.Address())
 	case !known:
 		c.log.Info("cluster: node known", "node", m.ID, "address", m.Address())
 	case old.Failed && !m.Failed:

@@ -33,6 +33,9 @@ var normalLines = []string{
 	"use of closed network connection", "broken pipe", "Failed to shutdown", "i/o timeout", "over TCP but UDP probes failed", "Failed to read remote state: EOF",
 }
 
+// adviceSameCluster ends each line about a node with the wrong secret or name.
+const adviceSameCluster = "; give all nodes of a cluster the same cluster-secret and cluster-name"
+
 // userMistakes are parts of lines that a user can do something about, each with a line that explains the cause.
 var userMistakes = []struct{ part, line string }{
 	{"unacceptable label", "cluster: a node with another cluster-name tried to talk to this one"},
@@ -65,7 +68,7 @@ func (b memberlistLog) emit(level slog.Level, text string) {
 	for _, e := range userMistakes {
 		if level == slog.LevelWarn && strings.Contains(text, e.part) {
 			b.refused.Add(1)
-			b.lines.Say(level, admission.Unknown(host), e.line, "from", host)
+			b.lines.Say(level, admission.Unknown(host), e.line+adviceSameCluster, "from", host)
 			return
 		}
 	}
@@ -80,5 +83,6 @@ func (b memberlistLog) emit(level slog.Level, text string) {
 	}
 	kind := text[:min(len(text), logKindBytes)]
 	kind = kind[:len(kind)-len(strings.TrimLeftFunc(kind, func(r rune) bool { return r != '"' && !unicode.IsDigit(r) }))]
-	b.lines.Say(level, admission.Unknown(host+" "+kind), "cluster: gossip", "text", text)
+	b.lines.Say(level, admission.Unknown(host+" "+kind),
+		"cluster: gossip reports a problem; if it persists, check the network and the other nodes' logs", "text", text)
 }

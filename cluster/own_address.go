@@ -139,7 +139,7 @@ func (c *Cluster) advertise() {
 	for c.ctx.Err() == nil {
 		ips, err := c.lookup(c.o.Advertise)
 		if err != nil || len(ips) == 0 {
-			c.warn("advertise", "cluster: looking up advertise-addr failed", "host", c.o.Advertise, "error", err)
+			c.warn("advertise", "cluster: looking up advertise-addr failed; check the host name and DNS", "host", c.o.Advertise, "error", err)
 		} else {
 			c.setOwnAddress(ips[0])
 		}

@@ -24,7 +24,7 @@ func (c *Cluster) saveLoop() {
 func (c *Cluster) trySave() bool {
 	err := c.Save()
 	if err != nil {
-		c.warn("", "cluster: saving the known nodes failed", "error", err)
+		c.warn("", "cluster: saving the known nodes failed; make dir writable, or free disk space", "error", err)
 	}
 	return err == nil
 }

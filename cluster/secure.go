@@ -182,7 +182,7 @@ func (c *Cluster) reportRefused(nc net.Conn, err error) {
 			if why, ok := strings.CutPrefix(err.Error(), known.Error()+": "); ok {
 				args = append(args, "error", why)
 			}
-			c.lines.Say(slog.LevelWarn, admission.Unknown(host), "cluster: "+known.Error(), args...)
+			c.lines.Say(slog.LevelWarn, admission.Unknown(host), "cluster: "+known.Error()+adviceSameCluster, args...)
 		}
 	}
 }

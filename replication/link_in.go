@@ -85,7 +85,9 @@ func (l *Links) serveInbound(nc net.Conn) {
 	case outdated:
 		l.lines.SayOutdated(about, hexID(in.hello.ID), in.hello.addressSeenAt(nc.RemoteAddr()))
 	case l.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) && !errors.Is(err, errSuspended):
-		l.lines.Say(slog.LevelWarn, about, "link from a node dropped", "node", hexID(in.hello.ID), "address", nc.RemoteAddr().String(), "error", err)
+		l.lines.Say(slog.LevelWarn, about, "link from a node dropped; "+
+			"nodes reconnect by themselves, but if this persists, check the network and that node's log",
+			"node", hexID(in.hello.ID), "address", nc.RemoteAddr().String(), "error", err)
 	}
 }
 

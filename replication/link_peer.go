@@ -121,7 +121,8 @@ func (p *peer) connect() time.Duration {
 	p.recordSuspension(err)
 	if err != nil {
 		if p.ctx.Err() == nil && !errors.Is(err, admission.ErrOutdated) { // that has its own line
-			p.links.lines.Say(slog.LevelInfo, logSource(p.id), "cannot link to a node", "node", hexID(p.id), "error", err)
+			p.links.lines.Say(slog.LevelInfo, logSource(p.id), "cannot link to a node; if this persists, check the network and that node's log",
+				"node", hexID(p.id), "error", err)
 		}
 		return 0
 	}
@@ -141,7 +142,8 @@ func (p *peer) connect() time.Duration {
 	p.links.o.Changed()
 	wg.Wait()
 	if p.ctx.Err() == nil {
-		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "link to a node dropped", "node", hexID(p.id), "error", err)
+		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "link to a node dropped; "+
+			"nodes reconnect by themselves, but if this persists, check the network and that node's log", "node", hexID(p.id), "error", err)
 	}
 	return time.Since(began)
 }

@@ -143,7 +143,8 @@ func (p *peer) check(now, timeout, maxSilence int64) (changed bool) {
 	oneWay := silent && p.noInbound.lasted(now, inboundFresh)
 	p.mu.Unlock()
 	if oneWay {
-		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "a node answers, but does not connect to this one; it counts as silent", "node", hexID(p.id))
+		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "a node answers, but does not connect to this one; it counts as silent; "+
+			"open the bus port both ways, or, if it has forgotten this node, use CLUSTER MEET or CLUSTER FORGET", "node", hexID(p.id))
 	}
 	k := p.link.Load()
 	switch {

@@ -62,7 +62,8 @@ func (l *Links) answerForTwin(question *Hello, from net.Addr) error {
 	switch {
 	case question.Cluster != self.Cluster:
 	case question.ID == self.ID && question.Boot != self.Boot:
-		l.lines.Say(slog.LevelWarn, admission.Known("twin"), "cluster: another node has this node's id; was nodes.conf copied?",
+		l.lines.Say(slog.LevelWarn, admission.Known("twin"), "cluster: another node has this node's id; was nodes.conf copied? "+
+			"Stop the node whose INFO says health:clone, and empty its dir",
 			"node", hexID(self.ID), "address", admission.Host(from))
 		return fmt.Errorf(answerTwin, l.started)
 	case k != nil:

@@ -49,6 +49,7 @@ func (s *Server) admitBeanstalk(nc net.Conn) {
 		}
 		reply, reason = beanstalk.OutOfMemory, "the node has as many clients as maxclients allows"
 	}
-	s.Hourly(reason).Warn("beanstalk-port has refused a client", "client", nc.RemoteAddr().String(), "reason", reason)
+	s.Hourly(reason).Warn("beanstalk-port has refused a client; fix the reported reason, see docs/migrate/beanstalkd.md",
+		"client", nc.RemoteAddr().String(), "reason", reason)
 	s.refuse(nc, reply)
 }

@@ -176,6 +176,6 @@ func Warnings(set *config.Set) []string {
 
 func (s *Server) logWarnings() {
 	for _, warning := range Warnings(s.Config) {
-		s.Log.Warn("the configuration may not mean what it seems to", "warning", warning)
+		s.Log.Warn("the configuration may not mean what it seems to; correct what the warning names", "warning", warning)
 	}
 }

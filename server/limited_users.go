@@ -67,7 +67,8 @@ func (s *Server) warnOfLimitedUsers(before, now acl.Users) {
 	}
 	byFirstUser := func(a, b shortfall) int { return strings.Compare(names[a][0], names[b][0]) }
 	for _, lacks := range slices.SortedFunc(maps.Keys(names), byFirstUser) {
-		s.Log.Warn("users without the rule ~* cannot use some of their rights, or see only their own part with them",
+		s.Log.Warn("users without the rule ~* cannot use some of their rights, or see only their own part with them; "+
+			"give them ~*, or remove the rights that they do not need",
 			"users", strings.Join(names[lacks], " "), "refused", lacks.refused, "only-own", lacks.narrowed)
 	}
 }

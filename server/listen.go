@@ -111,7 +111,8 @@ func (s *Server) accept(l net.Listener, admit func(net.Conn)) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			s.Log.Warn("accept failed; trying again", "error", err, "in", pause)
+			s.Log.Warn("accept failed; trying again; if there are too many open files, raise the limit (ulimit -n, LimitNOFILE)",
+				"error", err, "in", pause)
 			select {
 			case <-s.Ending().Done():
 				return

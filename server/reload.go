@@ -11,13 +11,13 @@ import (
 // concurrent use.
 func (s *Server) Reload() {
 	if s.Loading() {
-		s.Log.Warn("the configuration is not read again while the append-only file is loaded; ask again")
+		s.Log.Warn("the configuration is not read again while the append-only file is loaded; ask again with SIGHUP when loading is done")
 		return
 	}
 	old := s.Config.Get()
 	r, err := s.Config.Reload(Check, s.HasLog)
 	if err != nil {
-		s.Log.Warn("the configuration was not read again; it is as before", "error", err)
+		s.Log.Warn("the configuration was not read again; it is as before; fix the error, then send SIGHUP again", "error", err)
 		return
 	}
 	if slices.Contains(r.Changed, "maxclients") {
@@ -28,7 +28,7 @@ func (s *Server) Reload() {
 	s.Log.Info("the configuration was read again", "changed", r.Changed)
 	s.logWarnings()
 	if len(r.NeedRestart) > 0 {
-		s.Log.Warn("some directives have changed that need a restart", "directives", r.NeedRestart)
+		s.Log.Warn("some directives have changed that need a restart; restart the broker to apply them", "directives", r.NeedRestart)
 	}
 	if len(r.Kept) > 0 {
 		s.Log.Warn("some directives keep their values, as a reload neither gives up an append-only file nor brings back a cluster secret; "+
@@ -53,6 +53,6 @@ func (s *Server) limitMaxClients(cfg *config.Config) {
 	s.Log.Warn("maxclients is lowered, as the process may not open more files; raise its limit (ulimit -n, LimitNOFILE)",
 		"files", limit, "maxclients", maxClients, "was", cfg.MaxClients)
 	if err := s.Config.Update("maxclients", strconv.Itoa(maxClients)); err != nil {
-		s.Log.Warn("lowering maxclients failed", "error", err)
+		s.Log.Warn("lowering maxclients failed; raise the limit of open files (ulimit -n, LimitNOFILE)", "error", err)
 	}
 }

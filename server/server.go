@@ -162,7 +162,7 @@ func (s *Server) Close() (err error) {
 	}
 	s.guests.running.Wait()
 	if err := s.Identity.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
-		s.Log.Warn("releasing the identity failed", "error", err)
+		s.Log.Warn("releasing the identity failed; no action is needed, as the lock ends with the process", "error", err)
 	}
 	return err
 }
@@ -276,7 +276,7 @@ func (s *Server) logReady() {
 		s.Log.Info("jobs are kept in memory only: they are lost when this process ends; appendonly yes keeps them on disk")
 	}
 	if !cfg.ProtectedMode && cfg.Open() {
-		s.Log.Info("protected-mode is off and no password is set: whoever reaches the port is served")
+		s.Log.Info("protected-mode is off and no password is set: whoever reaches the port is served; set requirepass")
 	}
 }
 

@@ -131,13 +131,13 @@ func (s *Server) stop() error {
 	select {
 	case <-closed:
 	case <-timeout.C:
-		s.Log.Warn("clients did not take their replies within shutdown-timeout", "clients", s.Clients.Len())
+		s.Log.Warn("clients did not take their replies within shutdown-timeout; raise it if they need more time", "clients", s.Clients.Len())
 		s.killAll()
 		s.closeHTTP()
 		select {
 		case <-closed:
 		case <-time.After(abortMax):
-			s.Log.Warn("requests are still being executed; what they did is not answered")
+			s.Log.Warn("requests are still being executed; what they did is not answered; raise shutdown-timeout")
 		}
 	}
 	if maxWait > 0 {
@@ -165,8 +165,10 @@ func (s *Server) handOver(maxWait time.Duration) {
 	switch left := s.Node.Departure.HandOver(ctx); {
 	case left == 0:
 	case s.Node.AOF.KeepsJobs():
-		s.Log.Warn("peers did not take over all jobs in time: those come when their RETRY is over, or when this node is back", "jobs", left)
+		s.Log.Warn("peers did not take over all jobs in time: those come when their RETRY is over, or when this node is back; raise shutdown-timeout",
+			"jobs", left)
 	default:
-		s.Log.Warn("peers did not take over all jobs in time: those that no other node holds are lost, as this one keeps no log", "jobs", left)
+		s.Log.Warn("peers did not take over all jobs in time: those that no other node holds are lost, as this one keeps no log; "+
+			"raise shutdown-timeout, or set appendonly yes", "jobs", left)
 	}
 }

@@ -59,7 +59,7 @@ func NewLines(log *slog.Logger) *Lines {
 func (l *Lines) Say(level slog.Level, about Source, line string, args ...any) {
 	ok, suppressed := l.allow(lineKey{about, line}, time.Now())
 	if suppressed > 0 {
-		l.log.Warn("too much to say in a minute; lines are left out", "lines", suppressed)
+		l.log.Warn("too much to say in a minute; lines are left out; look for the cause in the lines before this one", "lines", suppressed)
 	}
 	if ok {
 		l.log.Log(context.Background(), level, line, args...)

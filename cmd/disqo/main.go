@@ -107,7 +107,7 @@ func serve(set *config.Set, build server.Build, out *output) error {
 		switch {
 		case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EAGAIN):
 			// The disk is full; btrfs reports this as EAGAIN. The broker must start, so that consumers can free space.
-			log.Warn("the pidfile could not be written, as the disk is full", "error", err)
+			log.Warn("the pidfile could not be written, as the disk is full; the broker runs without it, but free some space", "error", err)
 		case err != nil:
 			s.Close()
 			return fmt.Errorf("pidfile: %w", err)
@@ -139,7 +139,7 @@ func reload(s *server.Server, log *slog.Logger, out *output, hangups <-chan os.S
 // tellSystemd reports the state of the service, if systemd started it with Type=notify.
 func tellSystemd(log *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn("telling systemd failed", "state", state, "error", err)
+		log.Warn("telling systemd failed; if systemd runs this broker, check Type and NotifyAccess in its unit", "state", state, "error", err)
 	}
 }
 

@@ -139,7 +139,8 @@ func (o *output) takeLines() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.dropped > 0 {
-		o.notices.Warn("log lines were dropped here, as the log could not be written", "dropped", o.dropped)
+		o.notices.Warn("log lines were dropped here, as the log could not be written; check the free disk space, or the program that reads the log",
+			"dropped", o.dropped)
 		o.dropped = 0
 	}
 	lines := o.waiting.Bytes()
@@ -189,7 +190,8 @@ func (o *output) reopen() bool {
 	default:
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.notices.Warn("the log file could not be opened anew; the one before is written on", "error", err)
+		o.notices.Warn("the log file could not be opened anew; the one before is written on; check permissions and free space, then send SIGHUP again",
+			"error", err)
 		o.wake()
 	}
 	return false

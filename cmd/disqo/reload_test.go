@@ -33,13 +33,13 @@ func TestSIGHUP(t *testing.T) {
 	}
 	write("timeout 200\ntcp-backlog 7\nuser worker on >pw ~* +@all\n")
 	hup(`was read again" changed="?\[timeout user\]`)
-	logged(t, log, `need a restart" directives=\[tcp-backlog\]`)
+	logged(t, log, `need a restart; restart the broker to apply them" directives=\[tcp-backlog\]`)
 	require.Equal(t, "*2\r\n$7\r\ntimeout\r\n$3\r\n200\r\n", c.Do("CONFIG", "GET", "timeout"))
 	worker := servertest.Dial(t, c.Conn.RemoteAddr().String())
 	require.Equal(t, "+OK\r\n", worker.Do("AUTH", "worker", "pw"))
 
 	write("timeout soon\n")
-	hup(`was not read again; it is as before" error=".*disqo.conf:6`)
+	hup(`was not read again; it is as before; fix the error, then send SIGHUP again" error=".*disqo.conf:6`)
 	require.Equal(t, "+PONG\r\n", worker.Do("PING"))
 	write("timeout 200\n")
 	hup(`changed=\[user\]`)

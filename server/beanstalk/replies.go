@@ -92,7 +92,8 @@ func (c *Conn) refusal(text string) (reply string) {
 	default:
 		reply = InternalError
 	}
-	c.s.Hourly("beanstalk "+code+" "+c.s.Client.LastCommand()).Warn("beanstalk-port has refused a command", "client", c.s.Client.Addr, "reply", reply, "reason", text)
+	c.s.Hourly("beanstalk "+code+" "+c.s.Client.LastCommand()).Warn("beanstalk-port has refused a command; "+
+		"fix the reported reason, which the client cannot see", "client", c.s.Client.Addr, "reply", reply, "reason", text)
 	return reply
 }
 

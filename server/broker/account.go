@@ -91,7 +91,8 @@ func (a *Account) Close(who func() []any) {
 	m.mu.Unlock()
 	m.changed(a, -held)
 	if a.Evicted() {
-		m.log.Warn("a client is closed, because all clients together hold more than maxmemory-clients and it holds the most",
+		m.log.Warn("a client is closed, because all clients together hold more than maxmemory-clients and it holds the most; "+
+			"send smaller batches, read replies sooner, or raise that limit",
 			append(who(), "bytes", held, "mostly", a.largestPart().String(), "maxmemory-clients", m.Limit())...)
 	}
 }

@@ -118,17 +118,21 @@ func (b *Broker) reportLoaded(l *persistence.Loaded, cfg *config.Config, took ti
 	b.Log.Info("the append-only file was loaded", "dir", cfg.AOFDir(), "jobs", l.Jobs, "queued", l.Queued,
 		"expired", l.Expired, "records", l.Report.Records, "bytes", l.Report.Bytes, "clean", l.Report.Clean, "took", took)
 	if l.Report.Empty && len(l.Report.Stale) > 0 {
-		b.Log.Warn("the append-only file was not completed, so its files are removed", "dir", cfg.AOFDir(), "files", l.Report.Stale)
+		b.Log.Warn("the append-only file was not completed, so its files are removed; if you need its jobs, restore a backup",
+			"dir", cfg.AOFDir(), "files", l.Report.Stale)
 	}
 	if torn := l.Report.Torn; torn != nil {
-		b.Log.Warn("the end of the append-only file was torn and is cut: no later batch says that it was on disk",
+		b.Log.Warn("the end of the append-only file was torn and is cut: no later batch says that it was on disk; "+
+			"this is normal after a crash and needs no action",
 			"file", torn.File, "offset", torn.Offset, "bytes", torn.Bytes, "records", torn.Records, "why", torn.Why)
 	}
 	if l.Unfinished > 0 {
-		b.Log.Warn("jobs have expired while the node was down; they are lost unless another node has finished them", "jobs", l.Unfinished)
+		b.Log.Warn("jobs have expired while the node was down; they are lost unless another node has finished them; "+
+			"to keep such jobs in future, add ONEXPIRE dead to their queue settings (QSET)", "jobs", l.Unfinished)
 	}
 	if l.Doubtful > 0 {
-		b.Log.Warn("at-most-once jobs may have been delivered before the node stopped, and are not queued again", "jobs", l.Doubtful)
+		b.Log.Warn("at-most-once jobs may have been delivered before the node stopped, and are not queued again; "+
+			"this is normal after a crash and needs no action", "jobs", l.Doubtful)
 	}
 }
 
@@ -153,9 +157,10 @@ func (b *Broker) switchLog(cfg *config.Config) error {
 			b.expectLog(b.logOptions(cfg), true)
 			b.Log.Info("the append-only file is on: all jobs are on disk", "dir", cfg.AOFDir())
 		case errors.Is(err, persistence.ErrStopped):
-			b.Log.Warn("the append-only file was not completed", "error", err)
+			b.Log.Warn("the append-only file was not completed; jobs are only in memory until you set appendonly yes again", "error", err)
 		default:
-			b.Log.Error("the append-only file could not be written, and is off", "dir", cfg.AOFDir(), "error", err)
+			b.Log.Error("the append-only file could not be written, and is off; "+
+				"jobs are only in memory: fix the disk, then send CONFIG SET appendonly yes", "dir", cfg.AOFDir(), "error", err)
 			b.logStartFailed <- struct{}{}
 		}
 	})
@@ -168,7 +173,8 @@ func (b *Broker) LogStartFailed() <-chan struct{} { return b.logStartFailed }
 // DisableAppendOnly sets appendonly to no, because the append-only file could not be switched on.
 func (b *Broker) DisableAppendOnly() {
 	if err := b.Config.Update("appendonly", "no"); err != nil {
-		b.Log.Error("switching the append-only file off failed", "error", err)
+		b.Log.Error("switching the append-only file off failed; send CONFIG SET appendonly no, then delete appendonlydir if it is still there",
+			"error", err)
 	}
 }
 
@@ -179,7 +185,8 @@ func (b *Broker) logDiskState() {
 		return
 	}
 	if b.diskFull = full != nil; b.diskFull {
-		b.Log.Error("the disk of the append-only file is full: no job is added until there is space", "error", full)
+		b.Log.Error("the disk of the append-only file is full: no job is added until there is space; free some, or let workers finish jobs",
+			"error", full)
 	} else {
 		b.Log.Info("the disk of the append-only file has space again: jobs are added")
 	}

@@ -27,7 +27,8 @@ func (b *Broker) finishEnqueueOnce() error {
 	b.Log.Warn("aof-enqueue-jobs-once was carried out, but could not be taken out of the configuration file: remove it there. "+
 		"The next start does not do it again, as the note says", "file", b.Config.File(), "note", note, "error", err)
 	if err := os.WriteFile(note, []byte(newestLogFile(cfg)), 0o600); err != nil {
-		b.Log.Warn("the note could not be written: the next start does it again", "note", note, "error", err)
+		b.Log.Warn("the note could not be written: the next start does it again; remove aof-enqueue-jobs-once from the configuration",
+			"note", note, "error", err)
 	}
 	return nil
 }

@@ -146,11 +146,11 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 		ErrorText:    b.errorText,
 		ScheduledJob: func(add [][]byte) (*store.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {
-			b.Log.Error("a schedule did not add its job", "schedule", name, "error", err)
+			b.Log.Error("a schedule did not add its job; the run is retried, so fix the reported error", "schedule", name, "error", err)
 		},
 		OnExpired: b.logExpired,
 		OnBadRules: func(name string, err error) {
-			b.Log.Error("this node cannot read the settings of some queues, and does not apply them", "entry", name, "error", err)
+			b.Log.Error("this node cannot read the settings of some queues, and does not apply them; upgrade this node", "entry", name, "error", err)
 		},
 	})
 	if err != nil {
@@ -171,7 +171,9 @@ func (b *Broker) logExpired(e store.Expired) {
 	if e.Kept {
 		b.Log.Warn("jobs have expired unfinished, and are dead now; KICK puts them back", "queue", queue, "jobs", e.Jobs)
 	} else {
-		b.Log.Warn("jobs have expired unfinished, and are lost; raise their TTL, or keep them with QSET queue ONEXPIRE dead", "queue", queue, "jobs", e.Jobs)
+		b.Log.Warn("jobs have expired unfinished, and are lost; to save those that still wait, send QSET queue ONEXPIRE dead "+
+			"with the queue's other settings, which QSET replaces; then add workers, or raise the TTL of new jobs",
+			"queue", queue, "jobs", e.Jobs)
 	}
 }
 

@@ -116,7 +116,8 @@ func (d *doctor) logMajority() {
 	switch d.minority = d.b.Node.Peers.LacksMajority(); {
 	case d.minority == was:
 	case d.minority:
-		d.b.Log.Warn("this node waits for a majority", "voters", d.b.Node.Peers.Voters())
+		d.b.Log.Warn("this node waits for a majority; this is normal just after a start, otherwise start the other nodes or fix the network",
+			"voters", d.b.Node.Peers.Voters())
 		d.b.eachClient((*Client).Wake) // waiting commands end
 	default:
 		d.b.Log.Info("this node has a majority", "voters", d.b.Node.Peers.Voters())
@@ -167,7 +168,8 @@ func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 		b.Log.Info("this node works again", "after", now.Sub(d.faultFrom).Round(checkEvery))
 	case recovering:
 	default:
-		b.Log.Error("this node cannot work, and leaves its jobs to the other nodes", "reason", next.Reason)
+		b.Log.Error("this node cannot work, and leaves its jobs to the other nodes; fix the reported reason, see docs/operate/troubleshooting.md",
+			"reason", next.Reason)
 	}
 }
 

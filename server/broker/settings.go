@@ -96,7 +96,8 @@ func (b *Broker) WarnOfPatterns(patterns ...string) {
 	book := b.Node.Rules.Book()
 	for _, p := range patterns {
 		if rules.HasBrackets(p) && !book.MeansClasses(p) {
-			b.Log.Warn("the brackets of a pattern are literal, as in version 0.3", "pattern", p)
+			b.Log.Warn("the brackets of a pattern are literal, as in version 0.3; to make [a-c] a range, send QUNSET and QSET as a user with ~*",
+				"pattern", p)
 		}
 	}
 	b.warnOfHidden(patterns)

@@ -83,7 +83,8 @@ func (s *Store) refresh() {
 	s.versions = versions
 	config, err := s.load()
 	if err != nil {
-		s.log.Warn("the TLS certificates have changed and cannot be used; those before stay in force", "cert", s.files.Cert, "error", err)
+		s.log.Warn("the TLS certificates have changed and cannot be used; those before stay in force; "+
+			"replace the files with a valid certificate and its key", "cert", s.files.Cert, "error", err)
 		return
 	}
 	s.config = config

@@ -103,7 +103,7 @@ func (c *Conn) Serve() {
 	defer c.close()
 	defer func() {
 		if p := recover(); p != nil {
-			c.b.Log.Error("a command panicked; its connection is closed", "client", c.Client.Addr,
+			c.b.Log.Error("a command panicked; its connection is closed; please report this bug with the whole line", "client", c.Client.Addr,
 				"command", c.Client.LastCommand(), "panic", p, "stack", string(debug.Stack()))
 		}
 	}()

@@ -41,7 +41,7 @@ func (g *Guest) Serve(quit <-chan struct{}) {
 	defer g.s.Close()
 	defer func() {
 		if p := recover(); p != nil {
-			g.b.Log.Error("a command panicked; its connection is closed", "client", client.Addr,
+			g.b.Log.Error("a command panicked; its connection is closed; please report this bug with the whole line", "client", client.Addr,
 				"command", client.LastCommand(), "panic", p, "stack", string(debug.Stack()))
 		}
 	}()

@@ -53,8 +53,10 @@ func (c *Conn) logSlow() {
 	switch err := c.out.failed(); {
 	case !errors.Is(err, errOverrun) && !errors.Is(err, errBehind) && !errors.Is(err, errStalled):
 	case c.Client.Subscribed():
-		c.b.Log.Warn("a subscriber does not keep up and is closed", "client", c.Client.Addr, "reason", err)
+		c.b.Log.Warn("a subscriber does not keep up and is closed; make it read faster, or raise client-output-buffer-limit",
+			"client", c.Client.Addr, "reason", err)
 	case c.Client.Monitor.Load():
-		c.b.Log.Warn("a monitor does not keep up and is closed", "client", c.Client.Addr, "reason", err)
+		c.b.Log.Warn("a monitor does not keep up and is closed; make it read faster, or raise client-output-buffer-limit",
+			"client", c.Client.Addr, "reason", err)
 	}
 }

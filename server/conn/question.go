@@ -17,7 +17,8 @@ func Answer(b *broker.Broker, commands *session.Commands, q *ask.Question) {
 	q.Answer(func(request []byte) []byte {
 		defer func() {
 			if p := recover(); p != nil {
-				b.Log.Error("a command panicked; its connection is closed", "client", client.Addr, "panic", p, "stack", string(debug.Stack()))
+				b.Log.Error("a command panicked; its connection is closed; please report this bug with the whole line",
+					"client", client.Addr, "panic", p, "stack", string(debug.Stack()))
 			}
 		}()
 		return session.AnswerInquiry(b, commands, client, request)

@@ -72,7 +72,8 @@ func (r *route) takes(name, verb string) bool {
 // warnOfNewMeanings logs the parameters that version 0.2 read differently.
 func (g gateway) warnOfNewMeanings(r *http.Request, verb string, exact map[string]string) {
 	warn := func(now string) {
-		g.hourly(r.Pattern+now).Warn("a request means something else than in version 0.2", "request", r.Pattern, "now", now, "client", r.RemoteAddr)
+		g.hourly(r.Pattern+now).Warn("a request means something else than in version 0.2; check the program that sent it",
+			"request", r.Pattern, "now", now, "client", r.RemoteAddr)
 	}
 	for _, name := range [...]string{"unique", "queue"} {
 		if value := exact[name]; value != strings.TrimSpace(value) {
@@ -88,6 +89,6 @@ func (g gateway) warnOfNewMeanings(r *http.Request, verb string, exact map[strin
 
 // warnIgnored logs that a part of a request has no effect. Only name may come from the client.
 func (g gateway) warnIgnored(r *http.Request, what, name string) {
-	g.hourly(r.Pattern+what).Warn("a part of a request is ignored", "request", r.Pattern,
+	g.hourly(r.Pattern+what).Warn("a part of a request is ignored; correct the program that sent it", "request", r.Pattern,
 		"ignored", strings.TrimSpace(what+" "+name[:min(len(name), 100)]), "client", r.RemoteAddr)
 }

@@ -108,7 +108,8 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 func (n *Node) reportInvalid(from nodeset.ID, err error) {
 	count := n.invalid.Add(1)
 	peer := hex.EncodeToString(from[:])
-	n.Peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "a message of a peer makes no sense and is dropped",
+	n.Peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "a message of a peer makes no sense and is dropped; "+
+		"compare the versions of both nodes, and report a bug if they are the same",
 		"peer", peer, "error", err, "dropped", count)
 }
 

@@ -50,10 +50,12 @@ func (s *Scheduler) Changed(name string) {
 	case restore:
 		s.restoreProgress(stored, planned.Schedule)
 	case isNew && planned.times == nil:
-		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule cannot be read", "schedule", name,
+		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule cannot be read; "+
+			"correct what the warning names, see docs/reference/schedules.md", "schedule", name,
 			"warning", s.cache.unreadable(stored.Text))
 	case isNew && s.warning(planned.times) != "":
-		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule may not mean what it seems to", "schedule", name,
+		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule may not mean what it seems to; "+
+			"correct what the warning names, see docs/reference/schedules.md", "schedule", name,
 			"warning", s.warning(planned.times))
 	}
 }

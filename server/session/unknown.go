@@ -31,7 +31,7 @@ func (s *Session) refuseUnknown(args [][]byte) (refusal string) {
 		s.Closing = true
 		return errProxy
 	case arg.Is(name, "POST") || arg.Is(name, "HOST:"):
-		s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it",
+		s.Log.Warn("an HTTP request came to the RESP port; its connection is closed, as a web page may have sent it; point HTTP clients at http-port",
 			"client", s.Client.Addr)
 		s.Closing = true
 	}
@@ -55,7 +55,7 @@ func (s *Session) logUnsupported(name string) {
 	}
 	name = strings.ToUpper(name)
 	if s.Commands.noteLogged(name) {
-		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/lists.md says which programs work",
+		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/migrate/redis.md says which programs work",
 			"command", name, "instead", instead, "client", s.Client.Addr)
 	}
 }

@@ -79,7 +79,8 @@ func aclSetUser(s *session.Session, rest [][]byte) {
 		return
 	}
 	if warning != "" {
-		s.Hourly("acl setuser").Warn("the configuration may not mean what it seems to", "user", name, "warning", warning)
+		s.Hourly("acl setuser").Warn("the configuration may not mean what it seems to; correct what the warning names",
+			"user", name, "warning", warning)
 	}
 	s.Closing = s.CloseUnauthorized(old, s.Client, false) || s.Closing
 	s.Reply.Status("OK")

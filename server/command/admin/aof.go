@@ -12,7 +12,7 @@ func BgRewriteAOF(s *session.Session, _ [][]byte) {
 	log := s.Log // the session may end before the rewrite
 	err := s.Rewrite(func(err error) {
 		if err != nil {
-			log.Warn("rewriting the append-only file failed", "error", err)
+			log.Warn("rewriting the append-only file failed; no job is lost: fix the error and repeat the command", "error", err)
 			return
 		}
 		log.Info("the append-only file was rewritten")

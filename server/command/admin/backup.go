@@ -35,7 +35,7 @@ func Backup(s *session.Session, args [][]byte) {
 	began := time.Now()
 	made, err := s.Node.AOF.Backup(ctx, path)
 	if err != nil {
-		s.Log.Warn("a backup was not made", "path", path, "error", err, "client", s.Client.Addr)
+		s.Log.Warn("a backup was not made; no job is lost: fix the error and repeat BACKUP", "path", path, "error", err, "client", s.Client.Addr)
 		s.Fail(backupError(err, resp.Echo([]byte(path)), cfg.AOFDir()))
 		return
 	}

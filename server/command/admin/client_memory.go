@@ -19,7 +19,7 @@ func clientNoEvict(s *session.Session, mode []byte) {
 	case !on && !arg.Is(mode, "OFF"):
 		s.Fail(fault.ErrSyntax)
 	case on && !mayKill:
-		s.Hourly("NO-EVICT of "+u.Name).Warn("a part of a request is ignored", "request", "CLIENT NO-EVICT ON",
+		s.Hourly("NO-EVICT of "+u.Name).Warn("a part of a request is ignored; correct the program that sent it", "request", "CLIENT NO-EVICT ON",
 			"ignored", "the exemption, which needs +client|kill and ~*", "user", u.Name, "client", s.Client.Addr)
 		s.Reply.Status("OK")
 	default:

@@ -33,7 +33,9 @@ func clientTracking(s *session.Session, rest [][]byte) {
 				o.Redirect = redirectTarget(s, rest[i])
 			}
 			if o.Redirect == nil && s.WarnedOfRedirect.CompareAndSwap(false, true) { // released versions accept it
-				s.Log.Warn("CLIENT TRACKING cannot redirect to that connection", "client", s.Client.Addr)
+				s.Log.Warn("CLIENT TRACKING cannot redirect to that connection; "+
+					"invalidations go to the client itself, which needs RESP3; "+
+					"name a connection to the same node that has the same user or subscribes to __redis__:invalidate", "client", s.Client.Addr)
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func configSet(s *session.Session, pairs []string) {
 	case errors.As(err, &invalid):
 		s.Errorf("ERR Invalid argument '%s' for CONFIG SET '%s': %s", resp.Echo([]byte(invalid.Value)), resp.Echo([]byte(invalid.Name)), invalid.Why)
 	case len(pairs) == 2 && strings.EqualFold(pairs[0], "appendonly"):
-		s.Log.Warn("the append-only file could not be switched", "to", pairs[1], "error", err)
+		s.Log.Warn("the append-only file could not be switched; fix the error and repeat CONFIG SET", "to", pairs[1], "error", err)
 		s.Errorf("ERR Unable to turn %s AOF. Check server logs: %s", map[bool]string{true: "on", false: "off"}[strings.EqualFold(pairs[1], "yes")], err)
 	default:
 		s.Errorf("ERR %s", err)
@@ -139,7 +139,8 @@ func configRewrite(s *session.Session) {
 	case errors.Is(err, config.ErrNoFile):
 		s.Reply.Error("ERR The server is running without a config file")
 	default:
-		s.Log.Warn("rewriting the configuration file failed", "file", s.Config.File(), "error", err)
+		s.Log.Warn("rewriting the configuration file failed; check permissions and free space, then repeat CONFIG REWRITE",
+			"file", s.Config.File(), "error", err)
 		s.Errorf("ERR Rewriting config file: %s", err)
 	}
 }

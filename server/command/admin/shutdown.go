@@ -16,7 +16,7 @@ func Shutdown(s *session.Session, args [][]byte) {
 	}
 	if len(args) == 2 {
 		if err := s.RewriteAndWait(); err != nil {
-			s.Log.Warn("SHUTDOWN REWRITE-AOF: rewriting the append-only file failed", "error", err)
+			s.Log.Warn("SHUTDOWN REWRITE-AOF: rewriting the append-only file failed; no job is lost: fix the error and repeat the command", "error", err)
 			s.Reply.Error("ERR Errors trying to SHUTDOWN. Check logs.")
 			return
 		}

@@ -167,7 +167,8 @@ func Unschedule(s *session.Session, args [][]byte) {
 
 // warnOfOtherDatabase logs that a command has passed over a schedule which it reached in version 0.2.
 func warnOfOtherDatabase(s *session.Session, command string) {
-	s.Hourly(command+" after SELECT").Warn("a request means something else than in version 0.2", "request", command+" after SELECT",
+	s.Hourly(command+" after SELECT").Warn("a request means something else than in version 0.2; check the program that sent it",
+		"request", command+" after SELECT",
 		"now", "it leaves out the schedules of other databases; database 0 reaches all", "client", s.Client.Addr)
 }
 

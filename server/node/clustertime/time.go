@@ -129,7 +129,8 @@ func (c *Time) Receive(from uint16, payload []byte) error {
 	if offset, _ := c.table.Offset(now, from); max(offset, -offset) > alarmingOffset {
 		id := c.peers.Index.ID(from)
 		peer := hex.EncodeToString(id[:])
-		c.peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "the clocks of two nodes differ; synchronise them",
+		c.peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "the clocks of two nodes differ; synchronise them; "+
+			"run NTP, and watch clock_offset_ms in INFO cluster",
 			"peer", peer, "clock_offset_ms", offset)
 	}
 	return nil

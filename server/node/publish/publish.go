@@ -90,7 +90,8 @@ func (pb *Publisher) Publish(channel, message []byte) {
 		case st.Outbox+len(frame) > publishBacklog || !pb.peers.Links.Post(id, frame, nil):
 			pb.unpublished.Add(1)
 			peer := hex.EncodeToString(id[:])
-			pb.peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "a node does not keep up and misses messages of PUBLISH", "peer", peer)
+			pb.peers.Warnings.Say(slog.LevelWarn, admission.Known(peer), "a node does not keep up and misses messages of PUBLISH; "+
+				"publish less (jobs are not affected)", "peer", peer)
 		}
 	}
 }
