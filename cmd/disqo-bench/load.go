@@ -12,24 +12,24 @@ import (
 
 func makeLoad(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	var o load.Options
-	f := flags("load", "Loads a broker that runs, phase by phase, and prints jobs a second.", stderr)
-	f.StringVar(&o.Protocol, "protocol", "disque", "what to speak: "+strings.Join(load.Protocols, ", "))
+	f := flags("load", "Puts load on a running broker, and prints the jobs per second of each phase.", stderr)
+	f.StringVar(&o.Protocol, "protocol", "disque", "protocol to use: "+strings.Join(load.Protocols, ", "))
 	f.IntVar(&o.Producers, "producers", 16, "connections that add jobs")
 	f.IntVar(&o.Consumers, "consumers", 16, "connections that get and acknowledge jobs")
 	f.IntVar(&o.Idle, "idle", 0, "connections that do nothing")
 	f.IntVar(&o.Jobs, "jobs", 100_000, "jobs in each phase")
-	f.IntVar(&o.Size, "size", 128, "bytes of a body")
+	f.IntVar(&o.Size, "size", 128, "body size in bytes")
 	f.IntVar(&o.Depth, "depth", 1, "adds in one write, and jobs in one fetch and one acknowledgement")
-	f.IntVar(&o.Backlog, "backlog", 10_000, "in both, jobs added and not acknowledged at which producers pause")
-	f.IntVar(&o.Rate, "rate", 1000, "in deliver, jobs a second")
+	f.IntVar(&o.Backlog, "backlog", 10_000, "in the phase both, producers pause at this many unfinished jobs")
+	f.IntVar(&o.Rate, "rate", 1000, "jobs per second in the phase deliver")
 	f.IntVar(&o.Copies, "copies", 0, "nodes that must have a job before its producer is answered; 0: what the broker does")
 	f.StringVar(&o.Queue, "queue", "bench", "the queue; nobody else should use it")
 	f.IntVar(&o.Queues, "queues", 1, "queues that the jobs are spread over; more than one in produce and consume only")
 	f.IntVar(&o.Groups, "groups", 0, "groups that the jobs are spread over")
 	addrs := f.String("addr", "127.0.0.1:7711", "the broker, or its nodes, separated by commas")
 	phases := f.String("phases", strings.Join(load.Phases[:3], ","), "what to do, in order: "+strings.Join(load.Phases, ", "))
-	asJSON := f.Bool("json", false, "the results as JSON on standard output")
-	progress := f.Bool("progress", false, "a line a second on standard error")
+	asJSON := f.Bool("json", false, "print the results as JSON")
+	progress := f.Bool("progress", false, "print progress every second to standard error")
 	if err := parse(f, args); err != nil {
 		return err
 	}

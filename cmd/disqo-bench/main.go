@@ -15,13 +15,13 @@ import (
 	"syscall"
 )
 
-const usage = `Usage: disqo-bench [load] [flags]          load a broker that runs, and print jobs a second
+const usage = `Usage: disqo-bench [load] [flags]          measure the throughput of a running broker
        disqo-bench compare [flags]         start brokers, and measure them side by side
-       disqo-bench scale [flags]           name the commands that get slower at ten times the size
-       disqo-bench page [flags]            make a page of what compare measured
+       disqo-bench scale [flags]           find the commands that get slower at ten times the size
+       disqo-bench page [flags]            write the results of compare into a page
        disqo-bench torture kill [flags]    kill a broker again and again, and look for lost jobs
-       disqo-bench torture cluster [flags] part, kill and freeze nodes of a cluster, and look for lost jobs
-       disqo-bench sim [flags]             simulate clusters for hours in seconds, and look for broken promises
+       disqo-bench torture cluster [flags] partition, kill and freeze nodes of a cluster, and look for lost jobs
+       disqo-bench sim [flags]             simulate clusters with faults, and check the guarantees
 
 disqo-bench <command> -h lists the flags of a command. The exit code is 0 if all
 is well, 1 if not, and 2 for a wrong command line.

@@ -18,17 +18,17 @@ Times are the CPU time of all nodes on Linux, and elapsed time elsewhere.
 
 Sorted sets with 100,000 and a million members: -only zset -members 100000`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "disqo's binary")
-	f.StringVar(&o.Dir, "dir", "", "where to make a directory for the run; default the system's for temporary files")
+	f.StringVar(&o.Dir, "dir", "", "directory for temporary files (default: the system's)")
 	f.StringVar(&o.Only, "only", "", "a regular expression that selects rows of the report, such as 'INFO|idle'")
-	f.IntVar(&o.Nodes, "nodes", 1, "of the cluster; clients use a node other than the leader")
-	f.IntVar(&o.Size[compare.Queues], "queues", 5000, "with one job each, at the smaller size")
-	f.IntVar(&o.Size[compare.Jobs], "jobs", 5000, "in one queue, and as many in one list")
+	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes; clients use a node other than the leader")
+	f.IntVar(&o.Size[compare.Queues], "queues", 5000, "number of queues with one job each, at the smaller size")
+	f.IntVar(&o.Size[compare.Jobs], "jobs", 5000, "number of jobs in one queue, and in one list")
 	f.IntVar(&o.Size[compare.Patterns], "patterns", 90, "globs with settings, and as many names with settings, schedules and subscriptions")
-	f.IntVar(&o.Size[compare.Groups], "groups", 2000, "of one FAIR queue")
-	f.IntVar(&o.Size[compare.Clients], "clients", 300, "consumers that wait")
-	f.IntVar(&o.Size[compare.Members], "members", 5000, "of one sorted set")
+	f.IntVar(&o.Size[compare.Groups], "groups", 2000, "number of groups in one FAIR queue")
+	f.IntVar(&o.Size[compare.Clients], "clients", 300, "number of waiting workers")
+	f.IntVar(&o.Size[compare.Members], "members", 5000, "number of members in one sorted set")
 	f.DurationVar(&o.Sample, "sample", 10*time.Millisecond, "for how long a command is repeated in one sample; the idle node gets 300 times that")
-	asJSON := f.Bool("json", false, "the report as JSON on standard output")
+	asJSON := f.Bool("json", false, "print the report as JSON")
 	if err := parse(f, args); err != nil {
 		return err
 	}

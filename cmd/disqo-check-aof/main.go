@@ -17,22 +17,22 @@ import (
 	"github.com/disqo/disqo/aof"
 )
 
-const usage = `Usage: disqo-check-aof DIR                  verify: segments, records, jobs, damage
-       disqo-check-aof --dump DIR           print every record, one a line
+const usage = `Usage: disqo-check-aof DIR                  check an append-only file (AOF) for damage
+       disqo-check-aof --dump DIR           print every record, one per line
        disqo-check-aof --json DIR           print every record as JSON, then the report
-       disqo-check-aof --repair DIR         say what a repair would lose
-       disqo-check-aof --repair --yes DIR   repair
+       disqo-check-aof --repair DIR         show what a repair would lose
+       disqo-check-aof --repair --yes DIR   repair the AOF
 
 DIR is the AOF's directory: appendonlydir in the broker's dir. Stop the broker
 first. Only --repair --yes changes anything.
 
-  --bodies        with --dump: whole bodies, not only their first 64 bytes
-  --verify-only   with --json: only the report
-  --yes           with --repair: do it
+  --bodies        with --dump: print whole bodies, not only their first 64 bytes
+  --verify-only   with --json: print only the report
+  --yes           with --repair: really change the files
 
-Exit codes: 0 the AOF is whole: stopped cleanly or killed, switched off, empty
-            1 wrong usage, or an error that says nothing of the AOF
-            2 the end is torn: the broker cuts it when it starts
+Exit codes: 0 the AOF is intact, empty or switched off
+            1 wrong usage, or an error that prevented the check
+            2 the last write is incomplete: the broker removes it when it starts
             3 corrupt: the broker does not start; see --repair
             4 written by a newer version: use that one
 `

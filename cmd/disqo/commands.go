@@ -26,10 +26,10 @@ type command struct {
 func commands() []command {
 	showTop := func(args []string, stdout, stderr io.Writer) int { return top.Run(args, os.Stdin, stdout, stderr) }
 	return []command{
-		{name: "top", args: " [host:port] [options]", help: "show a broker on the terminal, live", run: showTop},
+		{name: "top", args: " [host:port] [options]", help: "watch the nodes and queues of a cluster in the terminal", run: showTop},
 		{name: "completion", args: " bash | zsh | fish", help: "print a completion script for a shell", run: completion},
-		{name: "import", args: " [options] URL", help: "bring the queues of a running Redis or beanstalkd into a broker", run: moveJobs},
-		{name: "import-disque", args: " [options] file.aof ...", help: "put the jobs of append-only files of Disque into a broker", run: importDisque},
+		{name: "import", args: " [options] URL", help: "import the queues of a running Redis or beanstalkd", run: moveJobs},
+		{name: "import-disque", args: " [options] file.aof ...", help: "import jobs from the append-only files of Disque", run: importDisque},
 		{name: "help", args: " [command | option | directive]", help: "explain a command, an option or a directive", run: help},
 		{name: "version", help: "print the version", run: printVersion},
 	}
@@ -40,9 +40,9 @@ func optionCommands() []command {
 	return []command{
 		{name: "help", short: "-h", help: "list all commands, options and directives", run: printUsage},
 		{name: "version", short: "-v", help: "print the version", run: printVersion},
-		{name: "healthcheck", help: "ask whether the broker that was started with the same arguments lives", run: healthcheck},
-		{name: "readycheck", help: "ask whether clients should be sent to it", run: readycheck},
-		{name: "configcheck", help: "check whether this user can start a broker on this machine with the configuration, and print its warnings", run: configcheck},
+		{name: "healthcheck", help: "ask a running broker whether it is alive", run: healthcheck},
+		{name: "readycheck", help: "ask a running broker whether it is ready for clients", run: readycheck},
+		{name: "configcheck", help: "check that the configuration works for this user on this machine, and print its warnings", run: configcheck},
 	}
 }
 

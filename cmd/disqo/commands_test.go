@@ -20,6 +20,7 @@ func TestHelp(t *testing.T) {
 		require.Empty(t, errOut)
 		require.True(t, strings.HasPrefix(out, "Usage: disqo [file | -] [--directive value ...]\n"), out)
 		require.Contains(t, out, "\n       disqo top [host:port] [options]\n       disqo completion bash | zsh | fish\n")
+		require.Regexp(t, `(?s)\nCommon directives[^\n]*\n\n  port .*\nOther directives.*have no effect:\n\n  activerehashing `, out)
 		for _, d := range config.Directives() {
 			require.Regexp(t, `(?m)^  `+regexp.QuoteMeta(d.Name)+` .+\n      .*`+regexp.QuoteMeta(d.Help), out, "a directive, its default and what it is")
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/disqo/disqo/server/config"
@@ -28,7 +29,7 @@ func help(args []string, stdout, stderr io.Writer) int {
 	}
 	for _, d := range config.Directives() {
 		if d.Name == topic || d.Alias == topic && topic != "" {
-			describeDirective(stdout, d)
+			describeDirectives(stdout, d)
 			return 0
 		}
 	}
@@ -42,40 +43,68 @@ func printUsage(_ []string, stdout, _ io.Writer) int {
 		fmt.Fprintf(stdout, "       disqo %s%s\n", c.name, c.args)
 	}
 	fmt.Fprint(stdout, `
-Disqo is a distributed in-memory job broker that speaks RESP. Without arguments
-it serves clients on port 7711. A configuration file has one directive a line.
-The same directives can be given as options, which win.
+Disqo is a distributed job broker that speaks the Redis protocol. Without
+arguments, it listens on port 7711 and keeps jobs in memory only.
 
-Commands; a configuration file of such a name is ./top:
+Configure it with directives, either in a file ("appendonly yes", one per line)
+or as options (--appendonly yes). Options override the file. Use - to read the
+file from standard input, and a path such as ./top if it is named like a command.
+
+Common directives, with their defaults:
 
 `)
+	common, others, ignored := groupDirectives()
+	describeDirectives(stdout, common...)
+	fmt.Fprint(stdout, "\nCommands:\n\n")
 	for _, c := range commands() {
 		describe(stdout, c.name, c.help)
 	}
 	fmt.Fprint(stdout, `
-Options that do not start a broker. They may stand anywhere among its arguments;
-exit code 0 means yes:
+Options that do not start a broker. Give a check the same arguments as the
+broker; it exits with 0 if it passes:
 
 `)
 	for _, q := range optionCommands() {
 		describe(stdout, "--"+q.name, q.help)
 	}
-	fmt.Fprint(stdout, "\nDirectives, with their defaults:\n\n")
-	for _, d := range config.Directives() {
-		describeDirective(stdout, d)
-	}
+	fmt.Fprint(stdout, "\nOther directives, with their defaults:\n\n")
+	describeDirectives(stdout, others...)
+	fmt.Fprint(stdout, "\nDirectives of Disque that have no effect:\n\n")
+	describeDirectives(stdout, ignored...)
 	return 0
+}
+
+// commonDirectives are those that most installations set, in the order of the help text.
+var commonDirectives = []string{"port", "bind", "dir", "appendonly", "maxmemory", "requirepass", "http-port", "join", "cluster-secret"}
+
+// groupDirectives puts each directive into one section of the help text.
+func groupDirectives() (common, others, ignored []config.Doc) {
+	common = make([]config.Doc, len(commonDirectives))
+	for _, d := range config.Directives() {
+		place := slices.Index(commonDirectives, d.Name)
+		switch {
+		case place >= 0:
+			common[place] = d
+		case d.NoEffect:
+			ignored = append(ignored, d)
+		default:
+			others = append(others, d)
+		}
+	}
+	return common, others, ignored
 }
 
 func describe(w io.Writer, name, help string) { fmt.Fprintf(w, "  %s\n      %s\n", name, help) }
 
-func describeDirective(w io.Writer, d config.Doc) {
-	def, help := d.Default, d.Help
-	if def == "" {
-		def = `""`
+func describeDirectives(w io.Writer, docs ...config.Doc) {
+	for _, d := range docs {
+		def, help := d.Default, d.Help
+		if def == "" {
+			def = `""`
+		}
+		if d.Values != "" {
+			help += " (" + d.Values + ")"
+		}
+		describe(w, d.Name+" "+def, help)
 	}
-	if d.Values != "" {
-		help += " (" + d.Values + ")"
-	}
-	describe(w, d.Name+" "+def, help)
 }

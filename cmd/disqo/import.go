@@ -17,17 +17,19 @@ import (
 const (
 	importUsage = `Usage: disqo import-disque [options] file.aof ...
 
-Puts the jobs that are live at the end of an append-only file of Disque into a
-running broker, or a new append-only file (--into). Stop Disque first. Of a cluster name the files of all its nodes at
-once: a job that several of them have is put once. The jobs get new ids; they keep
-queue, body, RETRY, REPLICATE, and what is left of TTL and DELAY.
+Imports the unfinished jobs in Disque's append-only files into a running broker,
+or into a new append-only file (--into). Stop Disque first. For a cluster, name
+the files of all nodes in one command, so that each job is imported only once.
+
+Jobs get new IDs. They keep their queue, body, RETRY and REPLICATE, and the
+remainder of their TTL and DELAY.
 
 `
 	importCodes = `
 Exit codes: 0 done
-            1 nothing was put: wrong usage, no broker, or a file cannot be read
-            2 stopped in the middle: say the same again with --resume
-            3 nothing was put: a file is corrupt
+            1 nothing was imported: wrong usage, no broker, or a file cannot be read
+            2 interrupted: run the same command again with --resume
+            3 nothing was imported: a file is corrupt
 `
 )
 
@@ -76,7 +78,7 @@ func importDisque(args []string, stdout, stderr io.Writer) int {
 func brokerFlags(command string, o *client.Options) *flag.FlagSet {
 	f := flag.NewFlagSet(command, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	f.StringVar(&o.Addr, "to", client.DefaultAddr, "`host:port` of the broker's RESP port; without it "+client.DefaultAddr)
+	f.StringVar(&o.Addr, "to", client.DefaultAddr, "`host:port` of the broker; the default is "+client.DefaultAddr)
 	o.Flags(f)
 	return f
 }
@@ -84,14 +86,14 @@ func brokerFlags(command string, o *client.Options) *flag.FlagSet {
 // importFlags returns the options of import-disque.
 func importFlags(o *importOptions) *flag.FlagSet {
 	f := brokerFlags("import-disque", &o.Options)
-	f.StringVar(&o.into, "into", "", "`directory` to make a new append-only file in, for a broker that is started with it as dir and appendonly yes; "+
-		"no broker runs meanwhile, and each job is on that one node")
-	f.BoolVar(&o.dryRun, "dry-run", false, "only say which jobs there are, and what would be lost")
-	f.UintVar(&o.replicate, "replicate", 0, "at most this `number` of copies of each job")
-	f.BoolVar(&o.rewritten, "rewritten", false, "the file was written by SHUTDOWN REWRITE-AOF: put also jobs with RETRY 0 that it shows as "+
-		"queued or delayed; without it none are put, as Disque does not log which were delivered")
-	f.StringVar(&o.progress, "progress", "", "`file` that keeps which jobs were put, with their old and new ids; without it the first file's name and .imported")
-	f.BoolVar(&o.resume, "resume", false, "go on with an import that stopped")
+	f.StringVar(&o.into, "into", "", "write a new append-only file in this `directory` instead of connecting to a broker; "+
+		"then start one node with it as dir, and with appendonly yes")
+	f.BoolVar(&o.dryRun, "dry-run", false, "report the jobs and what would be lost, but import nothing")
+	f.UintVar(&o.replicate, "replicate", 0, "make at most this `number` of copies of each job")
+	f.BoolVar(&o.rewritten, "rewritten", false, "also import queued and delayed jobs with RETRY 0; use this only after SHUTDOWN REWRITE-AOF, "+
+		"because Disque does not otherwise record which of them it has delivered")
+	f.StringVar(&o.progress, "progress", "", "`file` that records the old and new ID of each imported job (default: the first file's name plus .imported)")
+	f.BoolVar(&o.resume, "resume", false, "continue an interrupted import")
 	return f
 }
 

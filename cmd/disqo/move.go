@@ -20,19 +20,19 @@ const (
 	moveUsage = `Usage: disqo import [options] beanstalk://host[:port]
        disqo import [options] redis[s]://[user:password@]host[:port][/database]
 
-Brings the queues of a running server into a running broker. Stop its producers
-and workers first. After an interruption, run the same command again.
+Imports the queues of a running Redis or beanstalkd into a running broker. Stop
+producers and workers first. After an interruption, run the same command again.
 
 From Redis, it copies lists and sorted sets with their order, database and expiry
-time, and names the other keys. It changes neither Redis nor a key that the broker
-had. Start the broker's workers afterwards: a key that they empty would be copied
-again. rediss:// is TLS. The password of Redis is safer in REDISCLI_AUTH.
-While a key is unfinished, the broker also has the list <key>.disqo-import.
+time, and reports the keys that it skips. It changes neither Redis nor keys that
+the broker already has. Start workers only afterwards, because a key that they
+empty would be copied again. Use rediss:// for TLS, and REDISCLI_AUTH for the
+password. The list <key>.disqo-import marks a key that is not complete yet.
 
-From beanstalkd, it moves the jobs: each is deleted there when the broker has it.
-The jobs keep tube, priority, TTR, order, burial and what is left of their delay,
-and never expire. They get new numbers and counters. A paused tube is paused in
-the broker too, until you resume it.
+From beanstalkd, it moves the jobs: each is deleted there once the broker has it.
+Jobs keep their tube, priority, TTR, order and remaining delay, and never expire.
+Buried jobs stay buried. All get new numbers and counters. A paused tube stays
+paused until you resume it.
 
 `
 	moveCodes = `
@@ -87,7 +87,7 @@ func moveJobs(args []string, stdout, stderr io.Writer) int {
 // moveFlags returns the options of import.
 func moveFlags(o *moveOptions) *flag.FlagSet {
 	f := brokerFlags("import", &o.Options)
-	f.BoolVar(&o.dryRun, "dry-run", false, "only count the jobs of the source")
+	f.BoolVar(&o.dryRun, "dry-run", false, "count the jobs at the source, but import nothing")
 	o.redis.flags(f)
 	return f
 }

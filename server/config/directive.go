@@ -92,6 +92,7 @@ type Doc struct {
 	Words    []string // the allowed words; nil if other values are allowed. Must not be modified.
 	Help     string   // one line
 	Settable bool     // CONFIG SET can change it
+	NoEffect bool     // accepted only for compatibility
 }
 
 // Directives describes all directives, sorted by name.
@@ -124,5 +125,5 @@ func (d *directive) doc(defaults *Config) Doc {
 	if entries := d.entries(defaults); len(entries) > 0 && !slices.Equal(entries[0].args, []string{""}) {
 		def = joinArgs(entries[0].args)
 	}
-	return Doc{Name: d.name, Alias: alias, Default: def, Values: d.values, Words: d.words, Help: help, Settable: d.has(settable)}
+	return Doc{Name: d.name, Alias: alias, Default: def, Values: d.values, Words: d.words, Help: help, Settable: d.has(settable), NoEffect: d.has(noEffect)}
 }

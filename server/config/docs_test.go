@@ -60,7 +60,7 @@ func docsTables(t *testing.T) string {
 	}
 	var page strings.Builder
 	for _, heading := range all {
-		_, _ = fmt.Fprintf(&page, "\n## %s\n\n| directive | default | values | CONFIG SET | |\n|---|---|---|---|---|\n%s", heading, rows[heading])
+		_, _ = fmt.Fprintf(&page, "\n## %s\n\n| directive | default | values | CONFIG SET | description |\n|---|---|---|---|---|\n%s", heading, rows[heading])
 	}
 	return page.String()
 }

@@ -39,15 +39,15 @@ type Options struct {
 // Flags adds all options except the address to the flags of a command. They have the same names as the options of
 // redis-cli.
 func (o *Options) Flags(f *flag.FlagSet) {
-	f.StringVar(&o.User, "user", "", "`name` of the user, for AUTH name password")
-	f.StringVar(&o.Password, "password", "", "`password` of the broker or of the user; better in the environment, as "+passwordEnv+
-		", as others on this machine can see the command line")
-	f.BoolVar(&o.TLS, "tls", false, "speak TLS, to a tls-port")
-	f.StringVar(&o.CACert, "cacert", "", "`file` of the CA that the broker's certificate must be of, PEM; without it the system's CAs are trusted")
-	f.StringVar(&o.Cert, "cert", "", "`file` of a certificate to show to the broker, PEM; goes with --key")
-	f.StringVar(&o.Key, "key", "", "`file` of the key of that certificate, PEM")
-	f.StringVar(&o.SNI, "sni", "", "`name` that the broker's certificate must be for, if it is not the host's")
-	f.BoolVar(&o.Insecure, "insecure", false, "trust any certificate: whoever is in between reads all, and the password")
+	f.StringVar(&o.User, "user", "", "log in with this user `name`")
+	f.StringVar(&o.Password, "password", "", "log in with this `password`; prefer the environment variable "+passwordEnv+
+		", because other users can see the command line")
+	f.BoolVar(&o.TLS, "tls", false, "connect with TLS")
+	f.StringVar(&o.CACert, "cacert", "", "PEM `file` with the CA that signed the broker's certificate (default: the system's CAs)")
+	f.StringVar(&o.Cert, "cert", "", "PEM `file` with a client certificate; needs --key")
+	f.StringVar(&o.Key, "key", "", "PEM `file` with the private key for --cert")
+	f.StringVar(&o.SNI, "sni", "", "server `name` to expect in the broker's certificate (default: the host)")
+	f.BoolVar(&o.Insecure, "insecure", false, "do not verify the broker's certificate; an attacker could then read the password and all jobs")
 }
 
 // Complete reads the password from the environment if the command line has none. It returns an error if the options
@@ -119,11 +119,20 @@ func Parse(f *flag.FlagSet, args []string) (words []string, err error) {
 }
 
 // Describe prints each option and its description.
+// The command's own options come before those for logging in and TLS, which fewer users need.
 func Describe(w io.Writer, f *flag.FlagSet) {
+	shared := flag.NewFlagSet("", flag.ContinueOnError)
+	new(Options).Flags(shared)
+	var own, connection strings.Builder
 	f.VisitAll(func(f *flag.Flag) {
+		section := &own
+		if shared.Lookup(strings.TrimPrefix(f.Name, "source-")) != nil {
+			section = &connection
+		}
 		value, help := flag.UnquoteUsage(f)
-		fmt.Fprintf(w, "  %s\n      %s\n", strings.TrimSpace(Dashed(f.Name)+" "+value), help)
+		fmt.Fprintf(section, "  %s\n      %s\n", strings.TrimSpace(Dashed(f.Name)+" "+value), help)
 	})
+	fmt.Fprintf(w, "Options:\n\n%s\nAuthentication and TLS:\n\n%s", &own, &connection)
 }
 
 // Dashed returns an option with its dashes: -n or --name.

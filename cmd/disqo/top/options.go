@@ -36,9 +36,9 @@ func flags(o *options) *flag.FlagSet {
 	f := flag.NewFlagSet("disqo top", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	o.Flags(f)
-	f.DurationVar(&o.interval, "interval", time.Second, "`time` between two looks, 100ms to 1h")
-	f.BoolVar(&o.once, "once", false, "print it once, as plain text, after an interval that rates are told for")
-	f.IntVar(&o.rows, "n", 0, "`number` of queues shown; 0: as many as fit")
+	f.DurationVar(&o.interval, "interval", time.Second, "`time` between updates, from 100ms to 1h (default 1s)")
+	f.BoolVar(&o.once, "once", false, "measure for one interval, print the result as plain text, and exit")
+	f.IntVar(&o.rows, "n", 0, "`number` of queues to show (default 0: as many as fit)")
 	f.BoolVar(&o.nodeOnly, "node", false, "show the jobs and queues of this node only, not those of the cluster")
 	return f
 }
@@ -88,7 +88,7 @@ func Run(args []string, stdin *os.File, stdout, stderr io.Writer) int {
 }
 
 func usage(w io.Writer) {
-	fmt.Fprintf(w, "Usage: disqo top [host:port] [options]\n\nShows the broker at %s, or the one named, its nodes and the queues of its cluster.\n\n", client.DefaultAddr)
+	fmt.Fprintf(w, "Usage: disqo top [host:port] [options]\n\nShows the nodes and queues of a cluster, live. The default address is %s.\n\n", client.DefaultAddr)
 	client.Describe(w, Flags())
 }
 
