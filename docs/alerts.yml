@@ -1,4 +1,5 @@
-# Prometheus rules: what an operator of Disqo wants to be woken for. prometheus.yml needs:
+# Prometheus alerts for Disqo. docs/operate/alerts.md has the steps for each.
+# prometheus.yml needs:
 #
 #     scrape_configs:
 #       - job_name: disqo
@@ -39,8 +40,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
-          description: "If it does not come back, the others replace its copies. Then CLUSTER FORGET it."
-      # Consumers may be connected to any node, so deliveries of all nodes count. One that was
+          description: "If it does not come back, the others replace its copies. Once it is stopped for good, send CLUSTER FORGET to every other node."
+      # Workers may be connected to any node, so deliveries of all nodes count. One that was
       # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
       # The bindings of Celery are jobs that stay queued, and a slow RATE is no fault.
       - alert: DisqoBacklogWithoutConsumers
@@ -57,7 +58,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has jobs older than ten minutes, and nobody takes them"
-          description: "No job was delivered for ten minutes. Are its consumers running, or all busy, and is it paused? Look at QSTAT."
+          description: "No job was delivered for ten minutes. Are its workers running, or all busy, and is it paused? Look at QSTAT."
       # The brokers judge, as for the badge in the dashboard. They also count the jobs that wait
       # for a retry, so the alert lasts while those back off and no counter moves.
       - alert: DisqoQueueFails
@@ -91,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Jobs of {{ or $labels.queue "a queue that the log names" }} expired before they were done'
-          description: "They are lost, unless the queue has ONEXPIRE dead. Add consumers, or raise the TTL with QSET."
+          description: "They are lost, unless the queue has ONEXPIRE dead. Set that with QSET to save the backlog, and repeat the pattern's other settings, because QSET replaces them. Then add workers. A higher TTL helps only new jobs."
       # A breaker does not show while all jobs back off, so one sample in five minutes is enough.
       - alert: DisqoBreakerOpen
         expr: max by (job, queue) (max_over_time(disqo_queue_waits_for{reason="breaker"}[5m])) == 1
@@ -99,7 +100,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The breaker of queue {{ $labels.queue }} keeps stopping its deliveries"
-          description: "Its jobs fail one after another. Repair what its consumers depend on; one success ends the rest."
+          description: "Its jobs fail one after another. Repair what its workers depend on; deliveries resume after one success."
       - alert: DisqoQuotaNearlyUsed
         expr: |
           max by (job, queue) (disqo_queue_quota_used_jobs / disqo_queue_quota_jobs) >= 0.9
@@ -109,4 +110,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} uses {{ $value | humanizePercentage }} of its quota"
-          description: "At 100 %, new jobs are refused. Add consumers, remove dead jobs, or raise MAXJOBS or MAXBYTES with QSET."
+          description: "At 100 %, new jobs are refused. Add workers, remove dead jobs, or raise MAXJOBS or MAXBYTES with QSET."

@@ -36,9 +36,9 @@ var notByTestConsole = map[string]map[string]string{
 	"docs/reference/http.md": {
 		"curl -d 'hello' http://127.0.0.1:8711/v1/queues/mail/jobs": "TestCurl also checks the output",
 	},
-	"docs/operate/monitoring.md": {
-		"redis-cli -p 7711 BACKUP backup-monday":            "TestBackupAsDocumented in server/tests/durable runs it with other directories",
-		"disqo-check-aof /mnt/backups/monday/backup-monday": "the same",
+	"docs/operate/backup.md": {
+		"redis-cli -p 7711 BACKUP snapshot": "TestBackupAsDocumented in server/tests/durable runs it with other directories",
+		"backup=/mnt/backups/":              "the same",
 	},
 	"docs/performance.md": {
 		"make performance AGAINST=disque=path/to/disque-server,": "takes 25 minutes, and needs Disque",
@@ -48,10 +48,31 @@ var notByTestConsole = map[string]map[string]string{
 
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
-	"docs/operate/monitoring.md": "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
-	"docs/operate/security.md":   "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
-	"docs/migrate/disque.md":     `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
+	"docs/operate/production.md":      threeMachines,
+	"docs/operate/memory.md":          "disqo",
+	"docs/operate/troubleshooting.md": "disqo; redis-cli -p 7711 -r 3 ADDJOB mail hello 0; redis-cli -p 7711 PAUSE mail out bcast",
+	"docs/reference/aof.md":           "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
+	"docs/operate/security.md":        "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
+	"docs/migrate/disque.md":          `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
 }
+
+// threeMachines stands in for the machines of the production guide. Where the reader restarts the service, it starts
+// three nodes with the page's configuration, and waits until they are linked.
+const threeMachines = `sudo() {
+	[[ $1 == systemctl ]] || return 0
+	local host
+	for host in 10.0.0.{1,2,3}; do
+		ip address add $host/32 dev lo
+		mkdir $host
+		sed "s|^bind .*|bind $host|; s|/etc/disqo|$PWD|" disqo.conf >$host.conf
+		command disqo $host.conf --dir $host &
+	done
+	for host in 10.0.0.{1,2,3}; do
+		until REDISCLI_AUTH=$(<admin.secret) redis-cli -h $host -p 7711 --tls --cacert ca.pem INFO cluster | grep linked_nodes:2; do
+			sleep 0.05
+		done
+	done
+}`
 
 // shorter replaces options that take too long for a test.
 var shorter = strings.NewReplacer("sim -for 1m", "sim -for 1s")
@@ -109,6 +130,7 @@ func TestConsole(t *testing.T) {
 	servertest.Need(t, "redis-cli")
 	servertest.Need(t, "curl")
 	servertest.Need(t, "ip")
+	servertest.Need(t, "openssl")
 	apart := ownNamespace(t)
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)

@@ -21,41 +21,92 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The commands in docs/operate/monitoring.md make a backup and restore it.
+// backupGuide runs the commands of docs/operate/backup.md in temporary directories.
+type backupGuide struct {
+	backUp, restore string // the page's two blocks
+	disk, bin       string
+}
+
+func readBackupGuide(t *testing.T) backupGuide {
+	t.Helper()
+	servertest.Need(t, "redis-cli")
+	page, err := os.ReadFile("../../../docs/operate/backup.md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
+	require.Len(t, blocks, 2)
+	g := backupGuide{backUp: blocks[0][1], restore: blocks[1][1], disk: t.TempDir(), bin: t.TempDir()}
+	servertest.Build(t, "../../..", g.bin, "./cmd/disqo-check-aof")
+	return g
+}
+
+// run runs a block for the node with this directory and address, and returns the output.
+func (g backupGuide) run(t *testing.T, block, dir, addr string) string {
+	t.Helper()
+	_, port, err := net.SplitHostPort(addr)
+	require.NoError(t, err)
+	script := strings.NewReplacer("redis-cli -p 7711", "redis-cli -e -p "+port, "/var/lib/disqo", dir,
+		"/mnt/backups", g.disk, "$(hostname)", filepath.Base(dir)).Replace(block)
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
+	cmd.Env = append(os.Environ(), "PATH="+g.bin+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return string(out)
+}
+
+// The guide's commands take a node back to the time of its backup.
 func TestBackupAsDocumented(t *testing.T) {
 	t.Parallel()
-	servertest.Need(t, "redis-cli")
-	page, err := os.ReadFile("../../../docs/operate/monitoring.md")
-	require.NoError(t, err)
-	_, section, found := strings.Cut(string(page), "\n## Backup\n")
-	require.True(t, found)
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(section, -1)
-	require.Len(t, blocks, 2)
-
-	dir, disk, bin := t.TempDir(), t.TempDir(), t.TempDir()
-	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof")
+	guide, dir := readBackupGuide(t), t.TempDir()
 	p := startWithLog(t, dir, "everysec")
-	_, port, err := net.SplitHostPort(p.Addr)
-	require.NoError(t, err)
-	run := func(block string) string {
-		script := strings.NewReplacer("redis-cli -p 7711", "redis-cli -e -p "+port, "/var/lib/disqo", dir, "/mnt/backups", disk).Replace(block)
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		return string(out)
-	}
 	c := p.Dial(t)
 	id := c.Job("q", "x")
-	require.Regexp(t, `(?s)backup-monday.*segments\n2\nbytes\n`, run(blocks[0][1]))
+	require.Regexp(t, `(?s)snapshot.*segments\n2\nbytes\n`, guide.run(t, guide.backUp, dir, p.Addr))
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 	c.Job("q", "later")
 	require.Zero(t, p.Terminate(t))
-	require.Contains(t, run(blocks[1][1]), "1 jobs to load")
+	require.Contains(t, guide.run(t, guide.restore, dir, p.Addr), "1 jobs to load")
 	c = startWithLog(t, dir, "everysec").Dial(t)
 	require.Equal(t, ":1\r\n", c.Do("QLEN", "q"))
 	require.Equal(t, "queued", show(t, c, id, "state"))
+}
+
+// The guide's commands undo a purge in a cluster of five, where each job is on only three nodes.
+func TestClusterBackupAsDocumented(t *testing.T) {
+	t.Parallel()
+	guide := readBackupGuide(t)
+	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()}
+	start := func() (nodes []*servertest.Process, clients []*servertest.Client) {
+		args := []string{"--appendonly", "yes"}
+		for _, dir := range dirs {
+			p := servertest.ExecIn(t, dir, args...)
+			c := p.Dial(t)
+			nodes, clients = append(nodes, p), append(clients, c)
+			args = append(args, "--join", p.Addr+"@"+info(c, "cluster_bus_port"))
+		}
+		for _, c := range clients {
+			eventually(t, "all nodes are linked", func() bool { return info(c, "cluster_linked_nodes") == "4" })
+		}
+		return nodes, clients
+	}
+	nodes, clients := start()
+	for i := range 100 {
+		clients[i%len(clients)].Job("q", "x")
+	}
+	for i, p := range nodes {
+		guide.run(t, guide.backUp, dirs[i], p.Addr)
+	}
+	clients[0].Do("QPURGE", "q", "bcast")
+	for _, c := range clients {
+		eventually(t, "the jobs are purged", func() bool { return info(c, "registered_jobs") == "0" })
+	}
+	for _, p := range nodes {
+		require.Zero(t, p.Terminate(t))
+	}
+	for i, p := range nodes {
+		guide.run(t, guide.restore, dirs[i], p.Addr)
+	}
+	_, clients = start()
+	eventually(t, "all jobs are queued", func() bool { return clients[0].Do("QLEN", "q", "CLUSTER") == ":100\r\n" })
 }
 
 func TestBackupToAnotherFileSystem(t *testing.T) {
