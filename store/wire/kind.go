@@ -60,8 +60,8 @@ const (
 	endOfKinds
 )
 
-// CommonKinds is the highest kind that every peer knows: the last one of version 0.3. Nodes that know fewer are refused.
-const CommonKinds = KindRules
+// CommonKinds is the highest kind that every peer knows: the last one of version 0.4. Nodes that know fewer are refused.
+const CommonKinds = KindRateUse
 
 // LastKind is the highest kind that this version knows. Nodes name theirs when a link begins.
 const LastKind = endOfKinds - 1
