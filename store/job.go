@@ -10,7 +10,8 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// State is where a job is in its life; DESIGN.md draws the states. Their names and order are part of the protocol.
+// State is the word that replies and the AOF have for the state of a job. The names and their order are part of the protocol. The store
+// itself uses jobState.
 type State uint8
 
 const (

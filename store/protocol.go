@@ -64,7 +64,7 @@ func (s *protocol) init(now int64) {
 // drop removes a job. If its producer still waits for copies, the producer and the other holders are told.
 func (s *protocol) drop(now int64, h uint32, fx *Effects) {
 	s.notifyAdder(h, ErrRemoved, fx)
-	if j := s.slots.get(h); j.state == WaitRepl {
+	if j := s.slots.get(h); j.state == stateWaitRepl {
 		s.freeKey(&j.id, fx)
 		s.withdraw(h, fx)
 	}

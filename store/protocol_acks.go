@@ -74,7 +74,7 @@ func (s *protocol) markAcked(now int64, h uint32, j *slot, successor jobid.ID, f
 	}
 	s.end(h, outcome, false, fx)
 	s.notifyAdder(h, added, fx)
-	if j.state == Queued {
+	if j.state == stateQueued {
 		s.takeFromQueue(now, h, j)
 	}
 	if s.others(h).Empty() || planted.Is(planted.UnsentAck) {
@@ -144,7 +144,7 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor jo
 		s.mergeEnd(now, &m.ID, m.End, fx)
 		s.beginEnding(&m.ID, m.End)
 		defer s.stopEnding()
-		if m.FreeKey && h != 0 && s.slots.get(h).state != Acked {
+		if m.FreeKey && h != 0 && s.slots.get(h).state != stateAcked {
 			s.finish(now, h, m.End, fx) // while the job still has its key
 		}
 	}
@@ -162,7 +162,7 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor jo
 		return
 	}
 	knew, inFlight := s.holders(h), s.copyInFlight(h, from)
-	if changed := s.setHolders(h, knew.Or(m.Holders).With(from)); changed && s.slots.get(h).state == Acked {
+	if changed := s.setHolders(h, knew.Or(m.Holders).With(from)); changed && s.slots.get(h).state == stateAcked {
 		s.journalJob(h, fx)
 	}
 	switch {
@@ -181,7 +181,7 @@ func (s *protocol) onSetAck(now int64, from uint16, m *wire.SetAck, successor jo
 // acceptAck marks a job as acknowledged because another node says so. It returns false if that has removed the job.
 func (s *protocol) acceptAck(now int64, h uint32, deleted bool, successor jobid.ID, fx *Effects) bool {
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		return true
 	}
 	if deleted {
@@ -201,7 +201,7 @@ func (s *protocol) sendGotAck(to uint16, id *jobid.ID, known bool, fx *Effects) 
 // an at-most-once job that it has passed on. So if this node gave the job away, all nodes must hear of the
 // acknowledgement.
 func (s *protocol) noteUnknown(h uint32) {
-	if j := s.slots.get(h); j.state == Acked && j.retry == 0 && j.flags&flagDelivered != 0 {
+	if j := s.slots.get(h); j.state == stateAcked && j.retry == 0 && j.flags&flagDelivered != 0 {
 		s.slots.copies(h).flags |= flagUntraced
 	}
 }
@@ -210,7 +210,7 @@ func (s *protocol) noteUnknown(h uint32) {
 // have told from that it does not know the job, and get it after that. Messages from here arrive after the copy.
 func (s *protocol) copyInFlight(h uint32, from uint16) bool {
 	c := s.slots.copies(h)
-	if c == nil || s.slots.get(h).state == Acked {
+	if c == nil || s.slots.get(h).state == stateAcked {
 		return false
 	}
 	return !s.pending(h).Without(from).Empty() || c.tries > 0 || c.gaveToOtherThan(from)
@@ -225,7 +225,7 @@ func (s *protocol) onGotAck(now int64, from uint16, m *wire.GotAck, fx *Effects)
 		s.onOrphanAnswer(now, from, &m.ID, m.Known, fx)
 		return
 	}
-	if s.slots.get(h).state != Acked {
+	if s.slots.get(h).state != stateAcked {
 		return
 	}
 	if m.Known {
@@ -257,14 +257,14 @@ func (s *protocol) onDelJob(now int64, from uint16, m *wire.DelJob, fx *Effects)
 	}
 	s.dropOrphanAck(&m.ID)
 	h := s.index.Find(&m.ID)
-	collecting := s.is(&m.ID, Acked) && s.slots.copies(h).tries > 0
+	collecting := s.is(&m.ID, stateAcked) && s.slots.copies(h).tries > 0
 	if collecting { // if the sender knew further holders, it has told them instead of answering; all can answer now
 		s.sendAcked(now, h, s.pending(h), fx)
 	}
 	if h == 0 || collecting {
 		return
 	}
-	if s.slots.get(h).state != Acked {
+	if s.slots.get(h).state != stateAcked {
 		s.passOnDelJob(h, from, m, fx)
 		switch {
 		case !m.Deleted && !m.FreeKey:
@@ -302,7 +302,7 @@ func (s *protocol) answerAcked(now int64, h uint32, holders nodeset.Set, from ui
 func (s *protocol) onHolders(now int64, from uint16, id *jobid.ID, named nodeset.Set, fx *Effects) {
 	switch h := s.index.Find(id); {
 	case h == 0:
-	case s.slots.get(h).state != Acked:
+	case s.slots.get(h).state != stateAcked:
 		fresh := named.Minus(s.holders(h))
 		s.learnHolders(h, from, named, fx)
 		s.informAgain(now, h, fresh)
@@ -319,7 +319,7 @@ func (s *protocol) removeHolder(now int64, h uint32, node uint16, fx *Effects) {
 	}
 	s.setHolders(h, s.holders(h).Without(node))
 	s.noteUnknown(h)
-	if s.slots.get(h).state == Acked && s.pending(h).Empty() {
+	if s.slots.get(h).state == stateAcked && s.pending(h).Empty() {
 		s.collect(now, h, fx)
 		return
 	}

@@ -23,7 +23,7 @@ type notices struct {
 type notice struct {
 	h     uint32
 	ctime uint32 // its low bits
-	state State
+	state jobState
 	flags uint8 // of its slot, with the number of the delivery
 }
 

@@ -26,12 +26,13 @@ func (s *protocol) mayRest(h uint32, c *copies) bool {
 	return s.knowsWhere(h, c)
 }
 
-// restartClock lets a copy wait for another retry period. flags are those of flagsOfStandby that it gets.
-func (s *protocol) restartClock(now int64, h uint32, flags uint16) {
+// restartClock lets a copy wait for another retry period.
+func (s *protocol) restartClock(now int64, h uint32) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	s.reschedule(h, func() {
 		c.resumeClock()
-		j.qtime, c.asked, c.flags = now+int64(j.retry)*1000+s.jitter(), askedNobody, c.flags|flags
+		j.retime(now + j.retryMillis() + s.jitter())
+		c.asked, c.flags = askedNobody, c.flags|flagUnclaimed
 	})
 }
 
@@ -40,7 +41,8 @@ func (s *protocol) endRest(now int64, h uint32) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	s.reschedule(h, func() {
 		if c.flags &^= flagUnclaimed; c.asked == resting {
-			j.qtime, c.asked = now+askOneBefore, askedNobody
+			j.retime(now + askOneBefore)
+			c.asked = askedNobody
 		}
 	})
 }
@@ -51,7 +53,7 @@ func (s *protocol) Resting() int { return s.resting }
 // Audit asks about the next n resting copies.
 func (s *protocol) Audit(now int64, n int, fx *Effects) {
 	visit := func(h uint32) {
-		if c := s.slots.copies(h); c != nil && c.asked == resting && s.slots.get(h).state == Active && s.checkOn(now, h, c, fx) {
+		if c := s.slots.copies(h); c != nil && c.asked == resting && s.slots.get(h).isActive() && s.checkOn(now, h, c, fx) {
 			n--
 		}
 	}
@@ -78,7 +80,7 @@ func (s *protocol) checkOn(now int64, h uint32, c *copies, fx *Effects) bool {
 			to = s.others(h)
 		}
 		s.send(to, m, fx)
-		s.restartClock(now, h, flagUnclaimed)
+		s.restartClock(now, h)
 	}
 	return true
 }

@@ -124,7 +124,7 @@ func (s *protocol) resendLocation(now int64, to nodeset.Set, h uint32, fx *Effec
 // seekHolders tells nodes that this one holds a job, if some of its holders are no members. Their backups may have been
 // restored on those nodes. A node without a copy ignores this.
 func (s *protocol) seekHolders(to nodeset.Set, h uint32, fx *Effects) {
-	if j := s.slots.get(h); j.retry > 0 && j.state != Acked && !s.others(h).In(s.view.Known) {
+	if j := s.slots.get(h); j.retry > 0 && j.state != stateAcked && !s.others(h).In(s.view.Known) {
 		s.send(to.Minus(s.others(h)).Minus(s.view.Gone), &wire.Holders{ID: j.id, Holders: nodeset.Of(nodeset.Self)}, fx)
 	}
 }
@@ -161,7 +161,7 @@ func (s *protocol) Owed(node uint16, before, pos int64, n int) (next int64, work
 	checking := r.on && r.ask && r.level == 0 && r.back.Has(node)
 	next = s.walk(pos, n, func(h uint32) {
 		switch j := s.slots.get(h); {
-		case j.ctime/1e6 > before, j.retry == 0, j.repl < 2, j.state == Acked:
+		case j.ctime/1e6 > before, j.retry == 0, j.repl < 2, j.state == stateAcked:
 		case checking && int64(h) > r.pos:
 			work += 2 // the check, and perhaps a copy
 		case !s.confirmed(h).Has(node) && s.mustCopy(h):

@@ -51,7 +51,7 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 		return true
 	}
 	if spec.Side == 0 {
-		j.state = WaitRepl
+		j.becomeWaitRepl()
 	}
 	if spec.Adder != nil {
 		s.adders[h] = spec.Adder
@@ -89,11 +89,13 @@ func (s *protocol) sendCopy(now int64, h uint32, to nodeset.Set, fx *Effects) {
 // offerCopy is sendCopy for nodes of which those in likely may well have a copy, and need only confirm it.
 func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Effects) {
 	m, j := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)}), s.slots.get(h)
-	delayEnd := j.qtime
-	if j.flags&flagQueuedOnce != 0 { // then qtime is the end of a lease or of a retry period
-		delayEnd = s.delayedUntil(now, h)
+	switch j.state {
+	case stateWaitRepl, stateDelayed:
+		m.Job.DelayLeft = timeLeft(now, j.qtime)
+	case copyDelayed:
+		m.Job.DelayLeft = timeLeft(now, j.delayEnd())
 	}
-	m.Job.DelayLeft, m.Leased = timeLeft(now, delayEnd), s.slots.copies(h).mayBeLeased(j)
+	m.Leased = j.mayBeLeased()
 	if planted.Is(planted.EarlyCopy) {
 		m.Job.DelayLeft = 0
 	}
@@ -125,8 +127,8 @@ func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Ef
 func (s *protocol) sendLeaseAfter(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	a, c := s.slots.attributes(h), s.slots.copies(h)
 	switch {
-	case a == nil || a.flags&(attrsOfBackOff|attrDelivered) == 0:
-	case c.leased(s.slots.get(h), now):
+	case !a.uncounted() && !s.slots.get(h).backsOff():
+	case s.slots.get(h).isBusy(now):
 		s.sendLeased(now, h, to, false, fx)
 	case c.location == locationLeased && c.node != nodeset.Self && c.until > now:
 		s.forwardLocation(now, h, c, to, fx)
@@ -184,7 +186,7 @@ func (s *protocol) onGotJob(now int64, from uint16, m *wire.GotJob, fx *Effects)
 		return
 	}
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		if j.retry > 0 && !s.holders(h).Has(from) {
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		}
@@ -199,7 +201,7 @@ func (s *protocol) onGotJob(now int64, from uint16, m *wire.GotJob, fx *Effects)
 	case c == nil:
 	case c.flags&flagHandingOver != 0 && c.handovers == m.Handover:
 		c.flags &^= flagHandingOver
-	case c.flags&flagMoved != 0:
+	case s.handedOver(h):
 		if c.handovers == m.Handover {
 			s.handOverKey(now, &m.ID)
 			s.drop(now, h, fx)
@@ -224,16 +226,16 @@ func (s *protocol) checkCopies(now int64, h uint32, fx *Effects) {
 	}
 	switch {
 	case !s.synced(h):
-	case j.state == WaitRepl && s.view.Starting:
+	case j.state == stateWaitRepl && s.view.Starting:
 		c.waits |= waitsForStart // a list command may follow, and the leader collects jobs only from nodes that it knows
 	default:
 		s.notifyAdder(h, nil, fx)
-		if j.state == WaitRepl {
+		if j.state == stateWaitRepl {
 			c.waits &^= waitsForStart
 			s.endWaitRepl(now, h, j, fx)
 		}
 	}
-	spreading := j.state != WaitRepl && c.flags&flagSpreading != 0 // endWaitRepl may have given it away
+	spreading := j.state != stateWaitRepl && c.flags&flagSpreading != 0 // endWaitRepl may have given it away
 	if spreading && s.enough(h, j.repl) && !s.awaitsTrim(h) {
 		s.endCopies(h, c, fx)
 	}
@@ -269,7 +271,7 @@ func (s *protocol) endWaitRepl(now int64, h uint32, j *slot, fx *Effects) {
 		s.serveWaiters(now, s.putInQueue(now, h, j), fx)
 		return
 	}
-	s.reschedule(h, func() { j.state = Active })
+	s.reschedule(h, j.becomeDelayed)
 	if buried {
 		s.markDead(now, h)
 		s.journalStateAndAttributes(h, true, fx)
@@ -278,7 +280,7 @@ func (s *protocol) endWaitRepl(now int64, h uint32, j *slot, fx *Effects) {
 
 // awaited reports whether a producer waits for the copies of a job.
 func (s *protocol) awaited(h uint32) bool {
-	return s.slots.get(h).state == WaitRepl || s.adders[h] != nil
+	return s.slots.get(h).state == stateWaitRepl || s.adders[h] != nil
 }
 
 // notifyAdder ends the wait of a job's producer, if one waits.
@@ -295,7 +297,7 @@ func (s *protocol) notifyAdder(h uint32, err error, fx *Effects) {
 // canHandOut reports whether enough nodes hold a new job that this node keeps no copy of. It makes the holders
 // without a link pending again: they may have stopped since they confirmed, and left the job to this node.
 func (s *protocol) canHandOut(h uint32) bool {
-	if s.slots.get(h).state != WaitRepl || !s.isExternal(h) {
+	if s.slots.get(h).state != stateWaitRepl || !s.isExternal(h) {
 		return false
 	}
 	s.setPending(h, s.pending(h).Or(s.withoutLink(s.holders(h))))
@@ -319,7 +321,7 @@ func (s *protocol) handOut(now int64, h uint32, fx *Effects) {
 		s.sendDoubt(h, confirmed, silent, fx)
 	}
 	s.sendAfterAOF(s.holders(h), &wire.Dropped{ID: j.id}, fx) // they take this node for a holder
-	s.reschedule(h, func() { j.state = Active })              // the producer has its answer
+	s.reschedule(h, j.becomeDelayed)                          // the producer has its answer
 	s.handOverKey(now, &j.id)
 	s.drop(now, h, fx)
 }
@@ -341,7 +343,7 @@ func (s *protocol) retryCopies(now int64, h uint32, fx *Effects) {
 	confirmed := s.confirmed(h)
 	asked := s.pending(h).And(s.view.Reachable).Minus(s.refusing(now))
 	hasAllItCan := asked.Empty() && s.view.Reachable.Or(confirmed).Len() < int(c.sync)
-	if j.state != WaitRepl && hasAllItCan && !s.view.ByMajority { // a new push would not wait for more copies either
+	if j.state != stateWaitRepl && hasAllItCan && !s.view.ByMajority { // a new push would not wait for more copies either
 		s.notifyAdder(h, ErrRefused, fx)
 	}
 	if planted.Is(planted.Resend) {
@@ -438,7 +440,7 @@ func (s *protocol) copyRefused(now int64, h uint32, fx *Effects) {
 	}
 	if expected.Len() < int(c.sync) {
 		s.notifyAdder(h, ErrRefused, fx)
-		if j.state == WaitRepl {
+		if j.state == stateWaitRepl {
 			s.discard(now, h, fx)
 		}
 	}

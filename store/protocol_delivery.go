@@ -97,23 +97,10 @@ func (s *protocol) lease(now int64, q *queue, h uint32, how *Taking, fx *Effects
 		s.trackDelivery(now, h, how.Consumer, fx)
 	}
 	s.reschedule(h, func() {
-		j.state, j.qtime = Active, 0
-		j.flags |= flagDelivered
-		j.flags += 1 << seqShift
-		if j.retry > 0 {
-			j.qtime = planted.Clock(now) + int64(j.retry)*1000
-		} else {
-			j.flags |= flagEvictable
-			s.evictable.Load(h)
-		}
+		s.becomeDelivered(planted.Clock(now), h, j)
 		if a := s.slots.attributes(h); a != nil {
 			a.flags |= attrDelivered
 			s.endYield(h, fx)
-		}
-		if c := s.slots.copies(h); c != nil {
-			c.setOwn(locationLeased)
-			c.asked = askedNobody
-			c.flags |= flagLeaseIntact
 		}
 	})
 	q.atime = now
@@ -171,12 +158,12 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 		s.journalStateAndAttributes(h, true, fx)
 		return true
 	}
-	again, c, a := j.flags&flagQueuedOnce != 0, s.slots.copies(h), s.slots.attributes(h)
+	again, c, a := j.state != stateDelayed, s.slots.copies(h), s.slots.attributes(h)
 	switch {
 	case why == byNack:
 		j.nacks = saturate(j.nacks)
 		s.countJobEvent(j, EventNacked)
-	case a.backingOff(): // counted when the delivery failed
+	case j.state == stateBackingOff: // counted when the delivery failed
 	case why <= byClient && again:
 		j.redeliveries = saturate(j.redeliveries)
 		if why == byTimer {
@@ -213,7 +200,7 @@ func (s *protocol) enqueue(now int64, h uint32, j *slot, why cause, fx *Effects)
 	if why == byMove { // the caller goes on with endMove
 		return true
 	}
-	if s.serveWaiters(now, q, fx); inPassing && j.state != Queued {
+	if s.serveWaiters(now, q, fx); inPassing && j.state != stateQueued {
 		s.announce(now, others, h, fx)
 	}
 	return true
@@ -291,7 +278,7 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	if spec.Repl > 1 || spec.External {
 		waits = !s.startCopies(now, h, j, spec, fx)
 	}
-	if j.qtime == 0 && j.state != WaitRepl {
+	if j.qtime == 0 && j.state != stateWaitRepl {
 		s.insertQueued(now, h, j, q)
 	} else {
 		s.insert(h, j, q)

@@ -21,5 +21,5 @@ func TestNodeOwnsADelayedJobThatItHasDequeued(t *testing.T) {
 	_, seen, _ := n.s.Sight(m.now, &id)
 	require.Equal(t, Delayed, seen.State)
 	require.True(t, seen.Own)
-	require.True(t, n.s.owns(m.now, n.s.index.Find(&id)))
+	require.True(t, n.s.owns(n.s.index.Find(&id)))
 }

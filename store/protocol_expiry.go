@@ -18,10 +18,10 @@ const expiredReason = "expired"
 // expire is called when the TTL of a job has ended.
 func (s *protocol) expire(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
-	unfinished := j.state != Acked && j.state != WaitRepl && j.flags&flagEvictable == 0
+	unfinished := j.state != stateAcked && j.state != stateWaitRepl && !j.isSpent()
 	r := s.queues[j.queue].rules()
 	keeps := r != nil && r.KeepsExpired
-	mayOutlast := j.state == Acked && s.slots.copies(h).waits&waitsBeyondTTL == 0
+	mayOutlast := j.state == stateAcked && s.slots.copies(h).waits&waitsBeyondTTL == 0
 	switch {
 	case mayOutlast && keeps: // a holder that is away would keep the job
 		s.slots.copies(h).waits |= waitsBeyondTTL
@@ -39,7 +39,7 @@ func (s *protocol) expire(now int64, h uint32, fx *Effects) {
 	case unfinished && !s.diedOfExpiry(h) && s.reportsExpiry(h):
 		s.countExpired(now, j, false, fx)
 	}
-	if j.state != Acked {
+	if j.state != stateAcked {
 		s.finishAs(now, h, wire.Expired, fx)
 		s.end(h, wire.Gone, false, fx)
 	}
@@ -49,7 +49,7 @@ func (s *protocol) expire(now int64, h uint32, fx *Effects) {
 // keepExpired applies ONEXPIRE dead. It returns false if the job has been dead for long enough.
 func (s *protocol) keepExpired(now int64, h uint32, fx *Effects) bool {
 	j := s.slots.get(h)
-	if j.state == Dead {
+	if j.state == stateDead {
 		a := s.slots.attributes(h)
 		if v := a.view(&s.arena); v.DiedAt == 0 { // it died at version 0.2
 			s.setExtension(h, a, v.Keep, now)
@@ -85,7 +85,7 @@ func (s *protocol) extendTTL(h uint32, until int64, fx *Effects) {
 
 // diedOfExpiry reports whether a job was counted when ONEXPIRE dead kept it.
 func (s *protocol) diedOfExpiry(h uint32) bool {
-	return s.slots.get(h).state == Dead && string(s.slots.attributes(h).view(&s.arena).Reason) == expiredReason
+	return s.slots.get(h).state == stateDead && string(s.slots.attributes(h).view(&s.arena).Reason) == expiredReason
 }
 
 // reportsExpiry reports whether this node is the holder that counts an expired job: the one that has it. If none has, all choose the
@@ -95,8 +95,8 @@ func (s *protocol) reportsExpiry(h uint32) bool {
 	switch {
 	case c == nil || j.retry == 0:
 		return true
-	case j.state == Dead:
-	case j.state == Queued, c.leasedAt(nodeset.Self), c.asked == askNever:
+	case j.state == stateDead:
+	case j.state == stateQueued, j.state.in(busyStates), c.asked == askNever:
 		return true
 	case c.node != nodeset.Self && s.answers(c.node) && s.knowsWhere(h, c):
 		return false

@@ -42,7 +42,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 	a, hasDelay := s.slots.attributes(h), how != nil && how.Delay >= 0
 	needsAttributes := how != nil && (how.Delay > 0 || how.Yield || len(how.Reason) > 0)
 	switch {
-	case a.backingOff() && !hasDelay:
+	case j.state == stateBackingOff && !hasDelay:
 		return false
 	case needsAttributes:
 		a = s.addAttributes(h)
@@ -95,7 +95,7 @@ func (s *protocol) nack(now int64, h uint32, how *Refusal, fx *Effects) bool {
 
 // failDelivery is called when a consumer reports a failure, for the statistics and the breaker.
 func (s *protocol) failDelivery(now int64, h uint32, j *slot) {
-	if j.state == Active && !s.slots.attributes(h).backingOff() {
+	if j.isActive() && j.state != stateBackingOff {
 		s.endRun(now, h, j, EventFailed)
 	}
 	s.noteOutcome(now, h, false)
@@ -111,11 +111,11 @@ func (s *protocol) postpone(now int64, h uint32, wait int64, restsGroup bool, fx
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *protocol) timeIsUp(now int64, h uint32, j *slot, fx *Effects) {
 	s.noteOutcome(now, h, false)
-	if s.leased(h, j, s.slots.copies(h)) {
+	if j.state == stateLeased {
 		s.countJobEvent(j, EventFailed)
 		s.noteLapse(h)
 		if planted.Is(planted.NoRequeue) {
-			s.reschedule(h, func() { j.qtime = j.etime })
+			s.reschedule(h, func() { j.retime(j.etime) })
 			return
 		}
 	}
@@ -199,17 +199,9 @@ func (s *protocol) backoffTime(a *attributes, tries uint16) int64 {
 
 // backOff lets an active job wait after a failure. For other nodes it looks as if a consumer of this node had the job.
 func (s *protocol) backOff(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
-	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
-	s.reschedule(h, func() {
-		a.setBackOff(true, false, restsGroup)
-		j.qtime = min(now+wait, maxTime-1)
-		if c != nil {
-			c.setOwn(locationLeased)
-			c.asked = askedNobody
-		}
-	})
+	s.reschedule(h, func() { s.becomeBackingOff(h, min(now+wait, maxTime-1), restsGroup) })
 	s.journalStateAndAttributes(h, true, fx)
-	if c != nil {
+	if s.slots.copies(h) != nil {
 		s.sendLeased(now, h, s.others(h), true, fx)
 	}
 }
@@ -291,8 +283,8 @@ func (s *protocol) CheckRefusal(id *jobid.ID, how *Refusal) error {
 			return refusal("the groups of this queue do not take turns, so none can rest: leave out GROUP, or say QSET queue FAIR")
 		}
 	}
-	if how != nil && how.Body != nil && s.is(id, Active) {
-		return s.checkBody(s.index.Find(id), how.Body)
+	if h := s.index.Find(id); how != nil && how.Body != nil && h != 0 && s.slots.get(h).isActive() {
+		return s.checkBody(h, how.Body)
 	}
 	return nil
 }

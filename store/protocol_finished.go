@@ -50,7 +50,7 @@ func (s *protocol) rememberFailure(h uint32, fx *Effects) {
 
 // rememberedFailure returns the attributes that rememberFailure has given to a job, or nil.
 func (s *protocol) rememberedFailure(id *jobid.ID) *attributes {
-	if s.slots.attributed == 0 || !s.is(id, Acked) {
+	if s.slots.attributed == 0 || !s.is(id, stateAcked) {
 		return nil
 	}
 	return s.slots.attributes(s.index.Find(id))

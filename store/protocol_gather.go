@@ -24,7 +24,7 @@ import (
 // leaderHolds reports whether the leader needs a copy of a job that is not queued: for its limits, or for its agenda.
 func (s *protocol) leaderHolds(h uint32) bool {
 	j := s.slots.get(h)
-	mayWaitLong := j.state == Dead || j.flags&flagDelay != 0
+	mayWaitLong := j.state == stateDead || j.flags&flagDelay != 0
 	return s.queues[j.queue].limiter != nil || s.slots.history(h) != nil || j.isElement() && mayWaitLong
 }
 
@@ -58,14 +58,14 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 	next := s.walk(pos, n, func(h uint32) {
 		j := s.slots.get(h)
 		q := s.queues[j.queue]
-		if q.list.expiry != nil && j.state != Acked {
+		if q.list.expiry != nil && j.state != stateAcked {
 			s.offerList(now, q, j, question, fx)
 		}
 		switch {
-		case j.state == Queued && s.needsHandover(h):
+		case j.state == stateQueued && s.needsHandover(h):
 			s.noteMisplaced(q)
 		case !j.isElement() && !s.leaderHolds(h):
-		case j.state == Acked:
+		case j.state == stateAcked:
 			s.notePastElement(now, &j.id)
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
@@ -74,7 +74,7 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 			if s.leaderHolds(h) && s.shareWithLeader(h, question.Step, fx) {
 				ids = append(ids, j.id)
 			}
-		case j.state == Queued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
+		case j.state == stateQueued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
 			s.leaveToLeader(now, h, fx)
 			if ids = append(ids, j.id); q.refs > 1 {
 				s.offerList(now, q, j, question, fx)
@@ -102,15 +102,15 @@ func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effec
 		s.sendUpdate(h, leader, fx)
 	}
 	switch {
-	case j.state == Queued:
+	case j.state == stateQueued:
 		return false
 	case c == nil:
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.reannounceLease(now, h, c.number, leader, fx)
 	case c.location == locationLeased && c.node != nodeset.Self && !leader.Has(c.node) && c.until > now:
 		s.forwardLocation(now, h, c, leader, fx)
 	default:
-		return !s.isGathered(h) || !s.isStandby(h) || c.mayBeLeased(j)
+		return !s.isGathered(h) || !s.isStandby(h) || j.mayBeLeased()
 	}
 	return true
 }
@@ -137,17 +137,13 @@ func (s *protocol) movesToLeader(h uint32) bool {
 	if j.retry > 0 || s.queues[j.queue].limiter == nil || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
 		return false
 	}
-	return j.state == Dead || j.state == Active && !s.handedOver(h)
+	return j.state == stateDead || j.isActive() && !s.handedOver(h)
 }
 
 // moveToLeader sends the leader a copy of such a job. completeDrain goes on.
 func (s *protocol) moveToLeader(now int64, h uint32, fx *Effects) {
 	c, leader := s.slots.copies(h), s.view.Leader
-	s.reschedule(h, func() {
-		if c.flags, c.actAt = c.flags|flagDraining, now+drainWait; s.withConsumer(h, s.slots.get(h)) {
-			c.setOwn(locationLeased)
-		}
-	})
+	s.reschedule(h, func() { c.flags, c.actAt = c.flags|flagDraining, now+drainWait })
 	s.setPending(h, s.pending(h).With(leader))
 	c.noteGiven(leader)
 	s.sendCopy(now, h, nodeset.Of(leader), fx)
@@ -159,13 +155,14 @@ func (s *protocol) inheritUnqueued(h uint32, holders nodeset.Set, fx *Effects) {
 	switch c := s.slots.copies(h); {
 	case !s.handedOver(h):
 		return
-	case c.flags&flagMayBeLeased != 0:
+	case s.slots.get(h).state == copySpent:
 		s.reschedule(h, func() {
-			c.flags, c.actAt = c.flags&^flagMoved, 0
+			s.becomeSpent(h, s.slots.get(h))
+			c.actAt = 0
 			c.setOwn(locationLeased)
 		})
 	case c.handovers == 0 && holders.Len() == 1:
-		s.takeBack(h, s.slots.get(h), c)
+		s.takeBack(h)
 		s.reschedule(h, func() { c.setOwn(locationUnknown) })
 	default:
 		return
@@ -176,7 +173,7 @@ func (s *protocol) inheritUnqueued(h uint32, holders nodeset.Set, fx *Effects) {
 // leaveToLeader notes that an element waits at the leader from now on.
 func (s *protocol) leaveToLeader(now int64, h uint32, fx *Effects) {
 	j, leader := s.slots.get(h), s.view.Leader
-	queued := j.state == Queued
+	queued := j.state == stateQueued
 	if queued {
 		s.takeFromQueue(now, h, j)
 	}
@@ -184,11 +181,11 @@ func (s *protocol) leaveToLeader(now int64, h uint32, fx *Effects) {
 	s.reschedule(h, func() {
 		c := s.addCopies(h)
 		newHolder = s.setHolders(h, s.holders(h).With(leader))
-		queued = queued || c.flags&flagWasQueued != 0
+		queued = queued || j.state == stateLocating
 		c.forgetStandby()
-		j.qtime = now + int64(j.retry)*1000
+		j.becomeCopy(copyQueued, now+j.retryMillis())
 		c.location, c.node, c.until, c.asked = locationQueued, leader, j.qtime, askedNobody
-		c.flags = c.flags&^(flagUnlocated|flagWasQueued) | flagUnclaimed
+		c.flags = c.flags&^flagUnlocated | flagUnclaimed
 	})
 	switch {
 	case newHolder:
@@ -209,7 +206,7 @@ func (s *protocol) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Ef
 		switch h := s.index.Find(&ids[i]); {
 		case h == 0, s.isStale(h):
 			wanted = append(wanted, ids[i])
-		case s.slots.get(h).state == Acked:
+		case s.slots.get(h).state == stateAcked:
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
 			if s.addHolders(h, nodeset.Of(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
@@ -250,8 +247,8 @@ func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 	}
 	return s.walk(pos, n, func(h uint32) {
 		switch j := s.slots.get(h); {
-		case !j.isElement() || !s.isStandby(h) || s.slots.copies(h).isSetAside():
-		case !s.isGathered(h) || s.slots.copies(h).mayBeLeased(j):
+		case !j.isElement() || !s.isStandby(h) || j.state == stateSetAside:
+		case !s.isGathered(h) || j.mayBeLeased():
 			s.markIfOwnerGone(now, h)
 		case s.dropIfExpired(now, h, fx):
 		default:

@@ -12,7 +12,7 @@ func (s *protocol) followDefault(h uint32) bool {
 		return false
 	}
 	j, wanted := s.slots.get(h), uint16(s.limits.DefaultCopies())
-	if wanted <= j.repl || j.retry == 0 || j.state == Acked {
+	if wanted <= j.repl || j.retry == 0 || j.state == stateAcked {
 		return false
 	}
 	size := s.putSize(h)

@@ -23,7 +23,7 @@ func (s *protocol) HandOverKicked(now int64, id *jobid.ID, to uint16, fx *Effect
 	if h == 0 || !s.view.Linked.Minus(s.view.Full).Has(to) {
 		return
 	}
-	if j := s.slots.get(h); j.state == Queued && j.retry > 0 && !s.isList(s.queues[j.queue]) {
+	if j := s.slots.get(h); j.state == stateQueued && j.retry > 0 && !s.isList(s.queues[j.queue]) {
 		s.addCopies(h).noteGiven(to) // it has the body
 		s.transfer(now, h, to, true, fx)
 	}
@@ -35,7 +35,6 @@ func (s *protocol) transfer(now int64, h uint32, to uint16, unasked bool, fx *Ef
 	s.takeFromQueue(now, h, j)
 	var c *copies
 	s.reschedule(h, func() {
-		j.qtime = 0
 		c = s.addCopies(h)
 		s.setHolders(h, s.holders(h).With(to))
 		c.noteGiven(to)
@@ -43,9 +42,9 @@ func (s *protocol) transfer(now int64, h uint32, to uint16, unasked bool, fx *Ef
 			s.confirm(h, to)
 		}
 		if j.retry == 0 {
-			s.markMoved(now, h, j, c)
+			s.becomeMoved(now, h)
 		} else {
-			j.qtime = now + int64(j.retry)*1000 + s.jitter()
+			j.becomeCopy(copyQueued, now+j.retryMillis()+s.jitter())
 			c.setOwn(locationQueued)
 			c.node, c.until, c.asked = to, j.qtime, askedNobody
 		}
@@ -76,21 +75,9 @@ func (s *protocol) sendHandover(now int64, h uint32, to uint16, holdsCopy, unask
 	}
 }
 
-// markMoved marks an at-most-once job as one that another node has now. This node must not queue or deliver it. Call it
-// within reschedule.
-func (s *protocol) markMoved(now int64, h uint32, j *slot, c *copies) {
-	j.flags |= flagDelivered | flagEvictable
-	s.evictable.Load(h)
-	c.flags = c.flags&^(flagDraining|flagSpreading) | flagMoved
-	c.actAt = now + movedLasts
-}
-
-// takeBack undoes markMoved.
-func (s *protocol) takeBack(h uint32, j *slot, c *copies) {
-	s.evictable.Delete(h)
-	j.flags &^= flagEvictable | flagDelivered
-	c.flags &^= flagMoved
-	s.reschedule(h, func() { c.actAt = 0 })
+// takeBack makes an at-most-once job deliverable again that has reached neither a consumer nor another node.
+func (s *protocol) takeBack(h uint32) {
+	s.reschedule(h, func() { s.becomeUnspent(h, s.slots.get(h)) })
 }
 
 // onRefused takes a job back that another node did not take.
@@ -102,11 +89,11 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 		return
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if c == nil || j.state == Acked {
+	if c == nil || j.state == stateAcked {
 		return
 	}
-	moved, stillThere := c.flags&flagMoved != 0, c.queuedAt(from)
-	if latest := c.handovers == m.Handover && j.state == Active && (moved || stillThere); !latest {
+	moved, stillThere := s.handedOver(h), c.queuedAt(from)
+	if latest := c.handovers == m.Handover && j.isActive() && (moved || stillThere); !latest {
 		if j.retry > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
 			s.hasNone(now, h, from, true, fx)
 		}
@@ -119,7 +106,7 @@ func (s *protocol) onRefused(now int64, from uint16, m *wire.Refused, fx *Effect
 		s.passAt = now + refusedPause
 	}
 	if moved {
-		s.takeBack(h, j, c)
+		s.takeBack(h)
 	}
 	if !m.HoldsCopy {
 		s.hasNone(now, h, from, false, fx)
@@ -189,7 +176,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 	}
 	once := m.Job.Retry == 0
 	h := s.index.Find(&m.ID)
-	if h != 0 && s.slots.get(h).state == WaitRepl && s.isExternal(h) {
+	if h != 0 && s.slots.get(h).state == stateWaitRepl && s.isExternal(h) {
 		return errNotNeeded
 	}
 	if h == 0 {
@@ -218,7 +205,7 @@ func (s *protocol) takeJob(now int64, from uint16, m *wire.YourJob, fx *Effects)
 		s.announceSoon(now, h)
 		s.countImport(now, s.slots.get(h), from)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
-		if once || s.slots.get(h).state == Acked { // SETACK is the answer for an acknowledged job
+		if once || s.slots.get(h).state == stateAcked { // SETACK is the answer for an acknowledged job
 			return nil
 		}
 	}
@@ -240,7 +227,7 @@ func (s *protocol) leaveTo(now int64, from uint16, m *wire.Copy, fx *Effects) {
 // takeKnownJob is takeJob for a job that this node knows already. It returns false if the job is not queued here.
 func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, fx *Effects) bool {
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return false
 	}
@@ -251,15 +238,15 @@ func (s *protocol) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, 
 	}
 	c := s.slots.copies(h)
 	switch {
-	case j.state != Active:
+	case !j.isActive():
 		return false
 	case j.retry == 0:
-		if c == nil || c.flags&flagMoved == 0 {
+		if !s.handedOver(h) {
 			return false
 		}
-		s.takeBack(h, j, c)
+		s.takeBack(h)
 		s.setHolders(h, nodeset.Of(nodeset.Self))
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.reannounceLease(now, h, m.Number, nodeset.Of(from), fx)
 		return false
 	case s.overtaken(now, c, from, m.Number):

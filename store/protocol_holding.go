@@ -61,13 +61,13 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 		if h, err = s.addCopy(now, m, holders, from, fx); err != nil {
 			return err
 		}
-		if j := s.slots.get(h); m.Job.Retry == 0 && j.state == Active { // the sender may let this node queue it (ENQUEUE)
-			s.reschedule(h, func() { s.markMoved(now, h, j, s.slots.copies(h)) })
+		if j := s.slots.get(h); m.Job.Retry == 0 && j.isActive() { // the sender may let this node queue it (ENQUEUE)
+			s.reschedule(h, func() { s.becomeMoved(now, h) })
 		}
 		s.journalJob(h, fx)
 		s.markIfOwnerGone(now, h)
 	} else {
-		if s.slots.get(h).state == Acked {
+		if s.slots.get(h).state == stateAcked {
 			s.answerAcked(now, h, holders, from, fx)
 			return nil
 		}
@@ -76,7 +76,7 @@ func (s *protocol) takeCopy(now int64, from uint16, m *wire.Copy, fx *Effects) e
 			s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 			return nil
 		}
-		if j := s.slots.get(h); j.state == Queued && j.retry > 0 { // the sender may not know, and have it in its queue too
+		if j := s.slots.get(h); j.state == stateQueued && j.retry > 0 { // the sender may not know, and have it in its queue too
 			s.sendQueued(h, nodeset.Of(from), false, fx)
 		}
 	}
@@ -107,17 +107,16 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 	h, j := s.slots.alloc()
 	*j = slot{
 		id: m.ID, ctime: job.Created, etime: expires, queue: q.num, bodyLen: uint32(len(job.Body)),
-		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl, state: Active, flags: flagQueuedOnce,
+		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl,
 	}
 	if job.Delay > 0 {
 		j.flags |= flagDelay
 	}
+	retryAt := int64(0)
 	if j.retry > 0 {
-		j.qtime = min(now+job.DelayLeft+int64(j.retry)*1000+s.jitter(), maxTime-1)
+		retryAt = min(now+job.DelayLeft+j.retryMillis()+s.jitter(), maxTime-1)
 	}
-	if j.retry > 0 && job.Delay > 0 && job.DelayLeft == 0 { // it must not look delayed; see delayEnd
-		j.qtime = min(now+int64(j.retry)*1000-maxJitter, maxTime-1)
-	}
+	j.begin(stateOfCopy(m), retryAt)
 	if s.slots.setDefaultRepl(h, job.DefaultRepl); s.followDefault(h) { // the sender did not know yet that the cluster has grown
 		s.repair.checkSoon()
 	}
@@ -126,10 +125,7 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 	s.setHolders(h, holders)
 	if c := s.slots.copies(h); c != nil {
 		c.node, c.number, c.asked = from, m.Number, askedNobody
-		switch {
-		case m.Leased:
-			c.flags |= flagMayBeLeased
-		case j.retry > 0:
+		if !m.Leased && j.retry > 0 {
 			c.flags |= flagUnclaimed
 		}
 	}
@@ -140,7 +136,6 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 		s.setHistory(h, m.Attributes.History)
 		s.newest = max(s.newest, s.slots.place(h))
 		a := s.slots.attributes(h)
-		a.setBackOff(false, m.Attributes.BackingOff || m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup)
 		if a.generation > 0 && j.retry > 0 {
 			s.informLater(now, h, a, from)
 		}
@@ -153,3 +148,19 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 	}
 	return h, nil
 }
+
+// stateOfCopy returns the state in which a new copy begins.
+func stateOfCopy(m *wire.Copy) jobState {
+	switch {
+	case m.Leased && backsOff(m.Attributes):
+		return copyBackingOff
+	case m.Leased:
+		return copyLeased
+	case m.Job.Delay > 0 && m.Job.DelayLeft > 0:
+		return copyDelayed
+	}
+	return copyQueued
+}
+
+// backsOff reports whether the attributes of a message or record, which may be nil, are those of a job that backs off.
+func backsOff(a *wire.Attributes) bool { return a != nil && (a.BackingOff || a.WaitsElsewhere) }

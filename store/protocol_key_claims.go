@@ -89,7 +89,7 @@ func (s *protocol) keyState(now int64, name unique.Name, but jobid.ID) (k unique
 			k.Done = append(k.Done, o.ID)
 		case o.HandedOver && o.Over:
 			k.Busy = true
-		case s.is(&o.ID, WaitRepl): // if its producer gives up, the job is removed
+		case s.is(&o.ID, stateWaitRepl): // if its producer gives up, the job is removed
 			k.Busy = true
 		case o.Until > now:
 			if k.Kept == nil || o.Added > latest { // this node may not know that the earlier one was deleted
@@ -305,7 +305,7 @@ func (s *protocol) tickClaims(now int64, fx *Effects) {
 }
 
 // deleted reports whether this node knows that a job was deleted. Then it has no key any more.
-func (s *protocol) deleted(id *jobid.ID) bool { return s.is(id, Acked) && s.keys.Of(*id) == nil }
+func (s *protocol) deleted(id *jobid.ID) bool { return s.is(id, stateAcked) && s.keys.Of(*id) == nil }
 
 // mayBeAcked reports whether this node has an acknowledgement with a token for a job that it does not know. Only a holder
 // can say whether that token is outdated. One that is withheld counts as valid: no holder hears of it before the new job is added.

@@ -39,7 +39,7 @@ func (s *protocol) noteFailure(now int64, h uint32, b Blame, fx *Effects) {
 // from one to the next for ever. Instead it backs off, and dies after MAXCRASHES.
 func (s *protocol) crash(now int64, h uint32, worker string, fx *Effects) bool {
 	j := s.slots.get(h)
-	if !j.returns() || s.slots.attributes(h).backingOff() {
+	if !j.returns() || j.state == stateBackingOff {
 		return false
 	}
 	s.countJobEvent(j, EventFailed)

@@ -20,18 +20,18 @@ const handOverMax = 10_000
 func (s *protocol) drainJob(now int64, h uint32, fx *Effects) {
 	j := s.slots.get(h)
 	switch {
-	case j.state == Acked, j.state == WaitRepl, s.awaited(h) && !s.view.Ending:
+	case j.state == stateAcked, j.state == stateWaitRepl, s.awaited(h) && !s.view.Ending:
 		return
 	case s.handedOver(h): // the answer may say that the job is this node's
 		return
-	case j.retry == 0 && j.flags&flagDelivered != 0:
+	case j.isSpent():
 		s.noteKeyEnded(j)
 		s.drop(now, h, fx)
 		return
 	}
 	c := s.addCopies(h)
 	delayed := s.class(h) == ClassDelayed
-	staysWithConsumer := c.leased(j, now) && !delayed && !s.view.Ending
+	staysWithConsumer := j.isBusy(now) && !delayed && !s.view.Ending
 	if staysWithConsumer || s.staysForHolders(h) || c.flags&flagDraining != 0 || len(fx.Outbox.Buf) >= maxOutbox {
 		return
 	}
@@ -86,20 +86,20 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 	}
 	c.flags &^= flagDraining
 	delayed := s.class(h) == ClassDelayed
-	leased := c.leased(j, now) && !delayed
+	leased := j.isBusy(now) && !delayed
 	switch {
 	case s.follows(to) && s.movesToLeader(h):
 	case !s.view.Leaving, leased && !s.view.Ending, s.staysForHolders(h):
 		return
-	case j.retry == 0 && j.flags&flagDelivered != 0: // it was delivered meanwhile
+	case j.isSpent(): // it was delivered meanwhile
 		s.sendAfterAOF(s.others(h), &wire.DelJob{ID: j.id, Deleted: true}, fx)
 		s.noteKeyEnded(j)
 		s.drop(now, h, fx)
 		return
 	}
-	deadAndAlone := j.state == Dead && j.retry == 0 // that node marks it as dead when it queues it
-	queued := j.state == Queued || deadAndAlone
-	if j.state == Queued {
+	deadAndAlone := j.state == stateDead && j.retry == 0 // that node marks it as dead when it queues it
+	queued := j.state == stateQueued || deadAndAlone
+	if j.state == stateQueued {
 		s.takeFromQueue(now, h, j)
 	}
 	switch {
@@ -123,16 +123,16 @@ func (s *protocol) completeDrain(now int64, h uint32, to uint16, fx *Effects) {
 func (s *protocol) retireJob(now int64, h uint32, keeps, first bool, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
-	case j.state == WaitRepl:
+	case j.state == stateWaitRepl:
 		return s.canHandOut(h) // otherwise its producer has been told
 	case s.handedOver(h):
 		return true
-	case j.state == Acked:
+	case j.state == stateAcked:
 		return s.retireAcked(now, h, first, fx)
 	case keeps:
 		uninformed := s.retireUpdate(now, h, first, fx)
 		return s.retireKept(now, h, j, c, first, fx) || uninformed
-	case first && s.view.Linked.Empty() && c != nil && c.leased(j, now): // no node takes the job over, but one that leaves may hold it
+	case first && s.view.Linked.Empty() && c != nil && j.isBusy(now): // no node takes the job over, but one that leaves may hold it
 		s.sendLeased(now, h, s.others(h), false, fx)
 	}
 	s.drainJob(now, h, fx)
@@ -174,7 +174,7 @@ func (s *protocol) retireUpdate(now int64, h uint32, first bool, fx *Effects) bo
 // retireKept is retireJob for a job that stays in the AOF.
 func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first bool, fx *Effects) bool {
 	switch {
-	case j.state == Queued && s.queues[j.queue].pause == 0:
+	case j.state == stateQueued && s.queues[j.queue].pause == 0:
 		if j.retry == 0 { // a YOURJOB to a node that stops too would get no answer, and then no node may deliver the job
 			s.drainJob(now, h, fx)
 			return !s.view.Linked.Empty()
@@ -183,21 +183,21 @@ func (s *protocol) retireKept(now int64, h uint32, j *slot, c *copies, first boo
 			return false
 		}
 		return s.handOverToAny(now, h, fx)
-	case j.state != Active || c == nil:
+	case !j.isActive() || c == nil:
 		return false
 	case c.flags&flagHandingOver != 0 && c.location == locationQueued && c.node != nodeset.Self:
 		wait := int64(drainWait)
 		if s.view.Linked.Has(c.node) { // its disk may be slow; if another node got the job too, both would deliver it
 			wait *= 5
 		}
-		if now-(c.until-int64(j.retry)*1000) > wait { // since handOver, within its jitter
+		if now-(c.until-j.retryMillis()) > wait { // since handOver, within its jitter
 			s.noteRefusal(now, c.node)
 			s.cancelHandover(now, h, 0, fx) // the next round gives it to another node
 		}
 		return true
 	case !first:
 		return false
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.sendLeased(now, h, s.others(h), false, fx)
 	case c.handovers > 0 && c.location != locationUnknown && c.node != nodeset.Self && c.until > now:
 		s.forwardLocation(now, h, c, s.others(h).Without(c.node), fx)

@@ -58,13 +58,13 @@ func (s *protocol) hurryLocating() { s.locating.nextAt, s.locating.rounds = 0, 0
 // isUnlocated reports whether nobody has told this node where a job is, since it started.
 func (s *protocol) isUnlocated(h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	return c != nil && c.flags&flagUnlocated != 0 && j.state == Active && c.location == locationUnknown
+	return c != nil && c.flags&flagUnlocated != 0 && j.isActive() && c.location == locationUnknown
 }
 
 func (s *protocol) locateJob(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
-	case !s.isUnlocated(h), c.flags&flagWasQueued == 0:
+	case !s.isUnlocated(h), j.state != stateLocating:
 		return
 	case s.queues[j.queue].pause&PauseIn != 0, c.until > now, s.isGathered(h):
 	default:
@@ -95,8 +95,7 @@ func (s *protocol) askWhere(h uint32, to, absent nodeset.Set, fx *Effects) {
 // answerLocate answers a node that locates a job, if neither this node nor another one is known to have it.
 func (s *protocol) answerLocate(now int64, h uint32, from uint16, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	wasQueuedHere := s.isUnlocated(h) && c.flags&flagWasQueued != 0
-	plainCopy := s.class(h) == ClassActive || wasQueuedHere
+	plainCopy := s.class(h) == ClassActive
 	switch _, asking := s.locating.absent[h]; {
 	case !plainCopy || c.asked == askedAll:
 		return // this node will queue it after its delay, or is about to
@@ -110,6 +109,9 @@ func (s *protocol) answerLocate(now int64, h uint32, from uint16, fx *Effects) {
 	delete(s.locating.absent, h)
 	if c.location == locationUnknown {
 		c.node, c.until = from, now+locateWait
+		if j.state == stateSetAside && j.retry > 0 {
+			s.reschedule(h, func() { j.becomeCopy(copyQueued, j.qtime) })
+		}
 	}
 	s.send(nodeset.Of(from), &wire.Absent{ID: j.id, Number: c.number, Holders: s.holders(h)}, fx)
 }
@@ -159,4 +161,13 @@ func (s *protocol) endLocating(now int64, h uint32, fx *Effects) {
 		return
 	}
 	s.enqueue(now, h, s.slots.get(h), byTakeover, fx)
+}
+
+// stopLocating leaves a job to its retry clock.
+func (s *protocol) stopLocating(h uint32) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	c.flags &^= flagUnlocated
+	if j.state == stateLocating {
+		s.reschedule(h, func() { j.becomeCopy(copyQueued, j.qtime) })
+	}
 }

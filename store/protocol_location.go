@@ -15,7 +15,7 @@ func (s *protocol) sendQueued(h uint32, to nodeset.Set, byClient bool, fx *Effec
 	if byClient {
 		attributes = s.attributesOf
 	}
-	s.send(to, &wire.Queued{Location: s.locationOf(h, nodeset.Self, int64(s.slots.get(h).retry)*1000, attributes(h)), ByClient: byClient}, fx)
+	s.send(to, &wire.Queued{Location: s.locationOf(h, nodeset.Self, s.slots.get(h).retryMillis(), attributes(h)), ByClient: byClient}, fx)
 }
 
 // sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. byClient says that a
@@ -37,11 +37,11 @@ func (s *protocol) announce(now int64, to nodeset.Set, h uint32, fx *Effects) (h
 	switch j, c := s.slots.get(h), s.slots.copies(h); {
 	case c == nil:
 		return false
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.sendLeased(now, h, to, false, fx)
-	case j.state == Queued:
+	case j.state == stateQueued:
 		s.sendQueued(h, to, false, fx)
-	case s.class(h) == ClassDelayed && j.flags&flagQueuedOnce == 0:
+	case j.state == stateDelayed:
 		s.send(to, &wire.Delayed{ID: j.id}, fx)
 	default:
 		return false
@@ -62,7 +62,7 @@ func (s *protocol) reannounceLease(now int64, h uint32, number uint32, to nodese
 func (s *protocol) forwardLocation(now int64, h uint32, c *copies, to nodeset.Set, fx *Effects) {
 	l := s.locationOf(h, c.node, c.until-now, s.attributesWithoutReason(h))
 	if c.location == locationLeased {
-		backingOff := l.Left > int64(s.slots.get(h).retry)*1000 || l.Attributes != nil && l.Attributes.WaitsElsewhere
+		backingOff := l.Left > s.slots.get(h).retryMillis() || l.Attributes != nil && l.Attributes.WaitsElsewhere
 		s.send(to, &wire.Leased{Location: l, Holders: s.holders(h), BackingOff: backingOff, Uncounted: s.slots.attributes(h).uncounted()}, fx)
 	} else {
 		s.send(to, &wire.Queued{Location: l}, fx)
@@ -141,19 +141,19 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 		return
 	}
 	j := s.slots.get(h)
-	if j.state == WaitRepl {
+	if j.state == stateWaitRepl {
 		s.onGotJob(now, a.from, &wire.GotJob{ID: a.ID}, fx) // a node that has the job queued also holds it
-		if h = s.index.Find(&a.ID); h == 0 || j.state == WaitRepl {
+		if h = s.index.Find(&a.ID); h == 0 || j.state == stateWaitRepl {
 			return
 		}
 	}
-	if j.state == Acked {
+	if j.state == stateAcked {
 		s.answerAcked(now, h, nodeset.Of(a.from), a.from, fx)
 		return
 	}
 	stranger := !a.firstHand() && !s.holders(h).Has(a.Node)
 	s.learnHolders(h, a.from, a.holders.With(a.Node), fx)
-	if j.state == Dead {
+	if j.state == stateDead {
 		return
 	}
 	s.remindOwner(h, a, fx)
@@ -161,29 +161,29 @@ func (s *protocol) receiveLocation(now int64, a *announcement, fx *Effects) {
 	// is about an earlier delivery, or about one by another node, which has counted the failure.
 	nacked := a.Counts.Nacks > j.nacks && a.Counts.Redeliveries >= j.redeliveries && !a.newFailures
 	switch c := s.slots.copies(h); {
-	case !c.leased(j, now):
+	case !j.isBusy(now):
 	case !a.bringsNews(j, c):
 		a.byClient = false // the lease here began after that command
 	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
 	case a.firstHand() && followsClient(a.Number, c.number) && !s.countsForLimits(j):
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
-	wasHere, hadLease := s.slots.copies(h).node == nodeset.Self, s.leased(h, j, s.slots.copies(h))
+	wasHere, hadLease := s.slots.copies(h).node == nodeset.Self, j.state == stateLeased
 	if a.kind == locationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
 	}
-	if takenBack := a.kind == locationQueued || a.backingOff; takenBack && hadLease && !s.leased(h, j, s.slots.copies(h)) {
+	if takenBack := a.kind == locationQueued || a.backingOff; takenBack && hadLease && j.state != stateLeased {
 		s.noteLapse(h)
 	}
-	if s.slots.copies(h).node != nodeset.Self && j.state == Active {
+	if s.slots.copies(h).node != nodeset.Self && j.isActive() {
 		if wasHere {
 			s.leaseReplaced(now, h, nacked, a.Node, fx)
 		}
 		s.followDelivery(h, a)
 	}
-	if stranger && j.state == Active && s.slots.copies(h).waitsForAnswer() {
+	if stranger && j.isActive() && s.slots.copies(h).waitsForAnswer() {
 		s.ask(now, h, nodeset.Of(a.Node), fx) // the answer seemed outdated, but that node was not asked
 	}
 }
@@ -203,26 +203,23 @@ func (s *protocol) recallOwnLease(now int64, h uint32, a *announcement, fx *Effe
 	if !s.isStandby(h) || own == nil || c.location != locationUnknown || c.node != a.from || c.number != a.Number {
 		return
 	}
-	if own.noteDelivery(a); !a.backingOff || own.flags&attrWaitsElsewhere == 0 {
+	own.noteDelivery(a)
+	if !a.backingOff || j.state != copyBackingOff {
 		return
 	}
-	s.reschedule(h, func() {
-		own.setBackOff(true, false, own.flags&attrRestsGroup != 0)
-		c.setOwn(locationLeased)
-		j.qtime, c.asked = min(now+a.Left, maxTime-1), askedNobody
-	})
+	s.reschedule(h, func() { s.becomeBackingOff(h, min(now+a.Left, maxTime-1), own.restsGroup()) })
 	s.journalLocation(h, fx)
 }
 
 func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	j.raiseCounts(a.Counts)
-	switch own := c.leased(j, now); {
-	case !a.byClient && own && s.slots.attributes(h).backingOff() && followsClient(c.number, a.Number): // a client has ended that lease
+	switch own := j.isBusy(now); {
+	case !a.byClient && own && j.state == stateBackingOff && followsClient(c.number, a.Number): // a client has ended that lease
 	case !a.byClient && own && c.asked < askedAll: // the own lease counts until this node asks
 		s.outlastLease(now, h, a, fx)
-	case !a.byClient && a.backingOff && s.queues[j.queue].limiter != nil && s.leased(h, j, c): // an old back-off must not free the slot
-	case j.state == Queued:
+	case !a.byClient && a.backingOff && s.queues[j.queue].limiter != nil && j.state == stateLeased: // an old back-off must not free the slot
+	case j.state == stateQueued:
 		s.resolveConflict(now, h, a, fx)
 	default:
 		if a.byClient && a.concernsThirdNode(now, c) && s.isNewer(h, a) {
@@ -236,9 +233,9 @@ func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Eff
 // later of the two, because the other node may have stopped when this one asks.
 func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effects) {
 	j := s.slots.get(h)
-	until := min(now+min(a.Left, int64(j.retry)*1000), maxTime-1)
+	until := min(now+min(a.Left, j.retryMillis()), maxTime-1)
 	if a.firstHand() && !a.backingOff && until > j.qtime+askAllBefore { // a smaller difference may be the message's delay
-		s.reschedule(h, func() { j.qtime = until })
+		s.reschedule(h, func() { j.prolong(until) })
 		s.journalState(h, false, fx)
 	}
 }
@@ -246,21 +243,26 @@ func (s *protocol) outlastLease(now int64, h uint32, a *announcement, fx *Effect
 func (s *protocol) queuedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	// An earlier leader may have missed that an element was given back. It must not take it out of the list again.
-	givenBack := a.firstHand() && later(a.Number, c.number) && c.leased(j, now) && !s.view.Role.leads() && s.isGathered(h)
+	givenBack := a.firstHand() && later(a.Number, c.number) && j.isBusy(now) && !s.view.Role.leads() && s.isGathered(h)
 	forced := a.byClient || givenBack
 	j.raiseCounts(a.Counts)
 	switch {
-	case !forced && c.leased(j, now):
+	case !forced && j.isBusy(now):
 		if a.firstHand() {
 			s.reannounceLease(now, h, a.Number, nodeset.Of(a.from), fx)
 		}
-	case j.state == Queued:
+	case j.state == stateQueued:
 		s.resolveConflict(now, h, a, fx)
 	default:
-		ownLease := c.leasedAt(nodeset.Self)
+		ownLease := j.state.in(busyStates)
 		switch {
 		case c.node == nodeset.Self:
-			s.reschedule(h, func() { c.location = locationUnknown }) // the lease has ended
+			s.reschedule(h, func() {
+				c.location = locationUnknown
+				if ownLease { // it has ended
+					j.becomeSetAside(j.qtime)
+				}
+			})
 		case forced && a.concernsThirdNode(now, c): // acceptLocation keeps this from going in circles
 			s.send(nodeset.Of(c.node), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
 		}
@@ -291,7 +293,7 @@ func (s *protocol) isNewer(h uint32, a *announcement) bool {
 	asking := c.node != nodeset.Self && c.waitsForAnswer()
 	unsure := c.location == locationUnknown || asking
 	switch {
-	case c.flags&flagWasQueued != 0 && a.kind == locationQueued && !asking:
+	case s.slots.get(h).state == stateLocating && a.kind == locationQueued && !asking:
 		return later(a.Number, c.number) // otherwise that node may give way to what this one said before its freeze
 	case a.firstHand() && unsure:
 		return true
@@ -315,7 +317,7 @@ func (s *protocol) winsTie(a, b uint16, id *jobid.ID) bool {
 // announcement, unless force is set. Acting on stale announcements would let two nodes ask each other again and again.
 func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bool, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	left := min(a.Left, int64(j.retry)*1000)
+	left := min(a.Left, j.retryMillis())
 	if a.backingOff {
 		left = a.Left
 	}
@@ -325,10 +327,11 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 	if stale && senderHasJob && j.retry > 0 && c.node != nodeset.Self && !s.isOverruled(c, a) {
 		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
 		s.reschedule(h, func() {
-			j.qtime = max(j.qtime, until+2*askOneBefore+s.jitter())
-			if c.resumeClock(); a.kind == locationLeased {
-				c.flags = c.flags&^flagUnclaimed | flagMayBeLeased
-				s.noteBackOff(h, a)
+			j.prolong(until + 2*askOneBefore + s.jitter())
+			c.resumeClock()
+			if a.kind == locationLeased {
+				c.flags &^= flagUnclaimed
+				s.followOwner(h, a, j.qtime)
 			}
 		})
 		if a.kind == locationLeased {
@@ -340,9 +343,9 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 		return
 	}
 	c.observe(a.Number)
-	c.flags &^= flagUnlocated | flagWasQueued
+	c.flags &^= flagUnlocated
 	// After a restart, this node must know whether a consumer has the job and whose it is, and that it is not delayed any more.
-	mustLog := a.kind == locationLeased || c.mayBeLeased(j) || j.flags&flagQueuedOnce == 0
+	mustLog := a.kind == locationLeased || j.mayBeLeased() || j.state == stateDelayed
 	atRest := c.asked == askedNobody || c.asked == resting
 	confirms := atRest && c.flags&flagUnclaimed != 0 && a.Node == c.node // a third node repeats what the owner has said
 	mayRest := a.firstHand() || confirms
@@ -351,16 +354,16 @@ func (s *protocol) acceptLocation(now int64, h uint32, a *announcement, force bo
 		notBefore = j.qtime // the winner of the tie may be about to queue the job, whatever it knew before
 	}
 	s.reschedule(h, func() {
-		j.flags |= flagQueuedOnce
 		c.location, c.node, c.until, c.asked = a.kind, a.Node, until, askedNobody
-		if c.forgetStandby(); a.kind == locationQueued && mayRest {
+		c.forgetStandby()
+		if a.kind == locationQueued && mayRest {
 			c.flags |= flagUnclaimed
 		}
-		s.noteBackOff(h, a)
-		j.qtime = max(notBefore, until+s.jitter())
+		retryAt := max(notBefore, until+s.jitter())
 		if a.kind == locationLeased {
-			j.qtime += 2 * askOneBefore // that node queues the job when the lease ends
+			retryAt += 2 * askOneBefore // that node queues the job when the lease ends
 		}
+		s.followOwner(h, a, retryAt)
 	})
 	if mustLog {
 		s.journalLocation(h, fx)
@@ -376,11 +379,17 @@ func (s *protocol) isOverruled(c *copies, a *announcement) bool {
 	return c.location != locationUnknown && c.node != a.Node && followsClient(c.number, a.Number) && s.answers(c.node)
 }
 
-// noteBackOff notes whether a job backs off at another node. Then no consumer has it, so it takes no slot. Call it within reschedule.
-func (s *protocol) noteBackOff(h uint32, a *announcement) {
-	if own := s.slots.attributes(h); own != nil {
-		own.setBackOff(false, a.backingOff, a.Attributes != nil && a.Attributes.RestsGroup)
+// followOwner gives a copy the state that an announcement names. Call it within reschedule.
+func (s *protocol) followOwner(h uint32, a *announcement, retryAt int64) {
+	st := copyLeased
+	switch own := s.slots.attributes(h); {
+	case a.kind == locationQueued:
+		st = copyQueued
+	case a.backingOff && own != nil:
+		st = copyBackingOff
+		own.setRestsGroup(a.Attributes != nil && a.Attributes.RestsGroup)
 	}
+	s.slots.get(h).becomeCopy(st, retryAt)
 }
 
 // journalLocation records which node has a job. That includes whether it backs off: then it takes no slot, and its try has counted.
@@ -408,13 +417,13 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 	}
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
-	case j.state != Active, c != nil && c.leased(j, now):
+	case !j.isActive(), c != nil && j.isBusy(now):
 		return
 	case j.retry > 0 && c != nil && s.overtaken(now, c, from, m.Number):
 		return
 	case s.handedOver(h):
-		s.takeBack(h, j, c)
-	case j.retry == 0 && j.flags&flagDelivered != 0:
+		s.takeBack(h)
+	case j.isSpent():
 		return
 	}
 	if c != nil {
@@ -434,14 +443,7 @@ func (s *protocol) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *Effect
 		s.backOff(now, h, m.DelayLeft, a.RestsGroup, fx)
 		return
 	}
-	s.reschedule(h, func() {
-		j.flags &^= flagQueuedOnce
-		j.qtime = min(now+m.DelayLeft, maxTime-1)
-		if c != nil {
-			c.forgetStandby()
-			c.asked = askNever
-		}
-	})
+	s.reschedule(h, func() { s.takeOverDelay(h, min(now+m.DelayLeft, maxTime-1)) })
 	s.journalState(h, true, fx)
 	s.announceSoon(now, h)
 }

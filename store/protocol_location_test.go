@@ -141,7 +141,7 @@ func (m *mesh) forgetLocations(id jobid.ID) {
 		n.apply(func(s *Shard) {
 			h := s.index.Find(&id)
 			j, c := s.slots.get(h), s.slots.copies(h)
-			if j.state == Queued {
+			if j.state == stateQueued {
 				s.Dequeue(m.now, &id, &n.fx)
 			}
 			s.wheel.stop(h)

@@ -63,8 +63,9 @@ func TestNumbersAfterARestart(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t, 3)
 	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 10))
+	m.pass(5)
 	n := m.nodes[0]
-	n.fetch("q", 1)
+	require.Len(t, n.fetch("q", 1), 1)
 	for range 50 { // this raises the number that the others know
 		n.apply(func(s *Shard) { _, _ = s.WorkingOn(m.now, &id, 0, &n.fx) })
 		m.pass(1)

@@ -92,7 +92,7 @@ func (s *protocol) notePastElement(now int64, id *jobid.ID) {
 // wasTaken reports whether an element was acknowledged or moved. One that was deleted may belong to a push that was refused.
 func (s *protocol) wasTaken(h uint32) bool {
 	j := s.slots.get(h)
-	if j.state == Acked && !s.wasDeleted(h) {
+	if j.state == stateAcked && !s.wasDeleted(h) {
 		return true
 	}
 	_, moved := s.Successor(&j.id)

@@ -175,14 +175,10 @@ func (s *protocol) waitForPause(h uint32, j *slot, fx *Effects) {
 	if s.slots.paused[j.queue] == nil {
 		s.slots.paused[j.queue] = map[uint32]int64{}
 	}
-	a, recorded := s.slots.attributes(h), s.recordFlags(h)
-	backedOff := a.backingOff()
+	recorded, backedOff := s.recordFlags(h), j.backsOff()
 	s.reschedule(h, func() {
 		s.slots.paused[j.queue][h] = j.qtime
-		s.forgetLease(h, j)
-		if backedOff {
-			a.flags &^= attrBackingOff
-		}
+		s.becomeIdle(h)
 	})
 	if backedOff {
 		s.journalStateAndAttributes(h, false, fx)
@@ -198,8 +194,8 @@ func (s *protocol) endPauseWaits(now int64, q *queue) {
 	for _, h := range slices.Sorted(maps.Keys(waiting)) {
 		j := s.slots.get(h)
 		s.reschedule(h, func() {
-			if j.state == Active && s.slots.waitsForPause(h, j) && !s.others(h).Empty() {
-				j.qtime = now + askOneBefore + maxJitter + s.jitter()
+			if j.isActive() && s.slots.waitsForPause(h, j) && !s.others(h).Empty() {
+				j.retime(now + askOneBefore + maxJitter + s.jitter())
 			}
 			delete(waiting, h)
 		})

@@ -93,7 +93,7 @@ func (s *protocol) purgeJobs(now int64, p *Purging, n int, fx *Effects) (next in
 		return -1, 0
 	}
 	matches := func(h uint32) bool {
-		if j := s.slots.get(h); j.state == Acked || j.added() > p.CreatedUntil {
+		if j := s.slots.get(h); j.state == stateAcked || j.added() > p.CreatedUntil {
 			return false
 		}
 		return !p.byState() || s.hadState(now, h, p)

@@ -59,7 +59,7 @@ func (s *protocol) queuedAt(now int64, h uint32) int64 {
 // endMove is called when a job has come to its queue from another node. It serves the queue, unless a purge has missed the job.
 func (s *protocol) endMove(now int64, id *jobid.ID, queuedAt int64, fx *Effects) {
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state != Queued {
+	if h == 0 || s.slots.get(h).state != stateQueued {
 		return
 	}
 	j := s.slots.get(h)
@@ -70,7 +70,7 @@ func (s *protocol) endMove(now int64, id *jobid.ID, queuedAt int64, fx *Effects)
 		s.purgeJob(now, h, q, missed, fx)
 		return
 	case j.retry > 0: // a purge may be on its way, too; see inStateSince
-		s.reschedule(h, func() { j.qtime = min(j.qtime, max(s.fromClusterTime(queuedAt), now-transitTime)+int64(j.retry)*1000) })
+		s.reschedule(h, func() { j.backdate(max(s.fromClusterTime(queuedAt), now-transitTime)) })
 	}
 	s.serveWaiters(now, q, fx)
 }

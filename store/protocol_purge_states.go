@@ -31,32 +31,32 @@ func (m handles) has(h uint32) bool { return m[h/64]>>(h%64)&1 != 0 }
 func (p *Purging) byState() bool { return p.Classes&Purgeable != Purgeable }
 
 // ownsInClass reports whether this node has a job, or has inherited it, and the job is in one of some classes. Each holder has a dead job.
-func (s *protocol) ownsInClass(now int64, h uint32, which Classes) bool {
+func (s *protocol) ownsInClass(h uint32, which Classes) bool {
 	if s.isInherited(h) {
-		return which&inheritedClass(s.slots.get(h), s.slots.copies(h)).Of() != 0
+		return which&inheritedClass(s.slots.get(h)).Of() != 0
 	}
-	_, own := s.stateInCluster(now, h)
+	own := s.slots.get(h).isOwn()
 	return (own || planted.Is(planted.PurgedCopies)) && which&s.class(h).Of() != 0
 }
 
 func (s *protocol) isInherited(h uint32) bool {
 	c := s.slots.copies(h)
-	return s.slots.get(h).state == Active && c != nil && c.flags&flagInherited != 0
+	return s.slots.get(h).isActive() && c != nil && c.flags&flagInherited != 0
 }
 
 // inStateSince returns a time since which a job of this node has had its state, in milliseconds. WORKING makes it later than it is.
 func (s *protocol) inStateSince(now int64, h uint32) (since int64, known bool) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	switch {
-	case j.state == WaitRepl, s.class(h) == ClassDelayed && j.flags&flagQueuedOnce == 0:
+	case j.state == stateWaitRepl, j.state == stateDelayed:
 		return 0, true
-	case j.state == Dead:
+	case j.state == stateDead:
 		since = a.view(&s.arena).DiedAt
 		return since, since != 0 && since <= now // another node's clock may be ahead
 	case j.retry == 0:
-		return 0, j.state == Queued && j.flags&flagDelay == 0 && !s.requeued(h)
-	case j.state == Queued, s.leased(h, j, s.slots.copies(h)):
-		since = j.qtime - int64(j.retry)*1000
+		return 0, j.state == stateQueued && j.flags&flagDelay == 0 && !s.requeued(h)
+	case j.state == stateQueued, j.state == stateLeased:
+		since = j.qtime - j.retryMillis()
 		return since, since <= now
 	}
 	return 0, false
@@ -71,7 +71,7 @@ func (s *protocol) noteUndated(now int64, p *Purging) {
 	}
 	p.undated = handles{}
 	note := func(h uint32) bool {
-		if _, known := s.inStateSince(now, h); !known && s.ownsInClass(now, h, p.Classes) {
+		if _, known := s.inStateSince(now, h); !known && s.ownsInClass(h, p.Classes) {
 			p.undated.add(h)
 		}
 		return true
@@ -84,7 +84,7 @@ func (s *protocol) noteUndated(now int64, p *Purging) {
 	}
 	if q.mayHave(p.Classes & (ClassActive.Of() | ClassDelayed.Of())) {
 		s.walk(0, int(s.slots.limit()), func(h uint32) {
-			if j := s.slots.get(h); j.queue == q.num && j.state == Active {
+			if j := s.slots.get(h); j.queue == q.num && j.isActive() {
 				note(h)
 			}
 		})
@@ -93,7 +93,7 @@ func (s *protocol) noteUndated(now int64, p *Purging) {
 
 // hadState reports whether a purge with STATE deletes a job.
 func (s *protocol) hadState(now int64, h uint32, p *Purging) bool {
-	if !s.ownsInClass(now, h, p.Classes&Purgeable) {
+	if !s.ownsInClass(h, p.Classes&Purgeable) {
 		return false
 	}
 	if p.undated.has(h) || planted.Is(planted.PurgeOnArrival) || planted.Is(planted.PurgedCopies) {
@@ -109,7 +109,7 @@ func (s *protocol) hadState(now int64, h uint32, p *Purging) bool {
 	case p.hindsight == unsharedJobs:
 		p.spared = true
 		return false
-	case p.hindsight == linkedLiveJobs && s.slots.get(h).state == Dead:
+	case p.hindsight == linkedLiveJobs && s.slots.get(h).state == stateDead:
 		return false
 	}
 	return others.In(v.responsive())

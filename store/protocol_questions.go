@@ -33,7 +33,7 @@ func (s *protocol) askHolders(now int64, h uint32, c *copies, fx *Effects) {
 // ask sends WILLQUEUE, and gives the nodes time to answer.
 func (s *protocol) ask(now int64, h uint32, to nodeset.Set, fx *Effects) {
 	j := s.slots.get(h)
-	s.reschedule(h, func() { j.qtime = max(j.qtime, now+askAllBefore) })
+	s.reschedule(h, func() { j.prolong(now + askAllBefore) })
 	s.send(to, s.question(h), fx)
 }
 
@@ -58,7 +58,7 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 		return
 	}
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		return
 	}
@@ -69,11 +69,11 @@ func (s *protocol) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *Ef
 	atThirdNode := s.atThirdNode(now, c, from)
 	suspectsLoss := m.Audit || m.Takeover
 	switch {
-	case j.state == Queued, j.state == WaitRepl: // in WaitRepl it will be queued here soon
+	case j.state == stateQueued, j.state == stateWaitRepl: // in WaitRepl it will be queued here soon
 		c.observe(m.Number)
 		c.setOwn(locationQueued)
 		s.sendQueued(h, s.others(h), false, fx)
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.reannounceLease(now, h, m.Number, s.others(h), fx)
 	case m.Locate && !atThirdNode:
 		s.answerLocate(now, h, from, fx)
@@ -113,15 +113,15 @@ func (s *protocol) overtaken(now int64, c *copies, from uint16, number uint32) b
 // prolonged the delay.
 func (s *protocol) delayEndsSoon(now int64, h uint32) bool {
 	j := s.slots.get(h)
-	soon := j.qtime <= now+max(2*deferMax, int64(j.retry)*1000)
-	return j.flags&flagQueuedOnce == 0 && s.class(h) == ClassDelayed && soon && s.queues[j.queue].pause&PauseIn == 0
+	soon := j.qtime <= now+max(2*deferMax, j.retryMillis())
+	return j.state == stateDelayed && soon && s.queues[j.queue].pause&PauseIn == 0
 }
 
 // returnsFromDequeue reports whether DEQUEUE has taken a job out of the queue here, and it has yet to return.
 func (s *protocol) returnsFromDequeue(now int64, h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	returns := now < j.qtime && j.qtime <= now+int64(j.retry)*1000
-	return s.isStandby(h) && s.isDequeued(h) && c.flags&flagsOfStandby == 0 && returns && !s.isHeldByPause(h)
+	returns := now < j.qtime && j.qtime <= now+j.retryMillis()
+	return s.isStandby(h) && j.state == stateSetAside && c.flags&flagsOfStandby == 0 && returns && !s.isHeldByPause(h)
 }
 
 // deferMax is how long a node waits for other holders at most, in milliseconds.
@@ -147,7 +147,7 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	aboutToAsk := (c.asked == askedNobody || c.asked == resting) && c.askTime(j.qtime) <= now+askAllBefore
 	stillYields := c.waitsForAnswer() && c.deferrals() < maxDeferrals
 	asking := aboutToAsk || stillYields || c.asked == inLine
-	if j.state != Active || j.retry == 0 || !asking || !s.winsTie(to, nodeset.Self, &j.id) {
+	if !j.isActive() || j.retry == 0 || !asking || !s.winsTie(to, nodeset.Self, &j.id) {
 		return
 	}
 	wait := int64(3 * askAllBefore) // the other node queues the job 2*askAllBefore after its question
@@ -159,14 +159,14 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 	})
 	s.reschedule(h, func() {
 		if c.asked == inLine {
-			j.qtime = now
+			j.retime(now)
 		}
 		c.setDeferrals(c.deferralsSoFar() + 1)
 		c.asked = deferred
 		if s.queues[j.queue].pause&PauseIn != 0 || s.awaitsOwner(h) { // it could not queue the job anyway, and must still give way afterwards
 			c.setDeferrals(0)
 		}
-		j.qtime = max(j.qtime, now+wait)
+		j.prolong(now + wait)
 	})
 }
 
@@ -176,7 +176,7 @@ func (s *protocol) deferTo(now int64, h uint32, to uint16) {
 // Invariant: a question counts as the last one only if the job is due before the loser's wait ends.
 func (s *protocol) goFirst(now int64, h uint32, loser uint16, fx *Effects) {
 	switch j, c := s.slots.get(h), s.slots.copies(h); {
-	case j.state != Active || c.asked != askedOne || !s.winsTie(nodeset.Self, loser, &j.id):
+	case !j.isActive() || c.asked != askedOne || !s.winsTie(nodeset.Self, loser, &j.id):
 	case j.qtime > now+askOneBefore:
 		s.ask(now, h, s.others(h), fx)
 	default:

@@ -114,7 +114,7 @@ func (s *protocol) checkJob(now int64, h uint32, fx *Effects) (bytes int64) {
 	r, j, c := &s.repair, s.slots.get(h), s.slots.copies(h)
 	s.followDefault(h)
 	switch {
-	case j.retry == 0 || j.state == Acked || s.handedOver(h):
+	case j.retry == 0 || j.state == stateAcked || s.handedOver(h):
 		return 0
 	case s.awaited(h): // nodes that were away must confirm again
 		if r.level == 0 && r.ask {
@@ -202,9 +202,9 @@ func (s *protocol) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *
 	c := s.slots.copies(h)
 	sentSeveral := c != nil && c.tries > 0 && s.pending(h).Has(node)
 	mayGetCopy := tooEarly || sentSeveral
-	if c == nil || s.slots.get(h).state == Acked || !mayGetCopy {
+	if c == nil || s.slots.get(h).state == stateAcked || !mayGetCopy {
 		s.removeHolder(now, h, node, fx)
-		if s.slots.has(h) && s.slots.get(h).state != Acked { // the others were told that this node would hold a copy
+		if s.slots.has(h) && s.slots.get(h).state != stateAcked { // the others were told that this node would hold a copy
 			s.sendDoubt(h, s.others(h), nodeset.Of(node), fx)
 		}
 		return
@@ -258,7 +258,7 @@ func (s *protocol) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx
 	switch h := s.index.Find(&m.ID); {
 	case h == 0:
 		s.onCheckCopy(now, from, &m.ID, fx)
-	case s.slots.get(h).state == Acked:
+	case s.slots.get(h).state == stateAcked:
 		s.onHolders(now, from, &m.ID, m.Nodes, fx)
 	case m.Nodes.Empty():
 		s.repair.checkSoon()
@@ -325,7 +325,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 		return
 	}
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return
 	}
@@ -337,7 +337,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 	case j.retry == 0 || others.Len() < int(j.repl) || c.flags&flagsUnsettled != 0:
 	case s.onlyHolds(h):
 		s.dropCopy(now, h, fx)
-	case j.state != Dead && m.Holders.Has(from): // the sender does not ask a second time
+	case j.state != stateDead && m.Holders.Has(from): // the sender does not ask a second time
 		s.sendSurplus(h, nodeset.Of(from), s.holders(h).Without(from), fx)
 	}
 }
@@ -347,7 +347,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 func (s *protocol) onlyHolds(h uint32) bool {
 	j := s.slots.get(h)
 	gathers := s.view.Role.leads() && (j.isElement() || s.leaderHolds(h)) // it may be about to queue its copy
-	return j.state == Active && s.class(h) == ClassActive && !s.leased(h, j, s.slots.copies(h)) && !gathers
+	return j.isActive() && s.class(h) == ClassActive && j.state != stateLeased && !gathers
 }
 
 // countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot
@@ -385,7 +385,7 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	}
 	c := s.slots.copies(h)
 	if c != nil && m.AOFIncomplete && c.flags&flagUnlocated != 0 {
-		c.flags &^= flagUnlocated | flagWasQueued // do not queue it before its RETRY is over
+		s.stopLocating(h) // do not queue it before its RETRY is over
 		s.endRest(now, h)
 	}
 	if !m.Asked {
@@ -396,7 +396,7 @@ func (s *protocol) onDropped(now int64, from uint16, m *wire.Dropped, fx *Effect
 	if !s.slots.has(h) {
 		return
 	}
-	if !m.Holders.Empty() && s.slots.get(h).state != Acked { // the sender may have named nodes that never got a copy
+	if !m.Holders.Empty() && s.slots.get(h).state != stateAcked { // the sender may have named nodes that never got a copy
 		s.askAll(h, s.confirmed(h), fx)
 	}
 	if m.Asked {

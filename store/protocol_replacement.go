@@ -49,7 +49,7 @@ func passAwaited(from, to *protocol, old, next *jobid.ID) {
 // isSafe reports whether a job outlasts the loss of this node, or needs no copies.
 func (s *protocol) isSafe(h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		return !s.isWithheld(&j.id) // otherwise it has been replaced in its turn
 	}
 	return c == nil || s.confirmed(h).Len() >= int(min(j.repl, max(2, c.sync)))
@@ -81,7 +81,7 @@ func (s *protocol) reviewAddition(id *jobid.ID, fx *Effects) {
 // awaitsMoreCopies reports whether a live job has fewer copies than it wants and the cluster can hold.
 func (s *protocol) awaitsMoreCopies(h uint32) bool {
 	j := s.slots.get(h)
-	return j.state != Acked && s.slots.copies(h) != nil && s.confirmed(h).Len() < min(int(j.repl), s.view.Known.Len()+1)
+	return j.state != stateAcked && s.slots.copies(h) != nil && s.confirmed(h).Len() < min(int(j.repl), s.view.Known.Len()+1)
 }
 
 // noteCopied is called when another node has confirmed a copy. A job that was replaced meanwhile is safe, too: that node keeps
@@ -154,7 +154,7 @@ func (s *protocol) Release(now int64, ids []jobid.ID, fx *Effects) {
 	for i := range ids {
 		id := &ids[i]
 		delete(s.replacements.withheld, *id)
-		if h := s.index.Find(id); h != 0 && s.slots.get(h).state == Acked {
+		if h := s.index.Find(id); h != 0 && s.slots.get(h).state == stateAcked {
 			c := s.slots.copies(h)
 			s.reschedule(h, func() { c.actAt, c.tries, c.waits = now, 0, c.waits|waitsAfterRelease })
 			if s.view.Ending {

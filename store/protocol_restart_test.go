@@ -113,7 +113,7 @@ func TestWorkingIsLogged(t *testing.T) {
 	})
 	restartFromLog(n, Trust{Complete: true}, records...)
 	h := n.s.index.Find(&id)
-	require.True(t, n.s.slots.copies(h).leased(n.s.slots.get(h), m.now))
+	require.True(t, n.s.slots.get(h).isBusy(m.now))
 }
 
 // A node restarts just before a lease ends, at a time when it would have to ask the other holders. The lease still

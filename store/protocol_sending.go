@@ -106,7 +106,7 @@ func (s *protocol) lacksBody(m *wire.Copy) bool { return m.WithoutBody && !s.Has
 // Invariant: the sender no longer counts as a copy, unless the body is on its way to it.
 func (s *protocol) onNeedBody(now int64, from uint16, m *wire.NeedBody, fx *Effects) {
 	h := s.index.Find(&m.ID)
-	if h == 0 || s.slots.get(h).state == Acked || !s.holders(h).Has(from) {
+	if h == 0 || s.slots.get(h).state == stateAcked || !s.holders(h).Has(from) {
 		return
 	}
 	c, to := s.slots.copies(h), nodeset.Of(from)
@@ -116,7 +116,7 @@ func (s *protocol) onNeedBody(now int64, from uint16, m *wire.NeedBody, fx *Effe
 		if c.flags&flagSpreading == 0 || !s.withRoom(to, fx).Empty() { // otherwise retryCopies goes on
 			s.sendCopy(now, h, to, fx)
 		}
-	case c.handovers == m.Handover && s.slots.get(h).state == Active && c.queuedAt(from):
+	case c.handovers == m.Handover && s.slots.get(h).isActive() && c.queuedAt(from):
 		s.sendHandover(now, h, from, false, s.view.Ending, 0, fx)
 	default:
 		s.hasNone(now, h, from, true, fx)

@@ -53,10 +53,10 @@ func (s *protocol) LeaveCopies(now, pos int64, n int, stay nodeset.Set, last *La
 // leavesWithNode reports whether a job may still be delivered, and none of the nodes in stay is known to hold it.
 func (s *protocol) leavesWithNode(h uint32, stay nodeset.Set) bool {
 	switch j := s.slots.get(h); {
-	case j.state == Acked, j.state == WaitRepl:
+	case j.state == stateAcked, j.state == stateWaitRepl:
 		return false
 	case j.retry == 0:
-		return j.flags&flagDelivered == 0
+		return !j.isSpent()
 	}
 	return s.confirmed(h).And(stay).Empty()
 }
@@ -91,9 +91,9 @@ func (s *protocol) leaveCopy(now int64, h uint32, stay nodeset.Set, last *LastCo
 	s.offerCopy(now, h, to, likely, fx)
 	s.informAgain(now, h, to)
 	switch {
-	case c.leased(j, now):
+	case j.isBusy(now):
 		s.sendLeased(now, h, to, false, fx)
-	case j.state == Active && c.location != locationUnknown && c.node != nodeset.Self && c.until > now:
+	case j.isActive() && c.location != locationUnknown && c.node != nodeset.Self && c.until > now:
 		s.forwardLocation(now, h, c, to.Without(c.node), fx)
 	}
 	return true

@@ -83,7 +83,7 @@ func (s *protocol) isGone(node uint16) bool {
 // isOverdue reports whether the owner of a job with copies has been absent for the job's RETRY.
 func (s *protocol) isOverdue(h uint32) bool {
 	silence, absent := s.view.Absent[s.slots.copies(h).node]
-	return absent && int64(s.slots.get(h).retry)*1000 <= silence
+	return absent && s.slots.get(h).retryMillis() <= silence
 }
 
 // isAbandoned reports whether the owner of a job with copies has lost it to the other holders.
@@ -105,7 +105,7 @@ func (s *protocol) awaitsOwner(h uint32) bool {
 		return !s.others(h).Empty()
 	case v.Distant.Empty() || !s.isStandby(h):
 		return false
-	case v.ByMajority && !c.isSetAside(): // it may have moved to any holder
+	case v.ByMajority && s.slots.get(h).state != stateSetAside: // it may have moved to any holder
 		return !s.others(h).And(v.Distant).Empty()
 	default:
 		return v.Distant.Has(c.node)
@@ -117,7 +117,8 @@ func (s *protocol) leaveToOwner(now int64, h uint32) bool {
 	j, c, waits := s.slots.get(h), s.slots.copies(h), s.awaitsOwner(h)
 	if waits {
 		s.reschedule(h, func() {
-			if j.qtime = now + askOneBefore + ownerRecheck; c.asked != askNever {
+			j.retime(now + askOneBefore + ownerRecheck)
+			if c.asked != askNever {
 				c.asked = askedOne // it asks all holders next, and does not rest
 			}
 		})
@@ -150,7 +151,7 @@ func (s *protocol) FindOwnerless(now, pos int64, n int, restarted nodeset.Set) i
 		case c.asked == inLine && c.flags&flagInherited != 0, planted.Is(planted.NoTakeover):
 		case c.node != nodeset.Self && !present.Has(c.node), s.isOverdue(h), !s.knowsWhere(h, c) && !s.others(h).In(present):
 			s.markOwnerless(now, h)
-		case s.isUnlocated(h) && c.flags&flagWasQueued != 0 && s.others(h).Empty(): // no holder is left to answer
+		case s.slots.get(h).state == stateLocating && s.others(h).Empty(): // no holder is left to answer
 			s.markOwnerless(now, h)
 		}
 	})
@@ -170,17 +171,16 @@ func (s *protocol) markIfOwnerGone(now int64, h uint32) {
 // inheritLease makes the last holder of a job the owner of its lease or back-off, which keeps its time. From then on, this node
 // records it, counts it and passes it on like one of its own.
 func (s *protocol) inheritLease(h uint32, fx *Effects) {
-	j, c, a := s.slots.get(h), s.slots.copies(h), s.slots.attributes(h)
-	if !s.others(h).Empty() || !s.isStandby(h) || !c.mayBeLeased(j) {
+	j := s.slots.get(h)
+	if !s.others(h).Empty() || !s.isStandby(h) || !j.mayBeLeased() {
 		return
 	}
+	j.flags += 1 << seqShift // an earlier consumer of this node has no claim to this lease
 	s.reschedule(h, func() {
-		j.flags |= flagDelivered
-		j.flags += 1 << seqShift // an earlier consumer of this node has no claim to this lease
-		c.setOwn(locationLeased)
-		c.asked = askedNobody
-		if a != nil {
-			a.setBackOff(a.flags&attrWaitsElsewhere != 0, false, a.flags&attrRestsGroup != 0)
+		if j.backsOff() {
+			s.becomeBackingOff(h, j.qtime, s.slots.attributes(h).restsGroup())
+		} else {
+			s.becomeLeased(h, j.qtime)
 		}
 	})
 	s.journalLocation(h, fx)
@@ -197,7 +197,7 @@ func (s *protocol) markOwnerless(now int64, h uint32) {
 	if c.asked == inLine && !successor {
 		return
 	}
-	leased := c.mayBeLeased(s.slots.get(h)) && !planted.Is(planted.HastyTakeover)
+	leased := s.slots.get(h).mayBeLeased() && !planted.Is(planted.HastyTakeover)
 	s.reschedule(h, func() {
 		if successor && c.node != nodeset.Self {
 			c.flags |= flagInherited
@@ -205,7 +205,8 @@ func (s *protocol) markOwnerless(now int64, h uint32) {
 		if leased || c.waitsForAnswer() {
 			return
 		}
-		if c.asked, c.flags = inLine, c.flags|flagUnclaimed; s.delayedUntil(now, h) != 0 {
+		c.asked, c.flags = inLine, c.flags|flagUnclaimed
+		if s.slots.get(h).state == copyDelayed {
 			c.asked = awaitsDelay
 		}
 	})
@@ -325,7 +326,10 @@ func (s *protocol) nextInLine(now int64, l *ownerlessLine, skips *int) (job owne
 // askBeforeTakeover asks all holders whether they have an ownerless job.
 func (s *protocol) askBeforeTakeover(now int64, job ownerlessJob, fx *Effects) {
 	j, c := s.slots.get(job.h), s.slots.copies(job.h)
-	s.reschedule(job.h, func() { j.qtime, c.asked = now+askOneBefore, askedAll })
+	s.reschedule(job.h, func() {
+		j.retime(now + askOneBefore)
+		c.asked = askedAll
+	})
 	c.setDeferrals(0)
 	m := s.question(job.h)
 	m.Takeover = true
@@ -367,13 +371,22 @@ func (s *protocol) isHeldByPause(h uint32) bool {
 	return !wasQueued || !s.isAbandoned(h)
 }
 
+// endDelayOfCopy is called when the DELAY of a copy ends. Its owner queues the job now, unless it is gone.
+func (s *protocol) endDelayOfCopy(now int64, h uint32) {
+	j := s.slots.get(h)
+	s.reschedule(h, func() { j.becomeCopy(copyQueued, j.qtime) })
+	if s.slots.copies(h).asked == awaitsDelay {
+		s.markOwnerless(now, h)
+	}
+}
+
 // onDelayed is called when a node says that it will queue a job at the end of its delay.
 //
 // Invariant: it changes only which node is taken for the owner. The delay of the copy here stays as it is.
 func (s *protocol) onDelayed(now int64, from uint16, id *jobid.ID, fx *Effects) {
 	s.onHolders(now, from, id, nodeset.Of(from), fx)
 	h := s.index.Find(id)
-	if h == 0 || !s.isStandby(h) || s.delayedUntil(now, h) == 0 {
+	if h == 0 || !s.isStandby(h) || s.slots.get(h).state != copyDelayed {
 		return
 	}
 	c := s.slots.copies(h)

@@ -16,7 +16,7 @@ func (s *protocol) Thaw(now, maxRetry int64) {
 	}
 	for pos := int64(0); pos >= 0; {
 		pos = s.walk(pos, slabSlots, func(h uint32) {
-			if j := s.slots.get(h); j.isElement() || int64(j.retry)*1000 <= maxRetry {
+			if j := s.slots.get(h); j.isElement() || j.retryMillis() <= maxRetry {
 				s.thawJob(now, h)
 			}
 		})
@@ -26,24 +26,23 @@ func (s *protocol) Thaw(now, maxRetry int64) {
 
 func (s *protocol) thawJob(now int64, h uint32) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	deliverable := j.state == Queued || j.state == Active
+	deliverable := j.state == stateQueued || j.isActive()
 	if j.retry == 0 || s.others(h).Empty() || !deliverable {
 		return
 	}
-	queued := j.state == Queued
+	queued := j.state == stateQueued
 	if queued {
 		s.takeFromQueue(now, h, j)
 	}
 	s.reschedule(h, func() {
 		if queued {
-			c.location, c.until = locationUnknown, 0
-			c.flags |= flagUnlocated | flagWasQueued | flagUnclaimed
+			s.becomeLocating(h)
 		}
 		if !c.isDormant() {
 			c.asked = askedNobody
 		}
-		if !c.isDormant() && !s.leased(h, j, c) { // extendLease has the leases
-			j.qtime = max(j.qtime, now+stallGrace+askOneBefore)
+		if !c.isDormant() && j.state != stateLeased { // extendLease has the leases
+			j.prolong(now + stallGrace + askOneBefore)
 		}
 	})
 }

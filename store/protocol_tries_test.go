@@ -192,7 +192,7 @@ func TestLastHolderOwnsTheLease(t *testing.T) {
 			owner.retire(false)
 		}
 		h := last.s.index.Find(&id)
-		require.True(t, last.s.withConsumer(h, last.s.slots.get(h)), "forgotten: %t", forgotten)
+		require.True(t, last.s.slots.get(h).withConsumer(), "forgotten: %t", forgotten)
 		m.pass(25_000)
 		require.Equal(t, "queued", m.states(id)[1], "forgotten: %t", forgotten)
 	}

@@ -46,7 +46,7 @@ func (s *protocol) informLater(now int64, h uint32, a *attributes, from uint16) 
 // have lost what they confirmed, or this node did not know them as holders.
 func (s *protocol) informAgain(now int64, h uint32, nodes nodeset.Set) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
-	if a == nil || a.generation == 0 || j.retry == 0 || j.state == Acked || s.others(h).And(nodes).Empty() {
+	if a == nil || a.generation == 0 || j.retry == 0 || j.state == stateAcked || s.others(h).And(nodes).Empty() {
 		return
 	}
 	know, informing := s.informed[h]
@@ -101,7 +101,7 @@ func (s *protocol) onUpdate(now int64, from uint16, m *wire.Update, fx *Effects)
 	switch {
 	case h == 0:
 		s.send(nodeset.Of(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
-	case s.slots.get(h).state == Acked:
+	case s.slots.get(h).state == stateAcked:
 		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 	default:
 		s.sendAfterAOF(nodeset.Of(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
@@ -132,7 +132,7 @@ func (s *protocol) onGotUpdate(now int64, from uint16, m *wire.GotUpdate, fx *Ef
 	}
 	if m.Known {
 		s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
-	} else if s.slots.get(h).state != Acked {
+	} else if s.slots.get(h).state != stateAcked {
 		s.sendCheck(h, s.confirmed(h).And(nodeset.Of(from)), fx)
 	}
 	know, informing := s.informed[h]
@@ -179,7 +179,7 @@ func (s *protocol) mergeReport(now int64, from uint16, r *report, fx *Effects) (
 		return true
 	}
 	h := s.index.Find(&r.id)
-	if h == 0 || s.slots.get(h).state == Acked {
+	if h == 0 || s.slots.get(h).state == stateAcked {
 		return true
 	}
 	if r.copy != nil && r.attributes != nil {
@@ -223,7 +223,7 @@ func (s *protocol) noteReportedFailure(now int64, r *report) {
 func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	jobs := s.queues[j.queue].jobs
-	if j.state == Queued {
+	if j.state == stateQueued {
 		jobs.Delete(h) // it may get another place
 	}
 	wasKicked := r.attributes.Generation/2 > s.generation(h)/2
@@ -235,7 +235,7 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 		if changes > a.priorityChanges {
 			a.priority, a.priorityChanges = priority, changes
 		}
-		a.flags &^= attrDelivered | attrsOfBackOff
+		a.flags &^= attrDelivered
 		s.informLater(now, h, a, from)
 		switch {
 		case r.counts != nil:
@@ -244,20 +244,20 @@ func (s *protocol) adoptGeneration(now int64, h uint32, from uint16, r *report, 
 			j.nacks, j.redeliveries = 0, 0
 		}
 	})
-	if j.state == Queued {
+	if j.state == stateQueued {
 		jobs.Load(h)
 	}
 	switch dead := isDead(a.generation); {
-	case j.state == WaitRepl, s.handedOver(h), j.retry == 0 && j.flags&flagDelivered != 0:
-	case dead && j.state != Dead:
+	case j.state == stateWaitRepl, j.isSpent():
+	case dead && j.state != stateDead:
 		s.markDead(now, h)
 		s.end(h, wire.Died, false, fx)
-	case !dead && j.state == Dead:
+	case !dead && j.state == stateDead:
 		s.revive(now, h)
 	case !dead:
 		s.forgetLocation(now, h, j, c)
 	}
-	if c != nil && wasKicked && j.state == Active && j.retry > 0 {
+	if c != nil && wasKicked && j.isActive() && j.retry > 0 {
 		c.node = from // it knows better than this node where the job is
 		c.number = 0  // it may have missed the last numbers of the earlier generation
 	}
@@ -272,13 +272,10 @@ func (s *protocol) forgetLocation(now int64, h uint32, j *slot, c *copies) {
 	if j.retry == 0 || c == nil {
 		return
 	}
-	if j.state == Queued {
+	if j.state == stateQueued {
 		s.takeFromQueue(now, h, j)
 	}
-	s.reschedule(h, func() {
-		j.qtime = min(now+int64(j.retry)*1000+s.jitter()+askOneBefore, maxTime-1)
-		c.forgetLocation()
-	})
+	s.reschedule(h, func() { s.becomeUnplaced(now, h) })
 }
 
 // mergeAttributes takes over newer attributes of the same generation.

@@ -124,7 +124,7 @@ func (s *protocol) outcome(id *jobid.ID) wire.Outcome {
 		return wire.Unknown
 	}
 	switch s.slots.get(h).state {
-	case Acked:
+	case stateAcked:
 		if s.wasDeleted(h) && !planted.Is(planted.DoneForDeleted) {
 			return wire.Gone
 		}
@@ -132,7 +132,7 @@ func (s *protocol) outcome(id *jobid.ID) wire.Outcome {
 			return wire.Died
 		}
 		return wire.Done
-	case Dead:
+	case stateDead:
 		return wire.Died
 	}
 	return wire.Lives

@@ -120,11 +120,11 @@ func (s *protocol) onSurplusInZones(now int64, h uint32, from uint16, named node
 	j, c := s.slots.get(h), s.slots.copies(h)
 	stay := named.With(from).And(s.view.Reachable)
 	// This node may yet queue the job: if the receiver of a handover refuses it, locating finds it nowhere, or it is ownerless.
-	mayQueue := c.handedOverTo(c.node) || c.flags&flagWasQueued != 0 || c.asked == awaitsDelay || c.asked == inLine
+	mayQueue := c.handedOverTo(c.node) || j.state == stateLocating || c.asked == awaitsDelay || c.asked == inLine
 	idle := s.onlyHolds(h) && !mayQueue
-	changing := c.flags&flagsUnsettled&^(flagUnlocated|flagWasQueued) != 0
+	changing := c.flags&flagsUnsettled&^flagUnlocated != 0
 	switch {
-	case j.retry == 0 || j.state == Dead || stay.Len() < int(j.repl) || changing:
+	case j.retry == 0 || j.state == stateDead || stay.Len() < int(j.repl) || changing:
 	case idle && s.view.Zones.missing(stay, int(j.repl), nodeset.Of(nodeset.Self)) == 0:
 		s.dropCopy(now, h, fx)
 	case named.Has(from): // this node does not name itself, so the receiver does not pass the message on

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/internal/tree"
-	"github.com/disqo/disqo/store/nodeset"
 )
 
 // The agenda has the jobs that are outside their queues: the delayed ones by their time, the dead ones in the order of their death, and
@@ -50,26 +49,23 @@ func (a *agenda) cost() int64 {
 }
 
 // phaseOf returns the state of a job at its owner, as far as this node knows. Active means that a consumer has it, and it may be Delayed.
-func (s *queueTable) phaseOf(h uint32) State {
-	phase, _ := s.stateInCluster(s.wheel.cur, h)
-	if a := s.slots.attributes(h); phase == Active && a != nil && a.flags&attrsOfBackOff != 0 {
-		return Delayed
-	}
-	return phase
-}
+func (s *queueTable) phaseOf(h uint32) State { return s.slots.get(h).state.inCluster() }
 
 // dueTime returns when the lease or the delay of an active job ends at its owner, in milliseconds.
 func (s *queueTable) dueTime(h uint32) int64 {
 	switch j, c := s.slots.get(h), s.slots.copies(h); {
-	case c == nil || c.node == nodeset.Self || j.flags&flagQueuedOnce == 0:
-		return j.qtime
-	case c.location == locationLeased:
+	case j.state == copyDelayed: // the retry clock of a copy has a jitter, but all holders know when the DELAY began
+		return s.endOfDelay(j)
+	case !j.isOwn() && c.location == locationLeased:
 		return c.until
-	case c.mayBeLeased(j):
+	default:
 		return j.qtime
-	default: // the retry clock of a copy has a jitter, but all holders know when the DELAY began
-		return s.fromClusterTime(j.ctime/1e6) + int64(s.delayOf(j))*1000
 	}
+}
+
+// endOfDelay returns when the DELAY that a job was added with ends, in milliseconds.
+func (s *queueTable) endOfDelay(j *slot) int64 {
+	return s.fromClusterTime(j.ctime/1e6) + int64(s.delayOf(j))*1000
 }
 
 // updateAgenda is called after each change of a job.

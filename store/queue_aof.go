@@ -44,10 +44,10 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 		return
 	}
 	flags := s.recordFlags(h)
-	if !s.inAOF(s.slots.recordedIn(h)) && s.slots.get(h).state != Acked { // see toAcked
+	if !s.inAOF(s.slots.recordedIn(h)) && s.slots.get(h).state != stateAcked { // see toAcked
 		flags |= record.First
 	}
-	if s.slots.hasDefaultRepl(h) && s.slots.get(h).state != Acked {
+	if s.slots.hasDefaultRepl(h) && s.slots.get(h).state != stateAcked {
 		flags |= record.DefaultRepl
 	}
 	s.noteRecord(h)
@@ -55,7 +55,7 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 	var job record.Job
 	var attributes *wire.Attributes
 	if s.describe(j, &job); a != nil {
-		attributes = new(a.view(&s.arena))
+		attributes = new(s.viewWithState(h, a))
 		attributes.LeaseCounted = s.isLeaseCounted(h)
 		a.flags &^= attrReasonNew
 	}
@@ -78,7 +78,7 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 
 // describe fills in what a put says about a job, with times of the AOF's clock.
 func (s *queueTable) describe(j *slot, v *record.Job) {
-	v.ID, v.Body, v.State = j.id, s.arena.Get(j.body, j.chunk()), uint8(j.state)
+	v.ID, v.Body, v.State = j.id, s.arena.Get(j.body, j.chunk()), uint8(j.state.shown())
 	v.Retry, v.Repl, v.Nacks, v.Redeliveries = j.retry, j.repl, j.nacks, j.redeliveries
 	v.Created, v.Expires, v.NextQueue = j.ctime, j.etime, s.aofTime(j.qtime)
 	if j.flags&flagDelay != 0 {
@@ -101,7 +101,7 @@ func (s *queueTable) noteRecord(h uint32) {
 
 // journalHolders writes a record with the holders of a job.
 func (s *queueTable) journalHolders(h uint32, fx *Effects) {
-	if s.slots.get(h).state == Acked {
+	if s.slots.get(h).state == stateAcked {
 		s.journalJob(h, fx)
 	} else {
 		s.journalStateAndHolders(h, false, fx)

@@ -7,43 +7,26 @@ func (s *queueTable) count(h uint32, n int) {
 	if n < 0 { // each change of a job begins so; insert touches for new jobs
 		s.touched.touch(j.queue)
 	}
-	var k Class
 	switch j.state {
-	case Queued:
+	case stateQueued:
 		s.counts.Jobs[ClassQueued] += n
-		return
-	case Dead:
+	case stateDead:
 		s.counts.Jobs[ClassDead] += n
 		s.countDead(h, n > 0)
-		return
-	case Acked:
-		k = ClassAcked
-	case WaitRepl:
-		k = ClassWaiting
-	case Active:
-		c := s.slots.copies(h)
-		if c == nil && j.flags&(flagDelivered|flagQueuedOnce) == 0 { // as each new job is for a moment
-			k = ClassDelayed
-			break
-		}
-		if s.withConsumer(h, j) {
-			s.queues[j.queue].leased += int32(n)
-		}
-		if c != nil {
-			s.countStandby(j, c, n)
-		}
-		if j.flags&flagQueuedOnce != 0 && s.slots.attributes(h) == nil {
-			return
-		}
-		if k = s.class(h); k == ClassActive {
-			return
-		}
-	}
-	if k == ClassDelayed {
+	case stateLeased, stateSpent:
+		s.queues[j.queue].leased += int32(n)
+	case stateDelayed, stateBackingOff:
 		s.queues[j.queue].retrying += s.slots.markRetrying(h, n > 0 && s.hasFailed(h))
+		fallthrough
+	case stateWaitRepl, stateAcked:
+		k := j.state.class()
+		s.counts.Jobs[k] += n
+		s.queues[j.queue].counts.Jobs[k] += n
+	default:
+		if c := s.slots.copies(h); c != nil {
+			s.countStandby(h, j, c, n)
+		}
 	}
-	s.counts.Jobs[k] += n
-	s.queues[j.queue].counts.Jobs[k] += n
 }
 
 // countsOf returns all counts of a queue.

@@ -4,7 +4,6 @@ import (
 	"github.com/disqo/disqo/store/internal/alarm"
 	"github.com/disqo/disqo/store/internal/line"
 	"github.com/disqo/disqo/store/internal/memory"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -141,7 +140,7 @@ func (g *limiter) jobsOf(key []byte) int64 {
 func (s *queueTable) updateStanding(h uint32) {
 	j, st := s.slots.get(h), s.slots.standing(h)
 	g := s.queues[j.queue].limiter
-	if j.state == Acked {
+	if j.state == stateAcked {
 		g = nil
 	}
 	if st != 0 && s.limiters.groups[st>>groupShift].limiter != g {
@@ -176,28 +175,25 @@ func (s *queueTable) dropStanding(h uint32) {
 
 // standingOf returns the flags that the state of a job calls for.
 func (s *queueTable) standingOf(h uint32, j *slot, r *Rules) (st standing) {
-	if j.state == Queued {
+	if j.state == stateQueued {
 		if st = isQueued; r.Groups.Fair {
 			st |= isInLine
 		}
 		return st
 	}
-	if j.state == Dead || j.flags&flagEvictable != 0 {
+	if j.state == stateDead || j.isSpent() {
 		return 0
 	}
-	switch a, c := s.slots.attributes(h), s.slots.copies(h); {
-	case j.state != Active || j.retry == 0:
-	case s.leased(h, j, c):
-		st = hasSlot
-	case a != nil && a.flags&(attrBackingOff|attrWaitsElsewhere) != 0:
-		if a.flags&attrRestsGroup != 0 {
+	switch {
+	case j.retry == 0:
+	case j.backsOff():
+		if s.slots.attributes(h).restsGroup() {
 			st = restsGroup
 		}
 		if planted.Is(planted.LeakedSlot) {
 			st |= hasSlot
 		}
-	case c != nil && c.leasedAt(nodeset.Self) && j.flags&flagQueuedOnce == 0: // WORKING has only prolonged its DELAY
-	case c != nil && c.mayBeLeased(j) && !planted.Is(planted.UnseenLease):
+	case j.state == stateLeased, j.state == copyLeased && !planted.Is(planted.UnseenLease):
 		st = hasSlot
 	}
 	keepsPlace := st == hasSlot || !planted.Is(planted.Overtaking)

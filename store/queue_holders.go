@@ -16,7 +16,7 @@ func (s *queueTable) setHolders(h uint32, to nodeset.Set) bool {
 	}
 	c := s.addCopies(h)
 	pending := s.pending(h).And(to)
-	if c.flags&flagSpreading != 0 || s.slots.get(h).state == Acked {
+	if c.flags&flagSpreading != 0 || s.slots.get(h).state == stateAcked {
 		pending = pending.Or(to.Minus(was))
 	}
 	s.setNodes(h, c, to, pending)

@@ -54,15 +54,17 @@ func (s *queueTable) fill(now int64, j *slot, q *queue, spec *Spec) {
 	*j = slot{
 		id: spec.ID, ctime: s.lastCtime, etime: now + int64(spec.TTL)*1000,
 		queue: q.num, bodyLen: uint32(len(spec.Body)), retry: spec.Retry,
-		repl: spec.Repl, state: Active,
+		repl: spec.Repl,
 	}
 	if spec.TTL == Forever {
 		j.etime = foreverFrom(j.ctime / 1e6)
 	}
+	due := int64(0)
 	if spec.Delay > 0 {
-		j.qtime = now + int64(spec.Delay)*1000
+		due = now + int64(spec.Delay)*1000
 		j.flags |= flagDelay
 	}
+	j.begin(stateDelayed, due)
 	s.keepBody(j, spec.Delay, spec.Body)
 }
 
@@ -72,7 +74,7 @@ func (s *queueTable) insert(h uint32, j *slot, q *queue) {
 	q.refs++
 	s.touched.touch(q.num)
 	s.countElement(q, j, 1)
-	if j.state != Acked {
+	if j.state != stateAcked {
 		q.bytes += int64(j.bodyLen)
 	}
 	s.used += jobCost + int64(arena.ChunkSize(j.chunk()))
@@ -89,10 +91,10 @@ func (s *queueTable) remove(h uint32, fx *Effects) {
 	if !s.loading {
 		s.removeFromOrder(h, j, q)
 	}
-	if j.flags&flagEvictable != 0 {
+	if j.isSpent() {
 		s.evictable.Delete(h)
 	}
-	if j.state != Acked {
+	if j.state != stateAcked {
 		q.bytes -= int64(j.bodyLen)
 	}
 	if s.unschedule(h); s.limiters.inUse {
@@ -133,10 +135,10 @@ func (s *queueTable) countElement(q *queue, j *slot, n int) {
 // removeFromOrder takes a job out of the order of its queue's queued or dead jobs.
 func (s *queueTable) removeFromOrder(h uint32, j *slot, q *queue) {
 	switch j.state {
-	case Queued:
+	case stateQueued:
 		q.jobs.Delete(h)
 		s.noteChange(q, j)
-	case Dead:
+	case stateDead:
 		q.dead.Delete(h)
 	}
 }
@@ -146,17 +148,17 @@ func (s *queueTable) jobView(h uint32) *Job {
 	j := s.slots.get(h)
 	mem := s.arena.Get(j.body, j.chunk())
 	v := &s.shown // a literal would be built and then copied, which takes twice as long
-	v.ID, v.Queue, v.Body, v.State, v.Repl = j.id, s.queues[j.queue].name, mem, j.state, j.repl
+	v.ID, v.Queue, v.Body, v.State, v.Repl = j.id, s.queues[j.queue].name, mem, j.state.shown(), j.repl
 	v.DefaultRepl = s.slots.hasDefaultRepl(h)
 	v.Nacks, v.Redeliveries, v.Retry, v.DeliverySeq = j.nacks, j.redeliveries, j.retry, j.flags>>seqShift
 	v.Created, v.Expires, v.NextQueue, v.Holders = j.ctime, j.etime, j.qtime, s.holders(h)
 	v.Delay, v.Token, v.Attributes, v.Failure, v.Key, v.End, v.Confirmed = 0, 0, nil, nil, "", nil, nodeset.Set{}
 	if a := s.slots.attributes(h); a != nil {
-		s.shownAttributes = a.view(&s.arena)
+		s.shownAttributes = s.viewWithState(h, a)
 		s.addNotes(h, &s.shownAttributes)
 		v.Attributes, v.Failure = &s.shownAttributes, s.failure(h)
 	}
-	if j.state == WaitRepl || j.state == Acked {
+	if j.state == stateWaitRepl || j.state == stateAcked {
 		v.Confirmed = s.confirmed(h)
 	}
 	if j.flags&flagDelay != 0 {
@@ -171,7 +173,7 @@ func (s *queueTable) jobView(h uint32) *Job {
 func (s *queueTable) putInQueue(now int64, h uint32, j *slot) *queue {
 	q := s.queues[j.queue]
 	s.makeLive(q, now)
-	s.reschedule(h, func() { s.markQueued(now, h, j) })
+	s.reschedule(h, func() { s.becomeQueued(now, h, j) })
 	s.addToOrder(now, h, j, q)
 	return q
 }
@@ -179,22 +181,9 @@ func (s *queueTable) putInQueue(now int64, h uint32, j *slot) *queue {
 // insertQueued is insert and putInQueue in one, so that a new job is counted and gets its timer only once.
 func (s *queueTable) insertQueued(now int64, h uint32, j *slot, q *queue) {
 	s.makeLive(q, now)
-	s.markQueued(now, h, j)
+	s.becomeQueued(now, h, j)
 	s.insert(h, j, q)
 	s.addToOrder(now, h, j, q)
-}
-
-// markQueued gives a job the state and times of a queued one. Call it within reschedule, or before insert.
-func (s *queueTable) markQueued(now int64, h uint32, j *slot) {
-	j.flags |= flagQueuedOnce
-	if a := s.slots.attributes(h); a != nil {
-		a.flags &^= attrDelivered | attrsOfBackOff
-	}
-	j.state, j.qtime = Queued, 0
-	if j.retry > 0 {
-		j.qtime = now + int64(j.retry)*1000
-	}
-	s.slots.copies(h).setOwn(locationQueued)
 }
 
 // addToOrder gives a job that has just become queued its place in the queue.
@@ -206,12 +195,12 @@ func (s *queueTable) addToOrder(now int64, h uint32, j *slot, q *queue) {
 	q.list.version.countEntry(j, 1)
 }
 
-// takeFromQueue makes a queued job an active one.
+// takeFromQueue sets a queued job aside.
 func (s *queueTable) takeFromQueue(now int64, h uint32, j *slot) {
 	q := s.queues[j.queue]
 	q.jobs.Delete(h)
 	s.noteChange(q, j)
-	s.reschedule(h, func() { j.state = Active })
+	s.reschedule(h, func() { j.becomeSetAside(j.qtime) })
 	if q.atime = now; !s.isList(q) {
 		q.leftAt = now
 	}
@@ -221,16 +210,10 @@ func (s *queueTable) takeFromQueue(now int64, h uint32, j *slot) {
 // markDead puts a job among the dead ones of its queue. Its generation must say that it is dead.
 func (s *queueTable) markDead(now int64, h uint32) {
 	j := s.slots.get(h)
-	if j.state == Queued {
+	if j.state == stateQueued {
 		s.takeFromQueue(now, h, j)
 	}
-	s.reschedule(h, func() {
-		j.state, j.qtime = Dead, 0
-		s.slots.attributes(h).flags &^= attrDelivered | attrsOfBackOff
-		if c := s.slots.copies(h); c != nil {
-			c.forgetLocation()
-		}
-	})
+	s.reschedule(h, func() { s.becomeDead(h) })
 	q := s.queues[j.queue]
 	s.makeLive(q, now)
 	if q.dead == nil {
@@ -243,12 +226,7 @@ func (s *queueTable) markDead(now int64, h uint32) {
 func (s *queueTable) revive(now int64, h uint32) {
 	j := s.slots.get(h)
 	s.queues[j.queue].dead.Delete(h)
-	s.reschedule(h, func() {
-		j.state = Active
-		if j.retry > 0 {
-			j.qtime = min(now+int64(j.retry)*1000+s.jitter()+askOneBefore, maxTime-1)
-		}
-	})
+	s.reschedule(h, func() { s.becomeUnplaced(now, h) })
 }
 
 // toAcked makes a job an acknowledged one. It has no body. If the job was moved, its new id takes the place of the
@@ -258,7 +236,7 @@ func (s *queueTable) toAcked(h uint32, j *slot, successor jobid.ID, fx *Effects)
 	if logged {
 		s.liveBytes.add(s.slots.recordedIn(h), -s.putSize(h))
 	}
-	if j.flags&flagEvictable != 0 {
+	if j.isSpent() {
 		s.evictable.Delete(h)
 	}
 	if s.removeFromOrder(h, j, s.queues[j.queue]); s.limiters.inUse {
@@ -271,13 +249,13 @@ func (s *queueTable) toAcked(h uint32, j *slot, successor jobid.ID, fx *Effects)
 		s.dropAttributes(h)
 		s.used -= int64(arena.ChunkSize(j.chunk()))
 		s.arena.Release(j.body)
-		j.body, j.bodyLen, j.flags = 0, 0, j.flags&keptFlags
+		j.body, j.bodyLen, j.flags = 0, 0, j.flags&flagDelivered
 		if !successor.IsZero() {
 			j.bodyLen = uint32(len(successor))
 			s.keepBody(j, 0, successor[:])
 			s.used += int64(arena.ChunkSize(j.chunk()))
 		}
-		j.state, j.qtime = Acked, 0
+		j.becomeAcked()
 	})
 	if logged {
 		s.slots.setRecordedIn(h, 0)
@@ -288,7 +266,7 @@ func (s *queueTable) toAcked(h uint32, j *slot, successor jobid.ID, fx *Effects)
 // setBody replaces the body of a job that is not acknowledged. The caller must record the job.
 func (s *queueTable) setBody(h uint32, body []byte) {
 	j, delay := s.slots.get(h), s.jobView(h).Delay
-	if jobs := s.queues[j.queue].jobs; j.state == Queued && s.slots.isMember(h) { // its place depends on its body
+	if jobs := s.queues[j.queue].jobs; j.state == stateQueued && s.slots.isMember(h) { // its place depends on its body
 		jobs.Delete(h)
 		defer jobs.Load(h)
 	}
@@ -306,11 +284,11 @@ func (s *queueTable) setBody(h uint32, body []byte) {
 func (s *queueTable) setPriority(h uint32, priority uint32, changes uint16) {
 	j, a := s.slots.get(h), s.slots.attributes(h)
 	jobs := s.queues[j.queue].jobs
-	if s.dropStanding(h); j.state == Queued {
+	if s.dropStanding(h); j.state == stateQueued {
 		jobs.Delete(h)
 	}
 	a.priority, a.priorityChanges = priority, changes
-	if s.updateStanding(h); j.state == Queued {
+	if s.updateStanding(h); j.state == stateQueued {
 		jobs.Load(h)
 	}
 }
@@ -335,7 +313,7 @@ func (s *queueTable) setAttributes(h uint32, from *wire.Attributes) {
 	}
 	a.priority, a.backoffFirst, a.backoffMax, a.generation = from.Priority, from.BackoffFirst, from.BackoffMax, from.Generation
 	a.maxTries, a.tries, a.priorityChanges = from.MaxTries, from.Tries, from.PriorityChanges
-	a.setBackOff(from.BackingOff, from.WaitsElsewhere, from.RestsGroup)
+	a.setRestsGroup(from.RestsGroup)
 	anyReason := a.reasonLen > 0 || len(from.Reason) > 0
 	if !from.WithoutReason && anyReason {
 		s.setReason(h, a, from.Reason)

@@ -2,7 +2,6 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/nodeset"
 )
 
 // Several nodes hold a job, and each has its own idea of it. A client that asks about the whole cluster gets that of one
@@ -65,36 +64,11 @@ func (s *queueTable) Sight(now int64, id *jobid.ID) (*Job, Sighting, bool) {
 	}
 	h := s.index.Find(id)
 	seen := Sighting{Generation: s.generation(h), Serves: s.view.Role.leads() && s.isList(s.queues[s.slots.get(h).queue])}
-	seen.State, seen.Own = s.stateInCluster(now, h)
+	seen.State, seen.Own = s.phaseOf(h), s.slots.get(h).isOwn()
 	c := s.slots.copies(h)
 	hasLocation := j.State == Active || j.State == Queued
 	if c != nil && hasLocation {
 		seen.Number = c.number
 	}
 	return j, seen, true
-}
-
-// stateInCluster returns State and Own of a Sighting. An ownerless job has the state in which the statistics count it.
-func (s *queueTable) stateInCluster(now int64, h uint32) (state State, own bool) {
-	j := s.slots.get(h)
-	if j.state != Active {
-		return j.state, true
-	}
-	switch c := s.slots.copies(h); {
-	case c != nil && c.flags&(flagMoved|flagExternal) != 0 && j.flags&flagQueuedOnce != 0:
-		return Queued, false
-	case s.class(h) == ClassDelayed:
-		return Delayed, !s.isExternal(h)
-	case s.withConsumer(h, j), c != nil && c.leasedAt(nodeset.Self):
-		return Active, true
-	case c == nil: // DEQUEUE has taken it out of its queue until its next retry
-		return Delayed, true
-	case c.mayBeLeased(j):
-		return Active, false
-	case s.delayedUntil(now, h) != 0:
-		return Delayed, false
-	case c.isSetAside():
-		return Delayed, true
-	}
-	return Queued, false
 }

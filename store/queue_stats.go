@@ -11,20 +11,25 @@ import "github.com/disqo/disqo/store/nodeset"
 // If that node is gone, the job's first successor counts it until a node has it again; see protocol_takeover.go.
 
 // Inherited has the numbers of ownerless jobs that a node counts for the cluster, by what they were at the node that is gone.
-type Inherited struct{ Queued, Delayed, Leased int }
+type Inherited struct {
+	Queued, Delayed, Leased int
+	Retrying                int // those of the delayed jobs that have failed before
+}
 
 // countStandby adds n to the counts that depend on the copies of an active job.
-func (s *queueTable) countStandby(j *slot, c *copies, n int) {
+func (s *queueTable) countStandby(h uint32, j *slot, c *copies, n int) {
 	if c.asked == resting {
 		s.resting += n
 	}
 	if c.flags&flagInherited != 0 {
-		s.queues[j.queue].inherited.add(j, c, n)
+		in := &s.queues[j.queue].inherited
+		in.add(j, n)
+		in.Retrying += int(s.slots.markRetrying(h, n > 0 && j.backsOff() && s.hasFailed(h)))
 	}
 }
 
-func (in *Inherited) add(j *slot, c *copies, n int) {
-	switch inheritedClass(j, c) {
+func (in *Inherited) add(j *slot, n int) {
+	switch inheritedClass(j) {
 	case ClassQueued:
 		in.Queued += n
 	case ClassDelayed:
@@ -35,11 +40,11 @@ func (in *Inherited) add(j *slot, c *copies, n int) {
 }
 
 // inheritedClass returns the class that an ownerless job had at the node that is gone.
-func inheritedClass(j *slot, c *copies) Class {
-	switch {
-	case c.mayBeLeased(j):
+func inheritedClass(j *slot) Class {
+	switch j.state {
+	case copyLeased:
 		return ClassActive
-	case c.asked == awaitsDelay:
+	case copyDelayed, copyBackingOff:
 		return ClassDelayed
 	}
 	return ClassQueued
@@ -91,7 +96,7 @@ func (s *queueTable) CountDeadWith(others nodeset.Set, pos int64, n int) int64 {
 
 // recountDead is called when another holder may have to count a job.
 func (s *queueTable) recountDead(h uint32) {
-	if s.slots.get(h).state == Dead {
+	if s.slots.get(h).state == stateDead {
 		s.countDead(h, true)
 	}
 }

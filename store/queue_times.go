@@ -79,7 +79,7 @@ func (s *queueTable) endWaiting(now int64, q *queue, h uint32, j *slot) {
 	queuedAt := s.fromClusterTime(j.added() / 1e6) // it may have waited at other nodes too
 	switch wasDelivered := j.flags&flagDelivered != 0 || j.nacks|j.redeliveries != 0 || s.generation(h) != 0; {
 	case wasDelivered && j.retry > 0:
-		queuedAt = j.qtime - int64(j.retry)*1000
+		queuedAt = j.qtime - j.retryMillis()
 	case j.flags&flagDelay != 0:
 		queuedAt += int64(s.jobView(h).Delay) * 1000
 	}
@@ -92,7 +92,7 @@ func (s *queueTable) endRun(now int64, h uint32, j *slot, outcome Event) {
 	q := s.queues[j.queue]
 	s.countEvent(q, outcome)
 	isElement := q.list.elements > 0 && j.isElement() && s.slots.history(h) == nil
-	if q.times != nil && !isElement && s.leased(h, j, s.slots.copies(h)) {
+	if q.times != nil && !isElement && j.state == stateLeased {
 		q.times.Running.add(s.deliveredAt(h, j), now)
 	}
 }
@@ -104,12 +104,12 @@ func (s *queueTable) deliveredAt(h uint32, j *slot) int64 {
 			return at
 		}
 	}
-	return j.qtime - int64(j.retry)*1000
+	return j.qtime - j.retryMillis()
 }
 
 // keepRun is called before WORKING renews a lease, whose end then no longer says when it began.
 func (s *queueTable) keepRun(h uint32, j *slot) {
-	if !s.leased(h, j, s.slots.copies(h)) {
+	if j.state != stateLeased {
 		s.forgetRun(h)
 		return
 	}

@@ -70,11 +70,11 @@ func (s *queueTable) mergeYield(h uint32, y wire.Yield, fx *Effects) {
 	}
 	j := s.slots.get(h)
 	q := s.queues[j.queue]
-	if s.leaveLine(h); j.state == Queued {
+	if s.leaveLine(h); j.state == stateQueued {
 		q.jobs.Delete(h)
 	}
 	s.setYield(h, y)
-	if s.updateStanding(h); j.state == Queued {
+	if s.updateStanding(h); j.state == stateQueued {
 		q.jobs.Load(h)
 		s.noteChange(q, j)
 		s.touched.touch(q.num)
@@ -96,7 +96,7 @@ func (s *queueTable) leaveLine(h uint32) {
 
 // standsAside reports whether a job waits for the end of the delay of NACK YIELD. Meanwhile it is not in the line of an ORDERED group.
 func (s *queueTable) standsAside(h uint32) bool {
-	return s.slots.yield(h).Fresh() && s.slots.attributes(h).flags&attrsOfBackOff != 0
+	return s.slots.yield(h).Fresh() && s.slots.get(h).backsOff()
 }
 
 // endYield is called when a job is delivered. Its next back-off blocks its group again.

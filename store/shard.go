@@ -98,7 +98,7 @@ func (s *Shard) Flush(now int64, low, high uint16, fx *Effects) {
 		}
 	}
 	for _, h := range slices.Sorted(maps.Keys(s.adders)) {
-		if s.slots.get(h).state == WaitRepl { // a push succeeds, so its copies stay
+		if s.slots.get(h).state == stateWaitRepl { // a push succeeds, so its copies stay
 			s.withdraw(h, fx)
 		}
 		s.notifyAdder(h, ErrRemoved, fx)

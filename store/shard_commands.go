@@ -39,7 +39,7 @@ func (s *Shard) GiveUp(now int64, id *jobid.ID, fx *Effects) (confirmed int, sil
 		return 0, silent, false
 	}
 	j := s.slots.get(h)
-	if j.state != WaitRepl {
+	if j.state != stateWaitRepl {
 		return 0, silent, false
 	}
 	if s.canHandOut(h) {
@@ -149,7 +149,7 @@ func (s *Shard) AckDelivery(now int64, id *jobid.ID, token int64, fx *Effects) (
 		return false, nil
 	}
 	j := s.slots.get(h)
-	if j.state == Acked {
+	if j.state == stateAcked {
 		tries := s.slots.copies(h).tries
 		if s.collect(now, h, fx); s.index.Find(id) == h {
 			s.slots.copies(h).tries = tries // repeated commands must not use up the tries
@@ -179,7 +179,7 @@ func (s *Shard) AckWithResult(now int64, id *jobid.ID, token int64, result []byt
 
 // AckFailed is AckDelivery for a job that has failed for good. Up to MaxTrace bytes of the reason are kept.
 func (s *Shard) AckFailed(now int64, id *jobid.ID, token int64, b Blame, fx *Effects) (bool, error) {
-	if !s.is(id, Acked) { // the first acknowledgement counts
+	if !s.is(id, stateAcked) { // the first acknowledgement counts
 		s.beginEnding(id, &wire.End{Fate: wire.Failed, At: now, Result: wire.CutText(b.Reason, wire.MaxTrace), Worker: b.Worker})
 		defer s.stopEnding()
 	}
@@ -193,8 +193,8 @@ func (s *Shard) AckFailed(now int64, id *jobid.ID, token int64, b Blame, fx *Eff
 // would run commands for it until the message arrives.
 func (s *Shard) FastAck(now int64, id *jobid.ID, fx *Effects) bool {
 	h := s.index.Find(id)
-	live := h != 0 && s.slots.get(h).state != Acked
-	if fx.Replacement != nil || s.isWithheld(id) || s.is(id, Dead) {
+	live := h != 0 && s.slots.get(h).state != stateAcked
+	if fx.Replacement != nil || s.isWithheld(id) || s.is(id, stateDead) {
 		s.Ack(now, id, fx)
 		return live
 	}
@@ -245,7 +245,7 @@ func (s *Shard) Discard(now int64, id *jobid.ID, fx *Effects) bool {
 		return s.deleteFinished(id, fx)
 	}
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state == Acked {
+	if h == 0 || s.slots.get(h).state == stateAcked {
 		return false
 	}
 	if s.markDiscarded(now, h, fx) {
@@ -274,15 +274,14 @@ func (s *Shard) Return(now int64, id *jobid.ID, lease int64, turn uint8, fx *Eff
 		return false
 	}
 	j := s.slots.get(h)
-	if j.state != Active || j.flags&flagDelivered == 0 || j.qtime != lease || j.flags>>seqShift != turn {
+	if !j.withConsumer() || j.qtime != lease || j.flags>>seqShift != turn {
 		return false
 	}
 	if s.observer != nil {
 		s.observer.Returns(*id)
 	}
-	if j.flags&flagEvictable != 0 {
-		s.evictable.Delete(h)
-		s.reschedule(h, func() { j.flags &^= flagEvictable | flagDelivered })
+	if j.isSpent() {
+		s.takeBack(h)
 	}
 	s.addToHistory(now, h, fx, uncountDelivery)
 	return s.enqueue(now, h, j, byReturn, fx)
@@ -296,7 +295,7 @@ func (s *Shard) GiveBack(now int64, id *jobid.ID, lease int64, turn uint8, fx *E
 		return
 	}
 	h := s.index.Find(id)
-	if h == 0 || !s.isStandby(h) || !s.slots.copies(h).mayBeLeased(s.slots.get(h)) {
+	if h == 0 || !s.isStandby(h) || !s.slots.get(h).mayBeLeased() {
 		return
 	}
 	if owner := s.slots.copies(h).node; s.view.Role.leads() && s.view.Gathered.Has(owner) { // only that follower knows which delivery it has
@@ -317,14 +316,14 @@ func (s *Shard) Dequeue(now int64, id *jobid.ID, fx *Effects) bool {
 		return false
 	}
 	j := s.slots.get(h)
-	if j.state != Queued {
+	if j.state != stateQueued {
 		return false
 	}
 	next := nextPeriod(j.qtime, j.retry, now)
 	s.takeFromQueue(now, h, j)
 	s.reschedule(h, func() {
-		j.qtime = next
-		s.forgetLease(h, j)
+		j.retime(next)
+		s.becomeIdle(h)
 	})
 	s.journalState(h, true, fx)
 	return true
@@ -354,7 +353,7 @@ func (s *Shard) Bury(now int64, id *jobid.ID, b Blame, fx *Effects) bool {
 		return false
 	}
 	j := s.slots.get(h)
-	if deliverable := j.state == Queued || j.returns(); !deliverable || s.generation(h) >= lastGeneration {
+	if deliverable := j.state == stateQueued || j.returns(); !deliverable || s.generation(h) >= lastGeneration {
 		return false
 	}
 	s.noteFailure(now, h, b, fx)
@@ -387,7 +386,7 @@ func (s *Shard) Kick(now int64, name []byte, after int64, n int, fx *Effects) (d
 // KickJob puts a dead job back, and reports whether it was dead.
 func (s *Shard) KickJob(now int64, id *jobid.ID, fx *Effects) bool {
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state != Dead || s.generation(h) >= lastGeneration {
+	if h == 0 || s.slots.get(h).state != stateDead || s.generation(h) >= lastGeneration {
 		return false
 	}
 	s.kick(now, h, fx)
@@ -398,7 +397,7 @@ func (s *Shard) KickJob(now int64, id *jobid.ID, fx *Effects) bool {
 // acknowledged jobs.
 func (s *Shard) Promote(id *jobid.ID, priority uint32, fx *Effects) bool {
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state == Acked {
+	if h == 0 || s.slots.get(h).state == stateAcked {
 		return false
 	}
 	a := s.addAttributes(h)
@@ -425,7 +424,7 @@ func (s *Shard) LeasedFrom(id *jobid.ID, seq uint8) (queue string, ok bool) {
 		return "", false
 	}
 	j := s.slots.get(h)
-	if j.flags>>seqShift != seq || !s.withConsumer(h, j) {
+	if j.flags>>seqShift != seq || !j.withConsumer() {
 		return "", false
 	}
 	return s.queues[j.queue].name, true

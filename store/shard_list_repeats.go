@@ -23,7 +23,7 @@ type Attempt struct {
 // wasPushed reports whether another attempt has added an element. sure is false if this node cannot tell.
 func (s *Shard) wasPushed(id *jobid.ID, earlier Attempt) (pushed, sure bool) {
 	if h := s.index.Find(id); h != 0 {
-		return true, s.slots.get(h).state != Acked || s.wasTaken(h)
+		return true, s.slots.get(h).state != stateAcked || s.wasTaken(h)
 	}
 	if earlier.At == 0 {
 		return false, true

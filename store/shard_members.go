@@ -116,7 +116,7 @@ func (s *Shard) Resume(now, pos int64, n int, restarted nodeset.Set) int64 {
 		switch {
 		case c == nil:
 			return
-		case s.slots.get(h).state == Acked:
+		case s.slots.get(h).state == stateAcked:
 			if c.tries == 0 || c.actAt < now+ackSoon || s.pending(h).And(s.view.Linked).Empty() {
 				return // another node tells the holders, or this one will soon, or none can be reached
 			}
@@ -137,7 +137,7 @@ func (s *Shard) Forget(now int64, node uint16, pos int64, n int, fx *Effects) in
 		if !s.holders(h).Has(node) {
 			return
 		}
-		if s.removeHolder(now, h, node, fx); s.slots.has(h) && s.slots.get(h).state != Acked {
+		if s.removeHolder(now, h, node, fx); s.slots.has(h) && s.slots.get(h).state != stateAcked {
 			s.askAll(h, s.others(h), fx)
 		}
 	})
@@ -175,7 +175,7 @@ func (s *Shard) Retire(now, pos int64, n int, keeps, first bool, fx *Effects) (n
 // ackedSinceRetiring reports whether a job was acknowledged after the first round of Retire, and so at another node. That node
 // tells the holders. If this one waited too, it would not stop while consumers elsewhere work through a backlog.
 func (s *Shard) ackedSinceRetiring(h uint32, first bool) bool {
-	if s.slots.get(h).state != Acked {
+	if s.slots.get(h).state != stateAcked {
 		return false
 	}
 	c := s.slots.copies(h)

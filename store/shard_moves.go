@@ -198,7 +198,7 @@ func TellMoved(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		return
 	}
 	h, newH := from.index.Find(&m.Old), to.index.Find(&m.New)
-	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != Acked {
+	if _, movedAgain := to.Successor(&m.New); movedAgain || h == 0 || from.slots.get(h).state != stateAcked {
 		return // the timer of the old id repeats the message
 	}
 	if newH == 0 && to.mayHaveLeft(now, &m.New, from.slots.copies(h).until) { // it may not be finished, and in two lists is better than in none
@@ -249,7 +249,7 @@ func sendMissed(now int64, from, to *Shard, m *Moved, fx *Effects) {
 		to.slots.copies(newH).noteGiven(node)
 	}
 	waits := needed && from.view.Current.Has(node) && !from.view.Ending
-	if !waits && from.is(&m.Old, Acked) {
+	if !waits && from.is(&m.Old, stateAcked) {
 		from.confirmAck(now, from.index.Find(&m.Old), node, fx)
 	}
 }

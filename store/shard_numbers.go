@@ -42,12 +42,12 @@ func (s *Shard) Lease(now int64, id *jobid.ID, how Taking, fx *Effects) *Job {
 
 	// The job passes through its queue, so that a former owner gives it up. No other consumer may see it there.
 	postpone, unserved := fx.Postpone, fx.Unserved
-	if fx.Postpone = true; j.state == Dead {
+	if fx.Postpone = true; j.state == stateDead {
 		s.putBack(now, h, fx)
 	} else {
 		s.enqueue(now, h, j, byFreeNack, fx)
 	}
-	if fx.Postpone, fx.Unserved = postpone, unserved; j.state != Queued {
+	if fx.Postpone, fx.Unserved = postpone, unserved; j.state != stateQueued {
 		return nil
 	}
 	if q.limiter != nil {

@@ -18,7 +18,7 @@ func (s *Shard) Run(now int64, o *wire.Order, t *wire.Target, refused error, fx 
 	if t.HasSeq && s.Superseded(&t.ID, t.Seq) {
 		return wire.Receipt{Role: wire.Owner}, nodeset.Self, nil
 	}
-	switch owns := h != 0 && s.owns(now, h); {
+	switch owns := h != 0 && s.owns(h); {
 	case !owns && !o.TakeOver && !planted.Is(planted.LocalCommand):
 		r, hint = s.disown(h, t)
 		return r, hint, nil
@@ -57,20 +57,13 @@ func (s *Shard) MeetHolder(now int64, id *jobid.ID, node uint16, fx *Effects) {
 }
 
 // owns reports whether this node decides what a command does to a job. Each node that knows of its end does.
-func (s *Shard) owns(now int64, h uint32) bool {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	switch {
-	case c == nil || j.state == Queued || j.state == Acked || j.state == WaitRepl:
-		return true
-	case j.retry == 0:
-		return c.flags&flagMoved == 0
-	case s.others(h).Empty():
-		return true
-	case j.state == Dead, c.node != nodeset.Self:
-		return false
+func (s *Shard) owns(h uint32) bool {
+	j := s.slots.get(h)
+	if j.retry == 0 {
+		return j.isOwn()
 	}
-	standsBy := c.flags&flagUnlocated != 0 || j.flags&flagQueuedOnce != 0 && s.delayedUntil(now, h) != 0
-	return c.location != locationUnknown || !standsBy
+	hasOneOwner := j.state != stateDead
+	return j.isOwn() && hasOneOwner || s.others(h).Empty()
 }
 
 // disown returns what a node says that does not own a job. h is 0 if it does not know the job.
@@ -84,7 +77,7 @@ func (s *Shard) disown(h uint32, t *wire.Target) (r wire.Receipt, hint uint16) {
 	switch others := s.others(h); {
 	case j.retry == 0 && !others.Empty():
 		hint = others.At(0)
-	case j.state != Dead:
+	case j.state != stateDead:
 		r.Number, hint = c.number, c.node
 	}
 	r.Expects = hint != nodeset.Self && s.answers(hint)
@@ -102,7 +95,7 @@ func (s *Shard) comesTooLate(h uint32, op wire.Op, t *wire.Target) bool {
 // queueInPlaceOfOwner queues a copy whose job was queued at an owner that does not answer, so that DEQUEUE finds it.
 func (s *Shard) queueInPlaceOfOwner(now int64, h uint32) {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if s.isStandby(h) && !c.mayBeLeased(j) && c.flags&flagUnclaimed != 0 && s.delayedUntil(now, h) == 0 {
+	if s.isStandby(h) && j.state.inCluster() == Queued && c.flags&flagUnclaimed != 0 {
 		s.putInQueue(now, h, j)
 	}
 }

@@ -90,8 +90,9 @@ func (s *Shard) replayPut(r *record.Record) error {
 	}
 	h, slot := s.slots.alloc()
 	*slot = slotOf(j)
-	s.slots.setDefaultRepl(h, r.Flags&record.DefaultRepl != 0 && slot.state != Acked)
-	slot.queue, slot.flags = q.num, slot.flags|r.Flags&keptFlags
+	slot.begin(recordedState(State(j.State), r.Flags, j.Retry == 0, !r.Holders.Empty(), backsOff(r.Attributes)), j.NextQueue)
+	s.slots.setDefaultRepl(h, r.Flags&record.DefaultRepl != 0 && slot.state != stateAcked)
+	slot.queue, slot.flags = q.num, slot.flags|r.Flags&flagDelivered
 	s.keepBody(slot, j.Delay, j.Body)
 	s.lastCtime = max(s.lastCtime, slot.added())
 	if r.Attributes != nil {
@@ -124,16 +125,14 @@ func (s *Shard) replayFlags(h uint32, kept byte) {
 	if kept&record.Leased != 0 {
 		c.location, c.node = locationLeased, nodeset.Self
 	}
-	if kept&record.LeasedElsewhere != 0 {
-		c.flags |= flagMayBeLeased
-	}
-	if kept&record.Moved != 0 {
-		c.flags |= flagMoved
+	c.waits &^= waitsWithheld
+	if s.slots.get(h).state == stateAcked && kept&record.Withheld != 0 {
+		c.waits |= waitsWithheld
 	}
 	if kept&record.Spreading != 0 {
 		c.flags |= flagSpreading
 	}
-	if s.slots.get(h).state == Acked && kept&record.Done == 0 {
+	if s.slots.get(h).state == stateAcked && kept&record.Done == 0 {
 		c.flags |= flagDeleted
 	}
 }
@@ -151,14 +150,19 @@ func (s *Shard) replayState(r *record.Record) error {
 		return wire.Corrupt("job %s is dead, of generation %d", r.ID, generation)
 	}
 	j := s.slots.get(h)
-	if q := s.queues[j.queue]; j.state == Acked && state != Acked {
+	if q := s.queues[j.queue]; j.state == stateAcked && state != Acked {
 		q.bytes += int64(j.bodyLen)
-	} else if j.state != Acked && state == Acked {
+	} else if j.state != stateAcked && state == Acked {
 		q.bytes -= int64(j.bodyLen)
 	}
-	counted := s.isLeaseCounted(h)
+	counted, backingOff := s.isLeaseCounted(h), j.backsOff()
+	if r.Attributes != nil {
+		backingOff = backsOff(r.Attributes)
+	}
+	shared := !r.Holders.Empty() || s.slots.copies(h) != nil
 	s.reschedule(h, func() {
-		j.state, j.qtime, j.flags = state, r.Job.NextQueue, j.flags&^keptFlags|r.Flags&keptFlags
+		j.begin(recordedState(state, r.Flags, j.retry == 0, shared, backingOff), r.Job.NextQueue)
+		j.flags = j.flags&^flagDelivered | r.Flags&flagDelivered
 		j.nacks, j.redeliveries = r.Job.Nacks, r.Job.Redeliveries
 		if !r.Holders.Empty() {
 			s.replayHolders(h, r)
@@ -168,8 +172,6 @@ func (s *Shard) replayState(r *record.Record) error {
 		if r.Attributes != nil {
 			s.setAttributes(h, r.Attributes)
 			counted = r.Attributes.LeaseCounted
-		} else if a := s.slots.attributes(h); a != nil && state != Active {
-			a.flags &^= attrsOfBackOff
 		}
 		s.replayDelivery(h, counted)
 	})
@@ -184,7 +186,7 @@ func (s *Shard) replayDelivery(h uint32, counted bool) {
 		return
 	}
 	a.flags &^= attrDelivered
-	if !counted && s.leased(h, s.slots.get(h), s.slots.copies(h)) {
+	if !counted && s.slots.get(h).state == stateLeased {
 		a.flags |= attrDelivered
 	}
 }
@@ -312,7 +314,7 @@ func (s *Shard) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum *Se
 		s.settleExpired(now, h, alone, fx, sum)
 		return
 	}
-	if alone && j.state == Acked { // nobody needs to know
+	if alone && j.state == stateAcked { // nobody needs to know
 		s.forget(h)
 		return
 	}
@@ -324,8 +326,8 @@ func (s *Shard) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum *Se
 	case dead:
 		s.markDead(now, h)
 	case enqueue:
-		if s.putInQueue(now, h, j); logged.state == Queued && alone { // it has waited all the time; see inStateSince
-			s.reschedule(h, func() { j.qtime = min(j.qtime, logged.qtime) })
+		if s.putInQueue(now, h, j); logged.state == stateQueued && alone { // it has waited all the time; see inStateSince
+			s.reschedule(h, func() { j.backdate(logged.qtime - j.retryMillis()) })
 		}
 		sum.Queued++
 	}
@@ -335,8 +337,8 @@ func (s *Shard) settleJob(now int64, h uint32, trust Trust, fx *Effects, sum *Se
 func (s *Shard) settleExpired(now int64, h uint32, alone bool, fx *Effects, sum *Settled) {
 	j, keep := s.slots.get(h), int64(s.keepOf(h))*1000
 	sum.Expired++
-	delivered := j.retry == 0 && j.flags&flagDelivered != 0
-	if j.state != Acked && !delivered && !s.diedOfExpiry(h) {
+	delivered := j.isSpent()
+	if j.state != stateAcked && !delivered && !s.diedOfExpiry(h) {
 		if sum.Unfinished++; alone { // other holders would know better how it ended
 			s.countExpired(now, j, false, fx)
 		}
@@ -351,10 +353,14 @@ func (s *Shard) settleExpired(now int64, h uint32, alone bool, fx *Effects, sum 
 
 // settleState brings the state of a job up to date. It reports whether the job is to be queued, or is dead.
 func (s *Shard) settleState(now int64, h uint32, j *slot, alone bool, trust Trust, fx *Effects, sum *Settled) (enqueue, dead bool) {
-	dueAtOnce, deadOnce := j.state == WaitRepl && j.qtime == 0, j.state == Dead && j.retry == 0
-	queued := j.state == Queued || dueAtOnce
-	if queued || j.state == WaitRepl || deadOnce {
-		j.state = Active
+	dueAtOnce, deadOnce := j.state == stateWaitRepl && j.qtime == 0, j.state == stateDead && j.retry == 0
+	queued := j.state == stateQueued || dueAtOnce
+	lastHolder := j.state == copyQueued && alone
+	switch {
+	case queued, deadOnce, lastHolder:
+		j.becomeSetAside(j.qtime)
+	case j.state == stateWaitRepl:
+		j.becomeDelayed()
 	}
 	if c := s.slots.copies(h); c != nil {
 		s.settleCopies(now, h, j, c, alone, queued)
@@ -362,18 +368,19 @@ func (s *Shard) settleState(now int64, h uint32, j *slot, alone bool, trust Trus
 	delivered := j.flags&flagDelivered != 0
 	mayBeDelivered, queuedNowhereElse := delivered || !trust.Complete, alone || trust.QueueAll || j.retry == 0
 	switch {
-	case j.state == Active && j.retry == 0 && mayBeDelivered:
-		j.flags, j.qtime = j.flags|flagEvictable|flagDelivered, 0
+	case j.state.in(movedStates):
 		s.evictable.Load(h)
+	case j.isActive() && j.retry == 0 && mayBeDelivered:
+		s.becomeSpent(h, j)
 		if !delivered {
 			sum.Doubtful++
 			s.journalState(h, true, fx)
 		}
-	case j.state == Dead, j.returns() && isDead(s.generation(h)):
+	case j.state == stateDead, j.returns() && isDead(s.generation(h)):
 		return false, true
-	case j.state != Active:
-	case alone && delivered && !queued && trust.Peers && j.qtime < now+rejoinTime:
-		j.qtime = now + rejoinTime
+	case !j.isActive():
+	case alone && delivered && !queued && trust.Peers:
+		j.prolong(now + rejoinTime)
 	case queued && queuedNowhereElse:
 		return true, false
 	}
@@ -383,15 +390,15 @@ func (s *Shard) settleState(now int64, h uint32, j *slot, alone bool, trust Trus
 // settleCopies prepares a job that other nodes hold too, or should.
 func (s *Shard) settleCopies(now int64, h uint32, j *slot, c *copies, alone, queued bool) {
 	switch {
-	case j.state == Acked:
-		if c.flags&flagMayBeLeased != 0 { // its record had record.Withheld
-			c.flags &^= flagMayBeLeased
+	case j.state == stateAcked:
+		if c.waits&waitsWithheld != 0 {
+			c.waits &^= waitsWithheld
 			s.addWithheld(&j.id)
 		}
 		s.setPending(h, s.others(h))
 		c.actAt = now + collectFirst + s.jitter()
 		return
-	case c.flags&flagMoved != 0:
+	case s.handedOver(h):
 		c.actAt = now + movedLasts
 	case c.flags&flagSpreading != 0:
 		s.setPending(h, s.others(h))
@@ -401,41 +408,47 @@ func (s *Shard) settleCopies(now int64, h uint32, j *slot, c *copies, alone, que
 		s.informed[h], a.informed = nodeset.Of(nodeset.Self), 0
 		a.informAt = now + rejoinTime/2 + s.jitter()
 	}
-	if alone || j.retry == 0 || j.state == Dead {
+	if alone || j.retry == 0 || j.state == stateDead {
 		return
 	}
-	if c.location == locationLeased && j.qtime <= now { // it ended while this node was down
-		c.location = locationUnknown
-		if !s.slots.attributes(h).backingOff() {
-			c.flags |= flagMayBeLeased
-		}
-	}
-	if a := s.slots.attributes(h); a != nil && c.location == locationUnknown {
-		a.flags &^= attrBackingOff
-	}
-	delayIsOver := s.class(h) == ClassActive && s.delayedUntil(now, h) == 0
-	if deliverable := queued || delayIsOver; deliverable && c.location == locationUnknown {
-		if c.flags |= flagUnlocated; queued {
-			c.flags |= flagWasQueued
-		}
-		if c.flags&flagMayBeLeased == 0 {
-			c.flags |= flagUnclaimed
-		}
-	}
+	s.doubtOwner(now, h, queued)
 	c.asked, s.rejoinedAt = askedNobody, now+rejoinTime
 	if j.qtime == 0 {
-		j.qtime = now + int64(j.retry)*1000
+		j.retime(now + j.retryMillis())
 	}
 	if j.qtime < now+rejoinTime {
-		j.qtime = max(j.qtime, now+rejoinTime+s.jitter()) // no lease ends early
+		j.prolong(now + rejoinTime + s.jitter()) // no lease ends early
 	}
 }
 
-// slotOf returns the job of a put, without its queue and body.
+// doubtOwner notes that any holder may have queued a job while this node was down, unless its delay, lease or back-off is still running.
+func (s *Shard) doubtOwner(now int64, h uint32, queued bool) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	recordedAsDelayed := j.state == copyQueued && j.flags&(flagDelay|flagDelivered) == flagDelay && j.delayEnd() > now
+	switch {
+	case j.isBusy(now):
+		return
+	case queued:
+		s.becomeLocating(h)
+	case recordedAsDelayed:
+		j.becomeCopy(copyDelayed, j.qtime)
+	case j.state == stateLeased:
+		j.becomeCopy(copyLeased, j.qtime)
+		c.flags |= flagUnlocated
+	case j.state == stateBackingOff, j.state == copyQueued:
+		j.becomeCopy(copyQueued, j.qtime)
+		c.flags |= flagUnlocated | flagUnclaimed
+	case j.mayBeLeased():
+		c.flags |= flagUnlocated
+	}
+	c.location = locationUnknown
+}
+
+// slotOf returns the job of a put, without its state, queue and body.
 func slotOf(j *record.Job) slot {
 	out := slot{
-		id: j.ID, ctime: j.Created, etime: j.Expires, qtime: j.NextQueue,
-		bodyLen: uint32(len(j.Body)), retry: j.Retry, nacks: j.Nacks, redeliveries: j.Redeliveries, repl: j.Repl, state: State(j.State),
+		id: j.ID, ctime: j.Created, etime: j.Expires,
+		bodyLen: uint32(len(j.Body)), retry: j.Retry, nacks: j.Nacks, redeliveries: j.Redeliveries, repl: j.Repl,
 	}
 	if j.Delay > 0 {
 		out.flags = flagDelay
@@ -459,7 +472,7 @@ func (s *Shard) toNodeTime(h uint32) {
 			j.ctime = max(0, j.ctime+s.creationShift())
 			j.etime = min(max(1, j.etime+s.shift), maxTime-1)
 		}
-		j.qtime = s.nodeTime(j.qtime)
+		j.retime(s.nodeTime(j.qtime))
 	})
 	if v := s.attributesOf(h); v != nil {
 		s.setExtension(h, s.slots.attributes(h), v.Keep, s.nodeTime(v.DiedAt))

@@ -161,7 +161,10 @@ func (l *loggedShard) requireSame(fresh *testShard) {
 		}
 		require.Equal(l.t, want, got)
 		a, b := l.s.slots.get(h), fresh.s.slots.get(fresh.s.index.Find(&want.ID))
-		require.Equal(l.t, a.flags&(keptFlags|flagEvictable), b.flags&(keptFlags|flagEvictable))
+		require.Equal(l.t, a.flags&flagDelivered, b.flags&flagDelivered)
+		if want.Holders.Len() == 1 {
+			require.Equal(l.t, a.state, b.state)
+		}
 	}
 	for _, q := range l.s.queues {
 		if q != nil {

@@ -287,12 +287,12 @@ func (s *Shard) sieveOf(f *Filter, r Sums) sieve {
 }
 
 func (v *sieve) passes(j *slot) bool {
-	return v.states.Has(j.state) && (v.anyQueue || j.queue == v.queue) && v.sums.has(&j.id)
+	return v.states.Has(j.state.shown()) && (v.anyQueue || j.queue == v.queue) && v.sums.has(&j.id)
 }
 
 // selected returns the view of a job if a filter selects it by the State of its Sighting, else nil.
 func (s *Shard) selected(now int64, f *Filter, h uint32) *Job {
-	state, _ := s.stateInCluster(now, h)
+	state := s.phaseOf(h)
 	lacksReason := len(f.Reason) > 0 && s.slots.attributes(h) == nil
 	otherDelay := state == Delayed && !s.selectsDelayed(f, h)
 	if !f.States.Has(state) || lacksReason || otherDelay {

@@ -163,7 +163,7 @@ func (s *Shard) dropSuperseded(now int64, n int, fx *Effects) (more bool) {
 	for ; len(s.superseded) > 0 && n > 0; n-- {
 		h := s.superseded[len(s.superseded)-1]
 		s.superseded = s.superseded[:len(s.superseded)-1]
-		if !s.slots.has(h) || s.slots.get(h).state != Queued || !s.slots.isMember(h) {
+		if !s.slots.has(h) || s.slots.get(h).state != stateQueued || !s.slots.isMember(h) {
 			continue
 		}
 		set := s.queues[s.slots.get(h).queue].jobs.set

@@ -47,11 +47,11 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 	c := s.slots.copies(h)
 	if c != nil && c.actAt != 0 && c.actAt <= now {
 		switch {
-		case j.state == Acked:
+		case j.state == stateAcked:
 			s.collectInTurn(now, h, fx)
 		case c.flags&flagSpreading != 0:
 			s.retryCopies(now, h, fx)
-		case c.flags&flagMoved != 0:
+		case s.handedOver(h):
 			s.drop(now, h, fx)
 		case c.flags&flagDraining != 0 && s.worthWaiting(h):
 			s.reschedule(h, func() { c.actAt = now + drainWait })
@@ -60,11 +60,11 @@ func (s *Shard) timerFired(now int64, h uint32, fx *Effects) {
 		}
 		return
 	}
-	if s.extendLease(now, h, j, c) {
+	if s.extendLease(now, h, j) {
 		return
 	}
-	if c != nil && c.asked == awaitsDelay {
-		s.markOwnerless(now, h)
+	if j.state == copyDelayed {
+		s.endDelayOfCopy(now, h)
 		return
 	}
 	if s.mayRest(h, c) {
@@ -103,7 +103,7 @@ func (s *Shard) settleHolders(now int64, h uint32, c *copies, fx *Effects) {
 // asksInVain reports whether a pause keeps this node from queueing a job, and it has no location to confirm. Other holders
 // would give way to its questions until they have no deferrals left, and then not when it matters.
 func (s *Shard) asksInVain(h uint32, c *copies) bool {
-	return c.location == locationUnknown && c.flags&flagsOfStandby == 0 && s.isHeldByPause(h)
+	return c.location == locationUnknown && c.flags&flagsOfStandby == 0 && !s.slots.get(h).mayBeLeased() && s.isHeldByPause(h)
 }
 
 // Evict removes up to n jobs that will never be delivered again, the oldest first, and returns how many it removed.
@@ -124,16 +124,16 @@ func (s *Shard) Evict(now int64, n int, fx *Effects) int {
 }
 
 // extendLease extends a lease that ended during a stall, and reports whether it did.
-func (s *Shard) extendLease(now int64, h uint32, j *slot, c *copies) bool {
+func (s *Shard) extendLease(now int64, h uint32, j *slot) bool {
 	left := j.qtime - s.stall.from
-	if left < 0 || j.qtime > s.stall.to || !s.leased(h, j, c) {
+	if left < 0 || j.qtime > s.stall.to || j.state != stateLeased {
 		return false
 	}
 	until := s.stall.to + max(left, stallGrace)
 	if until <= now {
 		return false
 	}
-	s.reschedule(h, func() { j.qtime = until })
+	s.reschedule(h, func() { j.prolong(until) })
 	return true
 }
 

@@ -38,7 +38,7 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 		return 0, ErrNoJob
 	}
 	j := s.slots.get(h)
-	if j.state == Acked || j.state == Dead {
+	if j.state == stateAcked || j.state == stateDead {
 		return 0, ErrNoJob
 	}
 	begun := s.deliverableSince(h)
@@ -51,24 +51,12 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 		return j.retry, nil
 	}
 	c := s.slots.copies(h)
-	if s.keepRun(h, j); j.state == Queued {
+	if s.keepRun(h, j); j.state == stateQueued {
 		if s.takeFromQueue(now, h, j); c != nil {
 			c.flags &^= flagLeaseIntact
 		}
 	}
-	onlyDelayed := c != nil && c.asked == askNever && j.flags&(flagDelay|flagQueuedOnce) == flagDelay // no consumer can have it
-	tell := c != nil && j.state == Active && !onlyDelayed
-	s.reschedule(h, func() {
-		j.qtime = max(j.qtime, now+int64(j.retry)*1000)
-		if j.flags&flagQueuedOnce != 0 { // a consumer has it, whichever node has delivered it
-			j.flags |= flagDelivered
-		}
-		if tell {
-			c.preferClient()
-			c.setOwn(locationLeased)
-			c.asked = askedNobody
-		}
-	})
+	tell := s.renewLease(now, h, j) && c != nil
 	if s.isLeaseCounted(h) {
 		s.journalStateAndAttributes(h, true, fx)
 	} else {
@@ -78,4 +66,25 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 		s.sendLeased(now, h, s.others(h), true, fx)
 	}
 	return j.retry, nil
+}
+
+// renewLease keeps a job out of its queue for another RETRY. It returns false if that has only prolonged a delay, because no consumer
+// can have the job yet.
+func (s *Shard) renewLease(now int64, h uint32, j *slot) bool {
+	c, until := s.slots.copies(h), max(j.qtime, now+j.retryMillis())
+	mayBeTakenOver := c != nil && c.asked != askNever && now >= s.endOfDelay(j) // this node was away when the delay ended
+	stillDelayed := j.state == stateDelayed && !mayBeTakenOver
+	if j.state == stateWaitRepl || stillDelayed {
+		s.reschedule(h, func() { j.prolong(until) })
+		return false
+	}
+	c.preferClient()
+	s.reschedule(h, func() {
+		if j.backsOff() {
+			s.becomeBackingOff(h, until, s.slots.attributes(h).restsGroup())
+		} else {
+			s.becomeLeased(h, until)
+		}
+	})
+	return true
 }

@@ -189,7 +189,7 @@ func (s *jobTable) delayOf(j *slot) uint32 {
 // Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.
 func (s *jobTable) Successor(id *jobid.ID) (next jobid.ID, ok bool) {
 	h := s.index.Find(id)
-	if h == 0 || s.slots.get(h).state != Acked || s.slots.get(h).bodyLen == 0 {
+	if h == 0 || s.slots.get(h).state != stateAcked || s.slots.get(h).bodyLen == 0 {
 		return next, false
 	}
 	return jobid.ID(s.bodyOf(s.slots.get(h))), true

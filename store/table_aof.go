@@ -10,28 +10,66 @@ import (
 // recordFlags returns the flags for the record of a job.
 func (s *jobTable) recordFlags(h uint32) byte {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	b := j.flags & keptFlags
+	b := j.flags & flagDelivered
+	if j.state != stateWaitRepl && j.state != stateDelayed {
+		b |= record.QueuedOnce
+	}
 	if c == nil {
 		return b
 	}
-	if c.leasedAt(nodeset.Self) && j.state == Active {
+	if j.mayBeLeased() && j.isOwn() {
 		b |= record.Leased
-	} else if c.mayBeLeased(j) {
+	} else if j.mayBeLeased() {
 		b |= record.LeasedElsewhere
 	}
-	if c.flags&flagMoved != 0 {
+	if s.handedOver(h) {
 		b |= record.Moved
 	}
 	if c.flags&flagSpreading != 0 {
 		b |= record.Spreading
 	}
-	if j.state == Acked && c.flags&flagDeleted == 0 {
+	if j.state == stateAcked && c.flags&flagDeleted == 0 {
 		b |= record.Done
 	}
-	if j.state == Acked && s.isWithheld(&j.id) {
+	if j.state == stateAcked && s.isWithheld(&j.id) {
 		b |= record.Withheld
 	}
 	return b
+}
+
+// recordedState is the reverse of recordFlags. shared says that the job has copies, and backsOff what its attributes say. A record does not
+// tell the states in standbyStates apart unless the job is leased; Settle does.
+func recordedState(shown State, flags byte, atMostOnce, shared, backsOff bool) jobState {
+	if shown != Active {
+		return [...]jobState{WaitRepl: stateWaitRepl, Queued: stateQueued, Acked: stateAcked, Dead: stateDead}[shown]
+	}
+	delivered := flags&record.Delivered != 0
+	here, elsewhere, moved := delivered || backsOff, false, false
+	if shared {
+		here, elsewhere, moved = flags&record.Leased != 0, flags&record.LeasedElsewhere != 0, flags&record.Moved != 0
+	}
+	switch {
+	case moved && elsewhere:
+		return copySpent
+	case moved:
+		return copyInTransit
+	case atMostOnce && delivered:
+		return stateSpent
+	case here && backsOff:
+		return stateBackingOff
+	case flags&record.QueuedOnce == 0:
+		return stateDelayed
+	case atMostOnce:
+	case here:
+		return stateLeased
+	case elsewhere && backsOff:
+		return copyBackingOff
+	case elsewhere:
+		return copyLeased
+	case shared:
+		return copyQueued
+	}
+	return stateSetAside
 }
 
 // isWithheld reports whether other nodes must not hear of the removal of a job yet; see protocol_replacement.go.
@@ -108,7 +146,7 @@ func (s *jobTable) journalState(h uint32, awaited bool, fx *Effects) {
 		return
 	}
 	j := s.slots.get(h)
-	fx.Journal.Buf = record.AppendState(fx.Journal.Buf, s.recordFlags(h), &j.id, uint8(j.state), s.aofTime(j.qtime), j.counts())
+	fx.Journal.Buf = record.AppendState(fx.Journal.Buf, s.recordFlags(h), &j.id, uint8(j.state.shown()), s.aofTime(j.qtime), j.counts())
 	fx.Journal.end()
 	fx.Journal.Awaited = fx.Journal.Awaited || awaited
 }
@@ -129,7 +167,7 @@ func (s *jobTable) journalStateAndAttributes(h uint32, awaited bool, fx *Effects
 		return
 	}
 	jn, a := &fx.Journal, s.slots.attributes(h)
-	v := a.view(&s.arena)
+	v := s.viewWithState(h, a)
 	v.LeaseCounted = s.isLeaseCounted(h)
 	if a.flags&attrReasonNew == 0 {
 		v.Reason, v.WithoutReason = nil, true

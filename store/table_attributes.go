@@ -24,16 +24,13 @@ type attributes struct {
 
 // Flags of attributes.
 const (
-	attrPresent        = 1 << iota // the job has attributes: this is not an empty place
-	attrDelivered                  // a consumer has the job, and no node is known to have counted that delivery as failed
-	attrBackingOff                 // the job waits after a failed delivery
-	attrReasonNew                  // the reason is not in the AOF yet
-	attrCounted                    // the job is in queue.deadHere
-	attrExtended                   // the job has KEEP, a time of death, or a group
-	attrWaitsElsewhere             // the job backs off at another node
-	attrRestsGroup                 // and its group waits with it, wherever it backs off
+	attrPresent    = 1 << iota // the job has attributes: this is not an empty place
+	attrDelivered              // a consumer has the job, and no node is known to have counted that delivery as failed
+	attrReasonNew              // the reason is not in the AOF yet
+	attrCounted                // the job is in queue.deadHere
+	attrExtended               // the job has KEEP, a time of death, or a group
+	attrRestsGroup             // while the job backs off, its group waits with it
 
-	attrsOfBackOff = attrBackingOff | attrWaitsElsewhere | attrRestsGroup
 )
 
 const (
@@ -41,9 +38,6 @@ const (
 	attributesRecord = 2 + 2 + wire.AttributesSize                              // bytes in a record without other holders and without a reason
 	extensionRecord  = record.StateSize + attributesRecord + wire.ExtensionSize // bytes of the state that follows a put for the extension
 )
-
-// backingOff reports whether a job with these attributes, which may be nil, waits after a failure.
-func (a *attributes) backingOff() bool { return a != nil && a.flags&attrBackingOff != 0 }
 
 // uncounted reports whether the failure of the present delivery would be a new try. a may be nil.
 func (a *attributes) uncounted() bool { return a != nil && a.flags&attrDelivered != 0 }
@@ -194,7 +188,6 @@ func (a *attributes) view(memory *arena.Arena) wire.Attributes {
 	v := wire.Attributes{
 		Priority: a.priority, BackoffFirst: a.backoffFirst, BackoffMax: a.backoffMax, Generation: a.generation,
 		MaxTries: a.maxTries, Tries: a.tries, PriorityChanges: a.priorityChanges,
-		BackingOff: a.flags&attrBackingOff != 0, WaitsElsewhere: a.flags&attrWaitsElsewhere != 0, RestsGroup: a.flags&attrRestsGroup != 0,
 		Reason: memory.Get(a.reason, a.chunk()),
 	}
 	if a.flags&attrExtended != 0 {
@@ -212,20 +205,22 @@ func (a *attributes) group(memory *arena.Arena) []byte {
 	return memory.Get(a.reason, a.chunk())[wire.ExtensionSize:][:a.groupLen]
 }
 
-// setBackOff notes whether a job backs off here or at another node, and whether its group waits with it.
-func (a *attributes) setBackOff(here, elsewhere, restsGroup bool) {
-	a.flags &^= attrsOfBackOff
-	switch {
-	case here:
-		a.flags |= attrBackingOff
-	case elsewhere:
-		a.flags |= attrWaitsElsewhere
-	default:
-		return
-	}
-	if restsGroup {
+func (a *attributes) restsGroup() bool { return a.flags&attrRestsGroup != 0 }
+
+func (a *attributes) setRestsGroup(on bool) {
+	a.flags &^= attrRestsGroup
+	if on {
 		a.flags |= attrRestsGroup
 	}
+}
+
+// viewWithState is attributes.view for messages and records, which have the back-off of a job among its attributes.
+func (s *jobTable) viewWithState(h uint32, a *attributes) wire.Attributes {
+	v := a.view(&s.arena)
+	if j := s.slots.get(h); j.backsOff() {
+		v.BackingOff, v.WaitsElsewhere, v.RestsGroup = j.isOwn(), !j.isOwn(), a.restsGroup()
+	}
+	return v
 }
 
 // attributesOf returns the attributes of a job as others see them, nil if it has none.
@@ -234,7 +229,7 @@ func (s *jobTable) attributesOf(h uint32) *wire.Attributes {
 	if a == nil {
 		return nil
 	}
-	v := a.view(&s.arena)
+	v := s.viewWithState(h, a)
 	s.addNotes(h, &v)
 	return &v
 }

@@ -18,7 +18,7 @@ type copies struct {
 	sync      uint16 // the number of copies that ADDJOB waits for
 	number    uint32 // of the latest announcement that this node made or heard
 	flags     uint16
-	location  location // where the job is at node
+	location  location // what the latest announcement has said
 	tries     uint8    // how often actAt was moved
 	asked     asked    // how far the holders were asked whether the job may be queued here
 	handovers uint8    // how often this node has handed the job over
@@ -74,18 +74,15 @@ const (
 	flagPresent     = 1 << iota // the job has copies: this is not an empty place
 	flagSpreading               // this node makes copies until enough nodes hold the job
 	flagExternal                // this node holds no copy itself
-	flagMoved                   // an at-most-once job that belongs to another node now: this one must not deliver it
 	flagDraining                // another node was asked to take over this node's copy
 	flagWide                    // jobTable.wide has more holders
 	flagHandingOver             // given away by a node that stops, and not yet answered; see Retire
-	flagUnlocated               // read from the AOF; this node locates the node that has the job now
-	flagWasQueued               // and it was in the queue of this node
+	flagUnlocated               // since its start or freeze, this node has not heard who owns the job
 	flagRepairing               // with flagSpreading: a copy was lost; see protocol_repair.go
 	flagDeleted                 // of an acknowledged job: it was deleted or moved to another queue, not done
 	flagUntraced                // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 	flagLeaseIntact             // the lease of the latest delivery by this node has not run out here
 	flagUnclaimed               // the job waits at another node, and no consumer is known to have had it since
-	flagMayBeLeased             // a consumer may have the job, whatever the location says: only the retry clock queues it
 	flagInherited               // the job is ownerless, and this node counts it for the cluster
 )
 
@@ -94,6 +91,7 @@ const (
 	waitsInStop       = 1 << iota // acknowledged: this node waits for the holders before it stops
 	waitsBeyondTTL                // acknowledged: its TTL was extended; see expire
 	waitsAfterRelease             // acknowledged: its removal was withheld, and its timer has not run since Release
+	waitsWithheld                 // acknowledged, while the AOF is read: its removal was withheld
 	waitsForStart                 // in WaitRepl: it had its copies while View.Starting was set
 
 	deferralShift = iota // the bits above count the deferrals
@@ -105,10 +103,10 @@ func (c *copies) deferrals() uint8 { return c.waits >> deferralShift }
 func (c *copies) setDeferrals(n uint8) { c.waits = c.waits&(1<<deferralShift-1) | n<<deferralShift }
 
 // flagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
-const flagsOfStandby = flagUnclaimed | flagMayBeLeased | flagInherited
+const flagsOfStandby = flagUnclaimed | flagInherited
 
-// flagsUnsettled has the flags which say that a job is being copied, handed over or located.
-const flagsUnsettled = flagSpreading | flagExternal | flagMoved | flagDraining | flagHandingOver | flagUnlocated | flagWasQueued | flagRepairing
+// flagsUnsettled has the flags which say that a job is being copied or handed over, or that its owner is unknown.
+const flagsUnsettled = flagSpreading | flagExternal | flagDraining | flagHandingOver | flagUnlocated | flagRepairing
 
 // copiesSize is the size of copies in bytes, and what Used counts for them.
 const copiesSize = 48
@@ -141,9 +139,9 @@ func (s *jobTable) addCopies(h uint32) *copies {
 	c := &sl.copies[(h-1)%slabSlots]
 	*c = copies{flags: flagPresent, holders: 1 << nodeset.Self, asked: askNever}
 	switch j := s.slots.get(h); {
-	case j.state == Queued:
+	case j.state == stateQueued:
 		c.location = locationQueued
-	case j.state == Active && j.flags&flagDelivered != 0:
+	case j.mayBeLeased() && j.isOwn():
 		c.location = locationLeased
 	}
 	s.used += copiesSize
@@ -251,9 +249,17 @@ func (c *copies) setOwn(l location) {
 		return
 	}
 	c.location, c.node = l, nodeset.Self
-	c.flags &^= flagUnlocated | flagWasQueued
+	c.flags &^= flagUnlocated
 	c.number++
 	c.forgetStandby()
+}
+
+// ownLease is setOwn for a lease or back-off. At its end, this node asks the other holders.
+func (c *copies) ownLease() {
+	if c != nil {
+		c.setOwn(locationLeased)
+		c.asked = askedNobody
+	}
 }
 
 // isDormant reports whether the retry clock of a copy is stopped.
@@ -276,11 +282,6 @@ func (c *copies) forgetStandby() {
 func (c *copies) forgetLocation() {
 	c.forgetStandby()
 	c.location, c.asked = locationUnknown, askedNobody
-}
-
-// mayBeLeased reports whether a consumer has a job as far as this node knows, or the job backs off.
-func (c *copies) mayBeLeased(j *slot) bool {
-	return j.state == Active && (c.location == locationLeased || c.flags&flagMayBeLeased != 0)
 }
 
 // clientWeight is added to the number of an announcement that follows from a client's command. The client may talk to a
@@ -308,11 +309,6 @@ func (c *copies) observe(number uint32) {
 // always newer.
 func later(a, b uint32) bool { return int32(a-b) > 0 || a-b == 1<<31 && a > b }
 
-// leased reports whether this node may say that a consumer or a back-off of its own has the job.
-func (c *copies) leased(j *slot, now int64) bool {
-	return c.leasedAt(nodeset.Self) && j.state == Active && j.qtime > now
-}
-
 // leasedAt reports whether the latest announcement says that a consumer of a node has the job.
 func (c *copies) leasedAt(node uint16) bool { return c.location == locationLeased && c.node == node }
 
@@ -332,10 +328,10 @@ const (
 // dueTime returns when something is to be done next for an active job that is to enter its queue. c may be nil.
 func (c *copies) dueTime(j *slot) int64 {
 	switch {
+	case j.state == copyDelayed:
+		return j.delayEnd()
 	case c == nil || !c.isDormant():
 		return c.askTime(j.qtime)
-	case c.asked == awaitsDelay:
-		return j.delayEnd()
 	}
 	return maxTime
 }

@@ -9,24 +9,6 @@ import (
 
 // A lease is the time that a consumer has for a job: RETRY seconds from the delivery, or from its last WORKING.
 
-// leased reports whether a consumer of this node has an at-least-once job.
-func (s *jobTable) leased(h uint32, j *slot, c *copies) bool {
-	delivered := j.state == Active && j.retry > 0 && j.flags&flagDelivered != 0
-	if !delivered || s.slots.attributes(h).backingOff() {
-		return false
-	}
-	return c == nil || c.leasedAt(nodeset.Self)
-}
-
-// forgetLease notes that an active job only waits for its retry time: no consumer has it. Call it within reschedule.
-func (s *jobTable) forgetLease(h uint32, j *slot) {
-	if c := s.slots.copies(h); c != nil {
-		c.forgetLocation()
-	} else if j.retry > 0 {
-		j.flags &^= flagDelivered
-	}
-}
-
 // noteLapse notes that the lease of the latest delivery by this node has ended without a command here: it has run out, or another holder
 // has taken the job back. A command of its consumer may still come, and must not end the next lease.
 func (s *jobTable) noteLapse(h uint32) {
@@ -56,14 +38,14 @@ func (s *jobTable) Superseded(id *jobid.ID, seq uint8) bool {
 		return false
 	}
 	j := s.slots.get(h)
-	over := j.state == Dead || j.state == Acked // each holder gives the same answer then
+	over := j.state == stateDead || j.state == stateAcked // each holder gives the same answer then
 	return !over && j.flags>>seqShift != seq && s.expiredLeases.Has(id, seq)
 }
 
 // deliveredAgain reports whether another consumer has got a job after its lease ran out at some node. here says that it is this node.
 func (s *jobTable) deliveredAgain(h uint32, here bool) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if c == nil || j.state != Active || c.location != locationLeased {
+	if c == nil || !j.isActive() || c.location != locationLeased {
 		return false
 	}
 	intact := c.flags&flagLeaseIntact != 0
@@ -124,5 +106,5 @@ func (d *Deliveries) Has(id *jobid.ID, seq uint8) bool {
 // isLeaseCounted reports whether a consumer of this node still has a job, although its delivery has been counted as failed.
 func (s *jobTable) isLeaseCounted(h uint32) bool {
 	a := s.slots.attributes(h)
-	return a != nil && a.tries > 0 && !a.uncounted() && s.leased(h, s.slots.get(h), s.slots.copies(h))
+	return a != nil && a.tries > 0 && !a.uncounted() && s.slots.get(h).state == stateLeased
 }

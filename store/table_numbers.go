@@ -6,7 +6,7 @@ import "github.com/disqo/disqo/store/jobid"
 func (s *jobTable) findNumber(n jobid.Number) uint32 {
 	var few [4]uint32
 	for _, h := range s.index.AppendBetween(few[:0], n.Sum(), n.Sum()) {
-		if j := s.slots.get(h); j.id.Number() == n && j.state != Acked && !s.slots.isMember(h) {
+		if j := s.slots.get(h); j.id.Number() == n && j.state != stateAcked && !s.slots.isMember(h) {
 			return h
 		}
 	}

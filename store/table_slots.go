@@ -11,10 +11,8 @@ import (
 
 // Flags of a slot.
 const (
-	flagDelivered  = record.Delivered  // this node has delivered the job
-	flagQueuedOnce = record.QueuedOnce // the job was in its queue before
-	flagEvictable  = 1 << 2            // the job will never be delivered again; see jobTable.evictable
-	flagDelay      = 1 << 3            // the arena has the four bytes of DELAY before the body
+	flagDelivered = record.Delivered // this node has delivered the job at some time, or has given an at-most-once job away
+	flagDelay     = 1 << 3           // the arena has the four bytes of DELAY before the body
 
 	seqShift = 4 // the bits above the flags count the deliveries, modulo 16
 )
@@ -25,7 +23,7 @@ type slot struct {
 	id           jobid.ID
 	ctime        int64 // creation time in nanoseconds, unique in the shard; see table_places.go
 	etime        int64 // when the TTL ends
-	qtime        int64 // when the job enters its queue (again); 0: never
+	qtime        int64 // its meaning depends on the state; see jobState
 	queue        uint32
 	body         uint32 // where the arena has delay and body
 	bodyLen      uint32 // bytes
@@ -35,7 +33,7 @@ type slot struct {
 	nacks        uint16
 	redeliveries uint16 // additional deliveries
 	repl         uint16
-	state        State
+	state        jobState
 	flags        uint8
 }
 
@@ -231,5 +229,4 @@ func (j *slot) raiseCounts(c wire.Counts) {
 	j.nacks, j.redeliveries = max(j.nacks, c.Nacks), max(j.redeliveries, c.Redeliveries)
 }
 
-// keptFlags are the flags of a slot that its records have.
-const keptFlags = flagDelivered | flagQueuedOnce
+func (j *slot) retryMillis() int64 { return int64(j.retry) * 1000 }

@@ -2,41 +2,81 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/nodeset"
 )
 
-// These methods derive from the slot and the copies of a job what it is to this node. They change nothing.
+// These methods answer questions about the state of a job. table_transitions.go changes it.
 
-// class returns the class of a job.
-func (s *jobTable) class(h uint32) Class {
-	switch j := s.slots.get(h); j.state {
-	case WaitRepl:
-		return ClassWaiting
-	case Queued:
-		return ClassQueued
-	case Acked:
-		return ClassAcked
-	case Dead:
-		return ClassDead
-	default:
-		if j.flags&flagQueuedOnce != 0 && !s.slots.attributes(h).backingOff() {
-			return ClassActive
-		}
-		if c := s.slots.copies(h); c != nil && c.location != locationUnknown && c.node != nodeset.Self {
-			return ClassActive // another node has queued it
-		}
-		return ClassDelayed
+// shown returns the word for a state in replies about this node, and in the AOF.
+func (st jobState) shown() State {
+	switch st {
+	case stateWaitRepl:
+		return WaitRepl
+	case stateQueued:
+		return Queued
+	case stateAcked:
+		return Acked
+	case stateDead:
+		return Dead
 	}
+	return Active
 }
+
+// inCluster returns the word for a state in replies about the whole cluster. Active means that a consumer has the job.
+func (st jobState) inCluster() State {
+	switch st {
+	case stateDelayed, stateBackingOff, stateSetAside, copyDelayed, copyBackingOff:
+		return Delayed
+	case stateLocating, copyQueued, copyInTransit, copySpent:
+		return Queued
+	}
+	return st.shown()
+}
+
+// class returns the class in which this node counts a job.
+func (st jobState) class() Class {
+	switch st {
+	case stateWaitRepl:
+		return ClassWaiting
+	case stateDelayed, stateBackingOff:
+		return ClassDelayed
+	case stateQueued:
+		return ClassQueued
+	case stateAcked:
+		return ClassAcked
+	case stateDead:
+		return ClassDead
+	}
+	return ClassActive
+}
+
+func (s *jobTable) class(h uint32) Class { return s.slots.get(h).state.class() }
+
+// isOwn reports whether this node has a job, and not only a copy.
+func (j *slot) isOwn() bool { return j.state&atOwner == 0 && j.state != stateLocating }
+
+// isActive reports whether a job is accepted and alive, but not queued here.
+func (j *slot) isActive() bool { return j.state.in(activeStates) }
+
+// isSpent reports whether a job is at-most-once, and this node must not deliver it any more. Such jobs are in jobTable.evictable.
+func (j *slot) isSpent() bool { return j.state.in(spentStates) }
+
+// backsOff reports whether a job waits after a delivery, at any node.
+func (j *slot) backsOff() bool { return j.state&^atOwner == stateBackingOff }
+
+// mayBeLeased reports whether a consumer has a job as far as this node knows, or the job backs off.
+func (j *slot) mayBeLeased() bool { return (j.state &^ atOwner).in(busyStates | 1<<stateSpent) }
+
+// isBusy reports whether this node may announce that a consumer or a back-off of its own has a job.
+func (j *slot) isBusy(now int64) bool { return j.state.in(busyStates) && j.qtime > now }
 
 // lives reports whether this node has a job that is not acknowledged.
 func (s *jobTable) lives(id *jobid.ID) bool {
 	h := s.index.Find(id)
-	return h != 0 && s.slots.get(h).state != Acked
+	return h != 0 && s.slots.get(h).state != stateAcked
 }
 
 // is reports whether this node has a job, in this state.
-func (s *jobTable) is(id *jobid.ID, state State) bool {
+func (s *jobTable) is(id *jobid.ID, state jobState) bool {
 	h := s.index.Find(id)
 	return h != 0 && s.slots.get(h).state == state
 }
@@ -47,16 +87,11 @@ func (s *jobTable) requeued(h uint32) bool {
 	return j.nacks > 0 || j.redeliveries > 0 || s.generation(h) > 0
 }
 
-// returns reports whether an active job may be delivered (again).
-func (j *slot) returns() bool {
-	return j.state == Active && (j.retry > 0 || j.flags&flagDelivered == 0)
-}
+// returns reports whether a job that is not queued may enter its queue here.
+func (j *slot) returns() bool { return j.state.in(returningStates) }
 
 // handedOver reports whether this node has an at-most-once job only as a record that another node has it.
-func (s *jobTable) handedOver(h uint32) bool {
-	c := s.slots.copies(h)
-	return c != nil && c.flags&flagMoved != 0
-}
+func (s *jobTable) handedOver(h uint32) bool { return s.slots.get(h).state.in(movedStates) }
 
 // wasDeleted reports whether an acknowledged job was deleted or moved. Every SETACK and DELJOB about such a job must say
 // so, or the receiver reports the job as done.
@@ -65,47 +100,17 @@ func (s *jobTable) wasDeleted(h uint32) bool {
 	return c != nil && c.flags&flagDeleted != 0
 }
 
-// delayedUntil returns the end of the DELAY of a copy that this node holds, if it has heard nothing about the job since
-// it got the copy: addCopy set qtime to that end plus RETRY and a jitter. It returns 0 if the delay is over.
-func (s *jobTable) delayedUntil(now int64, h uint32) int64 {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	until := j.delayEnd()
-	if j.flags&flagDelay == 0 || j.flags&flagDelivered != 0 || j.state != Active || c.location != locationUnknown || until <= now {
-		return 0
-	}
-	if c.flags&flagUnlocated != 0 { // its delay was over before the restart, which has moved qtime
-		return 0
-	}
-	if c.node == nodeset.Self && c.number != 0 { // it was in the queue here, which has moved qtime too
-		return 0
-	}
-	return until
-}
+// delayEnd returns when the DELAY ends for a job in copyDelayed, whose retry clock ends a RETRY later. It is never too early.
+func (j *slot) delayEnd() int64 { return j.qtime - j.retryMillis() + maxJitter }
 
-// delayEnd returns the time for delayedUntil. It is never too early.
-func (j *slot) delayEnd() int64 { return j.qtime - int64(j.retry)*1000 + maxJitter }
-
-// isStandby reports whether this node only holds a copy of a job that another one has, or had.
+// isStandby reports whether a job waits for its retry clock, so that this node asks the other holders before it queues it.
 func (s *jobTable) isStandby(h uint32) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	return c != nil && j.state == Active && j.retry > 0 && j.flags&flagQueuedOnce != 0 && c.asked != askNever && !c.leasedAt(nodeset.Self)
-}
-
-// isSetAside reports whether this node has an active job that is with no consumer: DEQUEUE has taken it out of its queue, or it
-// waits for the end of a pause.
-func (c *copies) isSetAside() bool {
-	return c.node == nodeset.Self && c.location == locationUnknown && c.flags&flagUnlocated == 0
+	return j.state.in(standbyStates) && c != nil && j.retry > 0 && c.asked != askNever
 }
 
 // withConsumer reports whether a consumer of this node has a job.
-func (s *jobTable) withConsumer(h uint32, j *slot) bool {
-	c := s.slots.copies(h)
-	if j.retry > 0 {
-		return s.leased(h, j, c)
-	}
-	const delivered = flagDelivered | flagQueuedOnce
-	return j.state == Active && j.flags&delivered == delivered && (c == nil || c.flags&flagMoved == 0)
-}
+func (j *slot) withConsumer() bool { return j.state.in(1<<stateLeased | 1<<stateSpent) }
 
 // added returns when a job was added to its queue, in nanoseconds. The creation time of a job that was pushed in front
 // of others is earlier. But it lives forever, so the end of its TTL says when it was added.
@@ -118,12 +123,3 @@ func livesForever(created, expires int64) bool { return expires-created/1e6 > (F
 
 // foreverFrom returns the end of the TTL of an element that was pushed at a time, in milliseconds.
 func foreverFrom(pushed int64) int64 { return min(pushed+Forever*1000, maxTime-1) }
-
-// isDequeued reports whether DEQUEUE or a pause keeps an active job of this node from its queue, and no consumer has it.
-func (s *jobTable) isDequeued(h uint32) bool {
-	j, c := s.slots.get(h), s.slots.copies(h)
-	if c == nil {
-		return j.flags&flagDelivered == 0
-	}
-	return j.retry > 0 && c.isSetAside()
-}

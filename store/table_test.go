@@ -17,11 +17,11 @@ func TestTimesChangeInReschedule(t *testing.T) {
 	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
 	exempt := []string{
 		"fill", "addCopy", "addMoved", "startCopies", "placeLast", "placeAtTail", "setPosition", // before insert
-		"settleState", "settleCopies", "informLater", "markMoved", "markQueued", "resumeClock", "forgetLocation", // within reschedule, or before insert
+		"settleState", "settleCopies", "informLater", "ownLease", "resumeClock", "forgetLocation", // within reschedule, or before insert
 	}
 	found := 0
 	eachFunction(t, func(file string, f *ast.FuncDecl) {
-		if slices.Contains(exempt, f.Name.Name) {
+		if file == "table_transitions.go" || slices.Contains(exempt, f.Name.Name) {
 			return
 		}
 		ast.Inspect(f, func(n ast.Node) bool {

@@ -70,13 +70,13 @@ func (s *jobTable) Outdated(id *jobid.ID, value int64) bool {
 
 // HasDelivery reports whether a consumer still has the job of a delivery.
 func (s *jobTable) HasDelivery(id *jobid.ID, token int64) bool {
-	if !s.is(id, Active) || s.tokens[*id].value != token {
+	h := s.index.Find(id)
+	if h == 0 || s.tokens[*id].value != token {
 		return false
 	}
-	h := s.index.Find(id)
-	a, c := s.slots.attributes(h), s.slots.copies(h)
-	givenBack := a != nil && a.flags&attrsOfBackOff != 0 || c != nil && c.location == locationQueued
-	return !givenBack && !s.isDequeued(h)
+	j := s.slots.get(h)
+	unannounced := j.state.in(1<<copyQueued|1<<copyDelayed|1<<stateLocating) && s.slots.copies(h).location == locationUnknown
+	return j.state.inCluster() == Active || unannounced
 }
 
 // journalToken writes the record of a token.

@@ -32,7 +32,7 @@ const (
 func (s *slots) deadline(h uint32) int64 {
 	j, c := s.get(h), s.copies(h)
 	at := j.etime
-	if j.state == Active && j.qtime != 0 && !s.waitsForPause(h, j) {
+	if j.isActive() && j.qtime != 0 && !s.waitsForPause(h, j) {
 		at = min(at, c.dueTime(j))
 	}
 	if c != nil && c.actAt != 0 {

@@ -21,7 +21,7 @@ func TestWheelAgainstModel(t *testing.T) {
 			due := map[uint32]int64{}
 			add := func() {
 				h, j := s.alloc()
-				j.id[0], j.state = 1, Queued
+				j.id[0], j.state = 1, stateQueued
 				j.etime = now + rnd.Int64N(1<<uint(1+rnd.IntN(40)))
 				due[h] = j.etime
 				w.start(h)

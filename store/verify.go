@@ -144,7 +144,7 @@ func (s *Shard) verifyStructure(now int64) error {
 // verifyJob checks that all parts of the shard know a job, and adds it to the sums.
 func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	if j.state > Dead || int(j.queue) >= len(s.queues) || s.queues[j.queue] == nil {
+	if j.state.String() == "" || int(j.queue) >= len(s.queues) || s.queues[j.queue] == nil {
 		return s.badJob(h, "it has no state or no queue")
 	}
 	if s.index.Find(&j.id) != h {
@@ -158,7 +158,7 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	}
 	sum.used += jobCost + int64(arena.ChunkSize(j.chunk()))
 	sum.refs[j.queue]++
-	if j.state != Acked {
+	if j.state != stateAcked {
 		sum.bytes[j.queue] += int(j.bodyLen)
 	}
 	if s.slots.standing(h) != 0 {
@@ -168,7 +168,7 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 		sum.elements[j.queue]++
 	}
 	sum.classes[j.queue][s.class(h)]++
-	if s.withConsumer(h, j) {
+	if j.withConsumer() {
 		sum.leased[j.queue]++
 	}
 	if t := s.slots.attributes(h); t != nil {
@@ -200,7 +200,7 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 			return s.badJob(h, "the list of jobs with an update for other holders is wrong")
 		}
 	}
-	if j.flags&flagEvictable != 0 {
+	if j.isSpent() {
 		sum.evictable++
 	}
 	if s.adders[h] != nil {
@@ -209,11 +209,11 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	if c != nil {
 		sum.used += copiesSize
 	}
-	if c != nil && j.state == Active && c.asked == resting {
+	if c != nil && j.isActive() && c.asked == resting {
 		sum.resting++
 	}
-	if c != nil && j.state == Active && c.flags&flagInherited != 0 {
-		sum.inherited[j.queue].add(j, c, 1)
+	if c != nil && j.isActive() && c.flags&flagInherited != 0 {
+		sum.inherited[j.queue].add(j, 1)
 	}
 	w, ok := s.wide[h]
 	if ok != (c != nil && c.flags&flagWide != 0) {
@@ -268,7 +268,7 @@ func (s *Shard) verifySums(sum *recount) error {
 	case len(s.demand) > demandQueuesMax:
 		return broken("nodes wait for jobs of %d queues", len(s.demand))
 	}
-	if err := s.verifyOrder(s.evictable.Scan, s.before, func(j *slot) bool { return j.flags&flagEvictable != 0 }); err != nil {
+	if err := s.verifyOrder(s.evictable.Scan, s.before, func(j *slot) bool { return j.isSpent() }); err != nil {
 		return err
 	}
 	if err := sum.chunks.Left(); err != nil {
@@ -373,27 +373,29 @@ func (s *Shard) verifyKeys() error {
 // verifyState checks that the fields of a job agree. hashes has the hashes of the queues.
 func (s *Shard) verifyState(h uint32, hashes []uint16) error {
 	j, c := s.slots.get(h), s.slots.copies(h)
-	delivered, spent := j.flags&flagDelivered != 0, j.flags&flagEvictable != 0
+	delivered, spent := j.flags&flagDelivered != 0, j.isSpent()
 	switch {
 	case j.id.AtMostOnce() != (j.retry == 0) || j.id.Hash() != hashes[j.queue]:
 		return s.badJob(h, "its id does not fit its queue or its RETRY")
-	case spent && (j.retry > 0 || j.state != Active):
+	case spent && j.retry > 0:
 		return s.badJob(h, "it may be evicted, but also delivered")
-	case j.state == Active && j.retry > 0 && j.qtime == 0:
+	case j.isActive() && j.retry > 0 && j.qtime == 0:
 		return s.badJob(h, "it will never be queued again")
-	case j.state == Active && j.retry == 0 && (delivered != spent || delivered && j.qtime != 0):
+	case j.isActive() && j.retry == 0 && (delivered != spent || delivered && j.qtime != 0):
 		return s.badJob(h, "it was delivered at most once, but will be queued again or cannot be evicted")
-	case j.state == Queued && (j.flags&flagQueuedOnce == 0 || (j.qtime != 0) != (j.retry > 0)):
+	case j.state == stateQueued && (j.qtime != 0) != (j.retry > 0):
 		return s.badJob(h, "it is queued, but its other fields deny it")
-	case j.state == Queued && j.retry == 0 && delivered:
+	case j.state == stateQueued && j.retry == 0 && delivered:
 		return s.badJob(h, "it is queued again, but may be delivered only once")
-	case j.state == Dead && (!isDead(s.generation(h)) || j.qtime != 0 || delivered && j.retry == 0):
+	case j.state == stateDead && (!isDead(s.generation(h)) || j.qtime != 0 || delivered && j.retry == 0):
 		return s.badJob(h, "it is dead, but should not be")
-	case (j.state == Queued || j.returns()) && isDead(s.generation(h)):
+	case (j.state == stateQueued || j.returns()) && isDead(s.generation(h)):
 		return s.badJob(h, "it is not dead, but should be")
-	case s.adders[h] != nil && (c == nil || j.state == Acked):
+	case j.backsOff() && s.slots.attributes(h) == nil:
+		return s.badJob(h, "it backs off, but has no attributes")
+	case s.adders[h] != nil && (c == nil || j.state == stateAcked):
 		return s.badJob(h, "its adder waits, but it does not wait for copies")
-	case c == nil && (j.state == Acked || j.state == WaitRepl):
+	case c == nil && (j.state == stateAcked || j.state == stateWaitRepl || !j.isOwn()):
 		return s.badJob(h, "its state needs other holders, but it has none")
 	case !s.holders(h).Has(nodeset.Self) && (c == nil || c.flags&flagExternal == 0):
 		return s.badJob(h, "this node is no holder")
@@ -406,26 +408,26 @@ func (s *Shard) verifyState(h uint32, hashes []uint16) error {
 // verifyCopies is verifyState for a job with copies.
 func (s *Shard) verifyCopies(h uint32, j *slot, c *copies) error {
 	switch {
-	case j.state == Acked && (c.flags&(flagSpreading|flagMoved|flagDraining) != 0 || c.actAt == 0 || j.qtime != 0):
+	case j.state == stateAcked && (c.flags&(flagSpreading|flagDraining) != 0 || c.actAt == 0 || j.qtime != 0):
 		return s.badJob(h, "it is acknowledged, but has timers or flags of a live job")
-	case j.state == Acked && j.bodyLen != 0 && int(j.bodyLen) != len(jobid.ID{}):
+	case j.state == stateAcked && j.bodyLen != 0 && int(j.bodyLen) != len(jobid.ID{}):
 		return s.badJob(h, "it is acknowledged, but has a body")
 	case !s.pending(h).In(s.others(h)):
 		return s.badJob(h, "it waits for answers of nodes that are no holders")
-	case j.state == Acked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.waits&waitsAfterRelease == 0:
+	case j.state == stateAcked && s.pending(h).Empty() && !s.isWithheld(&j.id) && c.waits&waitsAfterRelease == 0:
 		return s.badJob(h, "it is acknowledged everywhere, but still here")
-	case j.state == WaitRepl && (c.flags&flagSpreading == 0 || j.flags&keptFlags != 0):
+	case j.state == stateWaitRepl && (c.flags&flagSpreading == 0 || j.flags&flagDelivered != 0):
 		return s.badJob(h, "it waits for copies, but this node makes none, or it was queued before")
-	case j.state == WaitRepl && !s.isExternal(h) && c.waits&waitsForStart == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
+	case j.state == stateWaitRepl && !s.isExternal(h) && c.waits&waitsForStart == 0 && len(s.view.Zones) == 0 && s.confirmed(h).Len() >= int(c.sync):
 		return s.badJob(h, "it waits for copies that it has")
-	case j.state == Active && (c.isDormant() || c.flags&flagInherited != 0) && !s.isStandby(h):
+	case j.isActive() && (c.isDormant() || c.flags&flagInherited != 0) && !s.isStandby(h):
 		return s.badJob(h, "this node has it, but leaves it to another one")
-	case c.flags&(flagDraining|flagMoved) != 0 && c.actAt == 0:
+	case (c.flags&flagDraining != 0 || s.handedOver(h)) && c.actAt == 0:
 		return s.badJob(h, "it was given away, but has no deadline for the answer")
 	case c.flags&flagSpreading != 0 && c.actAt == 0 && !s.copiesMissing:
 		return s.badJob(h, "it needs more copies, but has no time for the next attempt")
-	case c.flags&flagMoved != 0 && (j.retry != 0 || j.state != Active || j.flags&flagDelivered == 0):
-		return s.badJob(h, "it was moved to another node, but is still in use here")
+	case j.state.in(busyStates) && !c.leasedAt(nodeset.Self):
+		return s.badJob(h, "this node has its lease, but has announced something else")
 	}
 	return nil
 }
@@ -440,6 +442,6 @@ func (s *Shard) badJob(h uint32, format string, a ...any) error {
 	if c := s.slots.copies(h); c != nil {
 		others = fmt.Sprintf("copies %+v %v %v %v", *c, s.wide[h].holders, s.wide[h].pending, s.wide[h].sent)
 	}
-	return broken("job %s: %s; handle %d, created %d, expires %d, next queue %d, queue number %d, retry %d, state %d, flags %#x, nacks %d, redeliveries %d, repl %d, body %#x of %d; %s",
+	return broken("job %s: %s; handle %d, created %d, expires %d, next queue %d, queue number %d, retry %d, state %v, flags %#x, nacks %d, redeliveries %d, repl %d, body %#x of %d; %s",
 		j.id, fmt.Sprintf(format, a...), h, j.ctime, j.etime, j.qtime, j.queue, j.retry, j.state, j.flags, j.nacks, j.redeliveries, j.repl, j.body, j.bodyLen, others)
 }

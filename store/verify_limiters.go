@@ -47,7 +47,7 @@ func (s *Shard) verifyStanding(h uint32, sums []groupSums) error {
 	j, st := s.slots.get(h), s.slots.standing(h)
 	g := s.queues[j.queue].limiter
 	if st == 0 {
-		if g != nil && !g.building && j.state != Acked {
+		if g != nil && !g.building && j.state != stateAcked {
 			return s.badJob(h, "its queue has a limiter, but it has no group")
 		}
 		return nil

@@ -76,6 +76,7 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if leased, dead := sum.leased[num], sum.deadHere[num]; int(q.leased) != leased || int(q.deadHere) != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)
 		}
+		sum.inherited[num].Retrying = min(max(0, q.inherited.Retrying), q.inherited.Delayed) // a failure may arrive after the job was counted
 		if q.inherited != sum.inherited[num] {
 			return badQueue(q, "it has inherited %+v, but counts %+v", sum.inherited[num], q.inherited)
 		}
@@ -110,7 +111,7 @@ func (s *Shard) verifyDirectory() error {
 func (s *Shard) verifyOrders(q *queue, classes [numJobClasses]int) error {
 	listed, gone := 0, 0
 	if q.live {
-		if err := s.verifyOrder(q.jobs.scanLines, s.beforeByPriority, func(j *slot) bool { return j.state == Queued && j.queue == q.num }); err != nil {
+		if err := s.verifyOrder(q.jobs.scanLines, s.beforeByPriority, func(j *slot) bool { return j.state == stateQueued && j.queue == q.num }); err != nil {
 			return err
 		}
 		if err := s.verifySet(q); err != nil {
@@ -119,7 +120,7 @@ func (s *Shard) verifyOrders(q *queue, classes [numJobClasses]int) error {
 		listed = q.jobs.Len()
 	}
 	if q.dead != nil {
-		if err := s.verifyOrder(q.dead.Scan, s.before, func(j *slot) bool { return j.state == Dead && j.queue == q.num }); err != nil {
+		if err := s.verifyOrder(q.dead.Scan, s.before, func(j *slot) bool { return j.state == stateDead && j.queue == q.num }); err != nil {
 			return err
 		}
 		gone = q.dead.Len()

@@ -46,16 +46,16 @@ func (r *testShard) findJob(is func(j *slot, c *copies) bool) (uint32, *slot, *c
 	return 0, nil, nil
 }
 
-func (r *testShard) jobInState(state State) (uint32, *slot, *copies) {
+func (r *testShard) jobInState(state jobState) (uint32, *slot, *copies) {
 	return r.findJob(func(j *slot, _ *copies) bool { return j.state == state })
 }
 
 // Verify finds each of these faults, and its error describes the fault.
 func TestVerifyFindsFaults(t *testing.T) {
 	t.Parallel()
-	again := func(j *slot, _ *copies) bool { return j.state == Queued && j.retry > 0 }
-	leased := func(j *slot, c *copies) bool { return j.state == Active && j.retry > 0 && c == nil }
-	shared := func(j *slot, c *copies) bool { return j.state == Active && j.retry > 0 && c != nil }
+	again := func(j *slot, _ *copies) bool { return j.state == stateQueued && j.retry > 0 }
+	leased := func(j *slot, c *copies) bool { return j.isActive() && j.retry > 0 && c == nil }
+	shared := func(j *slot, c *copies) bool { return j.isActive() && j.retry > 0 && c != nil }
 	has := func(flag uint16) func(*slot, *copies) bool {
 		return func(_ *slot, c *copies) bool { return c != nil && c.flags&flag != 0 }
 	}
@@ -74,7 +74,7 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`its name belongs to another queue`:   func(r *testShard) { r.s.names["w1"] = r.s.names["w2"] },
 		`bytes accounted, `:                   func(r *testShard) { r.s.used = 1 },
 		`-5 live bytes in segment 1`:          func(r *testShard) { r.s.liveBytes.bytes[0] = -5 },
-		`in the index`:                        func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.index.Remove(&r.s.slots.get(h).id) },
+		`in the index`:                        func(r *testShard) { h, _, _ := r.jobInState(stateQueued); r.s.index.Remove(&r.s.slots.get(h).id) },
 		`ends of its list of waiters`:         func(r *testShard) { r.s.names["w1"].waiters.last = nil },
 		`is not visible`: func(r *testShard) {
 			q := r.s.names["q"]
@@ -85,31 +85,31 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`bytes are used`:              func(r *testShard) { r.s.used++ },
 		`bytes are live in segment 1`: func(r *testShard) { r.s.liveBytes.bytes[0]++ },
 		`are live in segment 1, none`: func(r *testShard) { r.s.liveBytes = tally{} },
-		`is not in the index`:         func(r *testShard) { _, j, _ := r.jobInState(Queued); j.id.Random()[5]++ },
+		`is not in the index`:         func(r *testShard) { _, j, _ := r.jobInState(stateQueued); j.id.Random()[5]++ },
 		`"q": it has`:                 func(r *testShard) { r.s.names["q"].refs--; r.s.names["p"].refs++ },
 		`of its jobs are queued`:      func(r *testShard) { r.s.names["q"].jobs.PopMin() },
 		`where it does not belong`:    func(r *testShard) { h, _, _ := r.findJob(leased); r.s.names["q"].jobs.Load(h) },
-		`out of order`:                func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.slots.get(h).ctime = 1 << 62 },
+		`out of order`:                func(r *testShard) { h, _, _ := r.jobInState(stateQueued); r.s.slots.get(h).ctime = 1 << 62 },
 		`jobs are evictable`:          func(r *testShard) { r.s.evictable.PopMin() },
 		`its TTL was over`: func(r *testShard) {
-			h, j, _ := r.jobInState(Queued)
+			h, j, _ := r.jobInState(stateQueued)
 			r.s.wheel.stop(h)
 			j.etime = r.now - 1
 			r.s.wheel.start(h)
 		},
-		`it has no timer`: func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.wheel.stop(h) },
-		`its deadline is`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.etime = r.now + 1 },
+		`it has no timer`: func(r *testShard) { h, _, _ := r.jobInState(stateQueued); r.s.wheel.stop(h) },
+		`its deadline is`: func(r *testShard) { _, j, _ := r.jobInState(stateQueued); j.etime = r.now + 1 },
 		`was due at`: func(r *testShard) {
-			h, j, _ := r.jobInState(Queued)
+			h, j, _ := r.jobInState(stateQueued)
 			w := &r.s.wheel
 			w.stop(h)
 			now := int(w.cur>>(5*wheelBits)) & wheelMask
 			w.set[5] |= 1 << now
 			w.push(5<<wheelBits|now, h, j)
 		},
-		`has no job, or is there twice`:    func(r *testShard) { h, j, _ := r.jobInState(Queued); j.next = h },
+		`has no job, or is there twice`:    func(r *testShard) { h, j, _ := r.jobInState(stateQueued); j.next = h },
 		`but the bitmap says`:              func(r *testShard) { r.s.wheel.set[3] = ^r.s.wheel.set[3] },
-		`its adder waits, but it does not`: func(r *testShard) { h, _, _ := r.jobInState(Queued); r.s.adders[h] = adder{} },
+		`its adder waits, but it does not`: func(r *testShard) { h, _, _ := r.jobInState(stateQueued); r.s.adders[h] = adder{} },
 		`jobs have adders, of`:             func(r *testShard) { r.s.adders[999] = adder{} },
 		`its wide sets are missing`:        func(r *testShard) { h, _, _ := r.findJob(has(flagWide)); delete(r.s.wide, h) },
 		`its wide sets are not sorted`: func(r *testShard) {
@@ -120,9 +120,9 @@ func TestVerifyFindsFaults(t *testing.T) {
 			_, _, c := r.findJob(func(_ *slot, c *copies) bool { return c != nil && c.flags == flagPresent })
 			c.holders &^= 1
 		},
-		`its body is missing`: func(r *testShard) { _, j, _ := r.jobInState(Queued); j.body += 1 << 20 },
+		`its body is missing`: func(r *testShard) { _, j, _ := r.jobInState(stateQueued); j.body += 1 << 20 },
 		`or belongs to another job`: func(r *testShard) {
-			_, a, _ := r.jobInState(Queued)
+			_, a, _ := r.jobInState(stateQueued)
 			_, b, _ := r.findJob(func(j *slot, _ *copies) bool { return j != a && j.bodyLen == a.bodyLen && j.flags&flagDelay == 0 })
 			b.body = a.body
 		},
@@ -131,12 +131,12 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`slab 0: the list of free slots`: func(r *testShard) { r.s.slots.slabs[0].free = 1 },
 		`slab 0: slot`:                   func(r *testShard) { h, j, _ := r.findJob(leased); r.s.wheel.stop(h); *j = slot{} },
 		`slots are live,`:                func(r *testShard) { r.s.slots.partial = append(r.s.slots.partial, 0) },
-		`has no state or no queue`:       func(r *testShard) { _, j, _ := r.jobInState(Queued); j.queue = 99 },
+		`has no state or no queue`:       func(r *testShard) { _, j, _ := r.jobInState(stateQueued); j.queue = 99 },
 		`has a wrong link`:               func(r *testShard) { r.s.names["w2"].waiters.first.queue = nil },
 		`its list has 2 waiters`:         func(r *testShard) { r.s.names["w2"].waiters.len = 3 },
 		`before the next look`:           func(r *testShard) { r.s.orphanNext = maxTime },
 		`is known, but has an orphan acknowledgement`: func(r *testShard) {
-			h, _, _ := r.jobInState(Queued)
+			h, _, _ := r.jobInState(stateQueued)
 			r.s.orphanAcks[r.s.slots.get(h).id] = &orphanAck{etime: maxTime, ptime: maxTime}
 			r.s.account(&r.s.usage.Other, orphanAckCost)
 		},
@@ -146,42 +146,45 @@ func TestVerifyFindsFaults(t *testing.T) {
 		`will never be queued again`: func(r *testShard) { _, j, _ := r.findJob(leased); j.qtime = 0 },
 		`may be evicted, but also delivered`: func(r *testShard) {
 			h, j, _ := r.findJob(leased)
-			j.flags |= flagEvictable
+			j.state = stateSpent
 			r.s.evictable.Load(h)
 		},
 		`cannot be evicted`: func(r *testShard) {
 			h, _ := r.s.evictable.PopMin()
-			r.s.slots.get(h).flags &^= flagEvictable
+			r.s.reschedule(h, func() { r.s.slots.get(h).state = stateSetAside })
 		},
 		`but its other fields deny it`: func(r *testShard) { _, j, _ := r.findJob(again); j.qtime = 0 },
 		`may be delivered only once`: func(r *testShard) {
-			_, j, _ := r.findJob(func(j *slot, _ *copies) bool { return j.state == Queued && j.retry == 0 })
+			_, j, _ := r.findJob(func(j *slot, _ *copies) bool { return j.state == stateQueued && j.retry == 0 })
 			j.flags |= flagDelivered
 		},
 		`needs other holders`: func(r *testShard) {
 			h, j, _ := r.findJob(leased)
 			r.s.count(h, -1)
-			j.state, j.qtime = WaitRepl, 0
+			j.state, j.qtime = stateWaitRepl, 0
 			r.s.count(h, 1)
 		},
 		`jobs are counted as`: func(r *testShard) { r.s.names["q"].counts.Jobs[ClassDelayed]++ },
 		`but has a body`: func(r *testShard) {
-			h, j, _ := r.jobInState(Acked)
+			h, j, _ := r.jobInState(stateAcked)
 			j.bodyLen = 4
 			j.body, _ = r.s.arena.Alloc(4)
 			r.s.used += int64(arena.ChunkSize(4))
 			r.s.liveBytes.add(r.s.slots.recordedIn(h), 4)
 		},
-		`flags of a live job`:          func(r *testShard) { _, _, c := r.jobInState(Acked); c.flags |= flagDraining },
-		`acknowledged everywhere`:      func(r *testShard) { _, _, c := r.jobInState(Acked); c.pending = 0 },
-		`this node makes none`:         func(r *testShard) { _, _, c := r.jobInState(WaitRepl); c.flags &^= flagSpreading },
-		`waits for copies that it has`: func(r *testShard) { _, _, c := r.jobInState(WaitRepl); c.sync = 0 },
+		`flags of a live job`:          func(r *testShard) { _, _, c := r.jobInState(stateAcked); c.flags |= flagDraining },
+		`acknowledged everywhere`:      func(r *testShard) { _, _, c := r.jobInState(stateAcked); c.pending = 0 },
+		`this node makes none`:         func(r *testShard) { _, _, c := r.jobInState(stateWaitRepl); c.flags &^= flagSpreading },
+		`waits for copies that it has`: func(r *testShard) { _, _, c := r.jobInState(stateWaitRepl); c.sync = 0 },
 		`has no time for the next attempt`: func(r *testShard) {
-			_, _, c := r.findJob(func(j *slot, c *copies) bool { return c != nil && j.state == Queued && c.flags&flagSpreading != 0 })
+			_, _, c := r.findJob(func(j *slot, c *copies) bool { return c != nil && j.state == stateQueued && c.flags&flagSpreading != 0 })
 			c.actAt = 0
 		},
-		`no deadline for the answer`: func(r *testShard) { _, _, c := r.findJob(has(flagMoved)); c.actAt = 0 },
-		`still in use here`:          func(r *testShard) { _, _, c := r.findJob(shared); c.flags |= flagMoved; c.actAt = maxTime },
+		`no deadline for the answer`: func(r *testShard) { _, _, c := r.jobInState(copyInTransit); c.actAt = 0 },
+		`announced something else`: func(r *testShard) {
+			h, j, c := r.findJob(shared)
+			r.s.reschedule(h, func() { j.state, c.location = stateLeased, locationQueued })
+		},
 	}
 	for says, spoil := range counts {
 		r := shardWithEverything(t)

@@ -63,7 +63,7 @@ func queueOf(st *store.QueueStat) Queue {
 		Consumers: int64(st.Blocked), Oldest: st.Oldest / 1e6,
 		In: int64(events[store.EventQueued] - st.Imported), Out: int64(events[store.EventLeft] - st.Imported),
 		Expired: int64(events[store.EventExpired]), Groups: int64(st.Groups), Obstacle: int64(st.Obstacle),
-		Retrying: int64(st.Retrying), Done: int64(events[store.EventDone]), Failed: int64(events[store.EventFailed]),
+		Retrying: int64(st.Retrying + st.Inherited.Retrying), Done: int64(events[store.EventDone]), Failed: int64(events[store.EventFailed]),
 	}
 	if st.Sorted {
 		q.Sorted = 1

@@ -4,3 +4,6 @@ package store
 
 // With the build tag invariants, slabs are small, so that many are freed.
 const slabSlots = 4
+
+// checksTransitions makes a transition panic that the table does not have.
+const checksTransitions = true

@@ -3,3 +3,5 @@
 package store
 
 const slabSlots = 1024
+
+const checksTransitions = false
