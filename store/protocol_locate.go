@@ -64,13 +64,28 @@ func (s *protocol) isUnlocated(h uint32) bool {
 func (s *protocol) locateJob(now int64, h uint32, fx *Effects) {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	switch {
-	case !s.isUnlocated(h), j.state != stateLocating:
+	case j.state != stateLocating:
+		s.seekOwner(now, h)
 		return
 	case s.queues[j.queue].pause&PauseIn != 0, c.until > now, s.isGathered(h):
 	default:
 		s.askWhere(h, s.others(h), nodeset.Of(nodeset.Self), fx)
 	}
 	s.locating.found = true
+}
+
+// seekOwner is for a copy whose owner has not spoken since this node started. If the AOF is a backup, there may be none. In a queue with
+// limits, such a job would hold up others for its RETRY, so it is taken over as soon as all its holders can object.
+func (s *protocol) seekOwner(now int64, h uint32) {
+	j, c := s.slots.get(h), s.slots.copies(h)
+	switch {
+	case j.state != copyQueued || c.node != nodeset.Self || c.asked > resting:
+	case s.queues[j.queue].limiter == nil || s.isGathered(h):
+	case now < s.rejoinedAt || !s.others(h).And(s.view.Known).Minus(s.view.Gone).In(s.view.Linked):
+		s.locating.on, s.locating.found = true, true
+	default:
+		s.markOwnerless(now, h)
+	}
 }
 
 // askWhere asks nodes whether they have a job, if all of them can answer. absent has those that do not have it. An attempt

@@ -325,3 +325,20 @@ func TestLocatingForAJobThatHadADelay(t *testing.T) {
 	m.restartAll(m.saveLogs(), 0, 1)
 	m.requireQueuedOnce([]jobid.ID{id}, 1000)
 }
+
+// A backup has the copy of a job that the other holders have finished since.
+func TestRestoredCopyWithLimitsGetsAnOwner(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	id, _ := m.nodes[0].add(m.spec("q", "b", 3, 3, 300))
+	m.pass(10)
+	restored := m.nodes[2]
+	backup := logSnapshot(restored)
+	m.nodes[0].apply(func(s *Shard) { s.Ack(m.now, &id, &m.nodes[0].fx) })
+	m.pass(1000)
+	restartFromLog(restored, Trust{}, backup...)
+	restored.s.SetRulebook(m.now, sameRules{&Rules{Active: 1}}, everyQueue)
+	m.updateViews()
+	m.run(10_000)
+	require.Equal(t, 1, m.countInState(id, "queued"))
+}

@@ -377,6 +377,8 @@ func (s *protocol) endDelayOfCopy(now int64, h uint32) {
 	s.reschedule(h, func() { j.becomeCopy(copyQueued, j.qtime) })
 	if s.slots.copies(h).asked == awaitsDelay {
 		s.markOwnerless(now, h)
+	} else {
+		s.seekOwner(now, h)
 	}
 }
 
