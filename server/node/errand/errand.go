@@ -22,6 +22,7 @@ import (
 //     meet a job that moves at two owners.
 //  3. No node that answers owns the rest. The holder that knows most about a job takes it over, and runs the command. If no node
 //     holds it, the command runs here, which keeps an acknowledgement.
+//  4. After KICKJOB, it asks all nodes until none takes a revived job for dead. Each holder answers for a dead job, as in WAITJOB.
 //
 // A node that does not answer is left out from then on, so an errand ends after a few seconds at the latest.
 
@@ -41,20 +42,22 @@ var ErrOwnerSilent = errors.New("node: the nodes that may have the job do not an
 // Errand is a command whose jobs this node does not own. Only one goroutine may use it.
 type Errand struct {
 	Tally
-	errands *Errands
-	command wire.Command
-	jobs    []errandJob // that are not done; the first few are in the present round
-	batch   int         // how many these are
-	began   int64       // their first round
-	stage   errandStage
-	chases  int   // rounds that have followed the owners which all nodes were asked for
-	pause   int64 // between two rounds that ask all
-	due     int64 // the end of the round, or of the pause
-	silent  nodeset.Set
-	linking nodeset.Set      // left out of the round, because their answers could get lost; see Peers.Linking
-	asked   map[uint16][]int // the jobs of the round, by the nodes that have not answered
-	inbox   inbox
-	missed  error // becomes Err at the end: a job that is refused or out of reach does not keep the command from the others
+	errands    *Errands
+	command    wire.Command
+	jobs       []errandJob // that are not done; the first few are in the present round
+	batch      int         // how many these are
+	began      int64       // their first round
+	stage      errandStage
+	chases     int   // rounds that have followed the owners which all nodes were asked for
+	pause      int64 // between two rounds that ask all
+	due        int64 // the end of the round, or of the pause
+	silent     nodeset.Set
+	linking    nodeset.Set      // left out of the round, because their answers could get lost; see Peers.Linking
+	asked      map[uint16][]int // the jobs of the round, by the nodes that have not answered
+	inbox      inbox
+	revived    []errandJob // done, and waiting for round 4
+	confirming bool        // that round has begun
+	missed     error       // becomes Err at the end: a job that is refused or out of reach does not keep the command from the others
 }
 
 // Tally is the result of a command so far.
@@ -80,7 +83,9 @@ type errandJob struct {
 	next      uint16 // the node to ask; after a round that has asked all, the owner or else the holder that knows most
 	found     bool   // that round has found the owner
 	known     wire.Receipt
-	doubted   bool // all nodes have said once that they do not know it
+	doubted   bool   // all nodes have said once that they do not know it
+	deadIn    uint32 // in round 4: its generation before the kick
+	lags      bool   // a holder still has that one
 	done      bool
 }
 
@@ -148,10 +153,16 @@ func (e *Errand) nextRound(now int64, logged *shards.AOFPos) {
 			e.silent = e.silent.With(node)
 		}
 	}
+	if e.confirming && e.stage == asksAll {
+		e.noteConfirmed(now)
+	}
 	left := slices.DeleteFunc(e.jobs[:e.batch], func(j errandJob) bool { return j.done })
 	from := e.batch - len(left)
 	copy(e.jobs[from:], left)
 	e.jobs, e.batch, e.asked = e.jobs[from:], len(left), nil
+	if len(e.jobs) == 0 && e.revived != nil {
+		e.jobs, e.revived, e.confirming, e.command = e.revived, nil, true, wire.Command{Op: wire.OpLook}
+	}
 	switch {
 	case len(e.jobs) == 0:
 	case e.batch == 0:
@@ -162,10 +173,18 @@ func (e *Errand) nextRound(now int64, logged *shards.AOFPos) {
 	case e.chases < maxChases && slices.ContainsFunc(e.jobs[:e.batch], func(j errandJob) bool { return j.found }):
 		e.chases++
 		e.ask(now, asksLikely, logged)
-	case now < e.began+arrivalWait && e.mayArrive(), now < e.began+peers.LinkWait && !e.linking.Empty():
+	case e.confirming, now < e.began+arrivalWait && e.mayArrive(), now < e.began+peers.LinkWait && !e.linking.Empty():
 		e.stage, e.due, e.pause = pauses, now+e.pause, min(max(1, 2*e.pause), longestPause)
 	default:
 		e.ask(now, asksToTakeOver, logged)
+	}
+}
+
+// noteConfirmed ends round 4 for the jobs that no holder takes for dead. A holder that cannot hear the new owner is not awaited for long.
+func (e *Errand) noteConfirmed(now int64) {
+	for i := range e.jobs[:e.batch] {
+		j := &e.jobs[i]
+		j.done, j.lags = !j.lags || now >= e.began+arrivalWait, false
 	}
 }
 
@@ -249,9 +268,11 @@ func (e *Errand) runHere(jobs []int, takeOver bool, logged *shards.AOFPos) {
 
 // noteError takes the error of an order, which may be nil. It ends the errand unless each job of that order has a receipt.
 func (e *Errand) noteError(err error, complete bool) {
-	if complete {
+	switch {
+	case e.confirming: // the command has succeeded
+	case complete:
 		e.missed = cmp.Or(e.missed, err)
-	} else {
+	default:
 		e.Err = cmp.Or(e.Err, err)
 	}
 }
@@ -284,11 +305,16 @@ func (e *Errand) receive(from uint16, m *wire.Receipts) {
 func (e *Errand) note(from uint16, j *errandJob, r wire.Receipt) {
 	j.Lapsed = j.Lapsed || r.Lapsed
 	switch {
+	case e.confirming:
+		j.lags = j.lags || r.Role == wire.Holder && r.Generation == j.deadIn
 	case j.done, j.found, r.Role == wire.Stranger:
 	case r.Role == wire.Owner && e.stage == asksAll && from != nodeset.Self:
 		j.found, j.next = true, from
 	case r.Role == wire.Owner:
 		j.done, e.Sum = true, e.Sum+int(r.Value)
+		if e.command.Op == wire.OpKick && r.Value > 0 && j.known.Role == wire.Holder {
+			e.revived = append(e.revived, errandJob{Target: j.Target, deadIn: j.known.Generation})
+		}
 	case j.known.Role == wire.Stranger || e.knowsMore(from, r, j) > 0:
 		stillExpected := j.known.Expects && r.Generation == j.known.Generation
 		r.Expects = r.Expects || stillExpected
