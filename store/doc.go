@@ -20,7 +20,7 @@
 //	job.go, effects.go       what goes in and comes out
 //	shard_commands.go        Add, Fetch, Ack, Nack and the other commands
 //	protocol_delivery.go     into the queue and out to a consumer; protocol_failures.go has the way back
-//	queue_jobs.go            how a job changes its state
+//	table_transitions.go     the states of a job, and every way between them
 //	PROTOCOL.md              the rules between nodes, and which files apply them
 //
 // A new message needs a type in wire, a handler in protocol*.go, and a case in shard_receive.go. A new queue setting needs a

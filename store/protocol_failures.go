@@ -197,7 +197,7 @@ func (s *protocol) backoffTime(a *attributes, tries uint16) int64 {
 	return wait*900 + int64(s.random()%uint64(wait*200+1))
 }
 
-// backOff lets an active job wait after a failure. For other nodes it looks as if a consumer of this node had the job.
+// backOff lets an active job wait after a failure.
 func (s *protocol) backOff(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
 	s.reschedule(h, func() { s.becomeBackingOff(h, min(now+wait, maxTime-1), restsGroup) })
 	s.journalStateAndAttributes(h, true, fx)
