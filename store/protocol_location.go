@@ -209,6 +209,7 @@ func (s *protocol) recallOwnLease(now int64, h uint32, a *announcement, fx *Effe
 	}
 	s.reschedule(h, func() { s.becomeBackingOff(h, min(now+a.Left, maxTime-1), own.restsGroup()) })
 	s.journalLocation(h, fx)
+	s.announceSoon(now, h) // or the holder that has inherited the job would go on counting it
 }
 
 func (s *protocol) leasedElsewhere(now int64, h uint32, a *announcement, fx *Effects) {

@@ -144,7 +144,8 @@ func (s *protocol) knowsWhere(h uint32, c *copies) bool {
 func (s *protocol) FindOwnerless(now, pos int64, n int, restarted nodeset.Set) int64 {
 	present := s.view.Known.Minus(s.view.Gone).Minus(restarted)
 	return s.walk(pos, n, func(h uint32) {
-		if !s.isStandby(h) || s.isGathered(h) {
+		leaderClaims := s.isGathered(h) && !s.slots.get(h).mayBeLeased()
+		if !s.isStandby(h) || leaderClaims {
 			return
 		}
 		switch c := s.slots.copies(h); {
