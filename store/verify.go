@@ -251,7 +251,7 @@ func (s *Shard) verifySums(sum *recount) error {
 		return broken("%d bytes are used, %d are accounted", sum.used, s.used)
 	case parts != s.usage:
 		return broken("the memory is used for %+v, accounted is %+v", parts, s.usage)
-	case sum.evictable != s.evictable.Len():
+	case sum.evictable != s.evictable.Len() && !s.loading: // Settle lists them
 		return broken("%d jobs are evictable, %d are listed", sum.evictable, s.evictable.Len())
 	case sum.adders != len(s.adders):
 		return broken("%d jobs have adders, of %d adders", sum.adders, len(s.adders))
