@@ -112,7 +112,7 @@ func (s *protocol) lease(now int64, q *queue, h uint32, how *Taking, fx *Effects
 	if j.retry > 0 || !planted.Is(planted.UnloggedOnce) {
 		s.journalState(h, j.retry == 0, fx)
 	}
-	token := s.newToken(now, &j.id, how.Token, fx)
+	token := s.newToken(now, &j.id, how, fx)
 	switch {
 	case j.retry > 0 && s.slots.copies(h) != nil && token != 0:
 		s.sendLeased(now, h, s.others(h), false, fx)

@@ -29,7 +29,7 @@ func (s *protocol) sendLeased(now int64, h uint32, to nodeset.Set, byClient bool
 // locationOf returns the announcement that a node has a job for so many milliseconds.
 func (s *protocol) locationOf(h uint32, node uint16, left int64, a *wire.Attributes) wire.Location {
 	j := s.slots.get(h)
-	return wire.Location{ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: a}
+	return wire.Location{ID: j.id, Node: node, Number: s.slots.copies(h).number, Left: left, Counts: j.counts(), Attributes: a, Tie: s.tieOf(&j.id)}
 }
 
 // announce tells holders that this node has a job, if it does.

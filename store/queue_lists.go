@@ -47,6 +47,7 @@ type Taking struct {
 	Tries bool // it wants to know how many deliveries have failed, so the job gets attributes, which count them
 
 	Consumer wire.Consumer // if it is not 0, the job is tracked from now on
+	Tie      *wire.Tie     // the connection with which the lease ends; nil: none. It needs Token
 
 	// These are for consumers that wait.
 	More      int   // how many jobs it takes besides the first one, if they are queued

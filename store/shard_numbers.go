@@ -69,3 +69,18 @@ func (s *Shard) mayLease(now int64, h uint32) bool {
 	g := q.limiter
 	return g == nil || s.isOpen(now, g) && (!g.rules.Groups.Fair || q.nextJob(false) == h)
 }
+
+// ResumeLease passes the lease with a token on to another connection, and renews it. That is no new delivery, so no limit applies. It returns
+// nil if the lease is over. The job gets a new token, so the end of the former connection does not affect it.
+func (s *Shard) ResumeLease(now int64, id *jobid.ID, token int64, how Taking, fx *Effects) *Job {
+	h := s.index.Find(id)
+	if h == 0 || s.view.Minority || s.phaseOf(h) != Active || s.Outdated(id, token) {
+		return nil
+	}
+	s.addToHistory(now, h, fx, func(history *wire.History) { history.Consumer = how.Consumer })
+	token = s.newToken(now, id, &how, fx)
+	_, _ = s.WorkingOn(now, id, token, fx) // it never refuses the latest token of an active job
+	view := s.jobView(h)
+	view.Token = token
+	return view
+}

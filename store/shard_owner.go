@@ -119,8 +119,8 @@ func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects)
 	case wire.OpFastAck:
 		changed = s.FastAck(now, id, fx)
 	case wire.OpNack:
-		if c.Crashed {
-			changed = s.Crash(now, id, c.Worker, fx)
+		if c.Crashed || c.Undone {
+			changed = s.endTiedLease(now, c, t, fx)
 			break
 		}
 		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Body: c.Body, TTL: c.TTL, Blame: Blame{c.Text, c.Worker}}
@@ -148,6 +148,19 @@ func (s *Shard) execute(now int64, c *wire.Command, t *wire.Target, fx *Effects)
 		value = 1
 	}
 	return value, err
+}
+
+// endTiedLease gives back a job that its connection does not have any more, or never got. Repeating it does no harm.
+func (s *Shard) endTiedLease(now int64, c *wire.Command, t *wire.Target, fx *Effects) bool {
+	if t.ID.AtMostOnce() || !s.untie(&t.ID, t.Token, fx) {
+		return false
+	}
+	if c.Crashed {
+		return s.Crash(now, &t.ID, c.Worker, fx)
+	}
+	h := s.index.Find(&t.ID)
+	s.addToHistory(now, h, fx, uncountDelivery)
+	return s.enqueue(now, h, s.slots.get(h), byFreeNack, fx)
 }
 
 // fitsMembers reports whether a command may name a member of a sorted set by its id. An operator can only delete one.

@@ -17,7 +17,7 @@ func (s *Shard) Receive(now int64, from uint16, e wire.Envelope, fx *Effects) er
 		return s.dispatch(now, from, e.Message, fx)
 	}
 	known := s.tokens[e.ID].value
-	s.setToken(&e.ID, e.Token, fx)
+	s.setToken(&e.ID, e.Token, wire.TieIn(e.Message), fx)
 	err := s.dispatch(now, from, e.Message, fx)
 	switch {
 	case e.Token == known:

@@ -44,6 +44,8 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		s.replayExpiry(&r)
 	case record.KindToken:
 		s.replayToken(&r.ID, r.Token)
+	case record.KindTie:
+		s.mergeTie(&r.ID, r.Token, r.Tie)
 	case record.KindYield:
 		s.replayYield(&r)
 	case record.KindRevision:

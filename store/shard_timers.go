@@ -129,7 +129,7 @@ func (s *Shard) extendLease(now int64, h uint32, j *slot) bool {
 	if left < 0 || j.qtime > s.stall.to || j.state != stateLeased {
 		return false
 	}
-	until := s.stall.to + max(left, stallGrace)
+	until := s.stall.to + max(left, s.stall.grace)
 	if until <= now {
 		return false
 	}

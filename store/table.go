@@ -57,6 +57,7 @@ type jobTable struct {
 	timedPauses tree.Of[*settings.Queue] // its pauses that end by themselves, the next one first; nil: there are none
 
 	tokens map[jobid.ID]jobToken // of jobs that were delivered with one
+	ties   map[jobid.ID]wire.Tie // of some of these
 	keys   *unique.Table         // of jobs that were added with one
 
 	keysOldUntil int64 // until then, jobs from the AOF may be done without this node knowing; see mayBeDone
@@ -89,6 +90,7 @@ func (s *jobTable) init(now int64) {
 	s.used = s.usage.Total() // the other parts stay
 	s.liveBytes, s.loading = tally{}, false
 	s.informed, s.wide, s.tokens = map[uint32]nodeset.Set{}, nil, map[jobid.ID]jobToken{}
+	s.ties = map[jobid.ID]wire.Tie{}
 	s.untold = map[uint32][]formerID{}
 	s.keys, s.keysOldUntil = unique.NewTable(), 0
 }

@@ -20,15 +20,25 @@ func (s *jobTable) noteLapse(h uint32) {
 }
 
 // stall is a time in which the process stood still, in milliseconds.
-type stall struct{ from, to int64 }
+type stall struct {
+	from, to int64
+	grace    int64 // the least that is left of a lease after it
+}
 
-// stallGrace is the least that is left of a lease after a stall, in milliseconds. It gives the node time to read what
+// stallGrace is the grace of a stall, in milliseconds. It gives the node time to read what
 // consumers sent meanwhile.
 const stallGrace = 1000
 
 // Stalled says that the process stood still, so it could not hear any consumer. A lease that ended in that time goes on
-// with what was left of it.
-func (s *jobTable) Stalled(from, to int64) { s.stall = stall{from, to} }
+// with what was left of it. A stall within the grace of the one before gets only the rest of that grace. So leases end even if the
+// process keeps stalling.
+func (s *jobTable) Stalled(from, to int64) {
+	grace := int64(stallGrace)
+	if rest := s.stall.to + s.stall.grace - from; rest >= 0 {
+		grace = min(grace, rest)
+	}
+	s.stall = stall{from, to, grace}
+}
 
 // Superseded reports whether the lease of a delivery by this node has ended, and another consumer got the job here since.
 // What the first consumer says comes too late then.

@@ -48,3 +48,21 @@ func TestLeasesOutliveAStall(t *testing.T) {
 	r.pass(1)
 	require.Equal(t, Queued, r.get(long).State)
 }
+
+func TestALeaseEndsAlthoughTheProcessKeepsStalling(t *testing.T) {
+	t.Parallel()
+	for _, runs := range []int64{100, 700, stallGrace} {
+		r := newTestShard(t)
+		s := r.spec("q", "x")
+		s.Retry = 3
+		id := r.add(s)
+		require.Len(t, r.fetch("q", 1), 1)
+		for ran := int64(0); ran <= 3000+stallGrace; ran += runs {
+			from := r.now + runs
+			r.now = from + 2000
+			r.s.Stalled(from, r.now)
+			r.pass(0)
+		}
+		require.Equal(t, Queued, r.get(id).State, "the process runs for %d ms at a time", runs)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A token says which delivery of a job a consumer has got. It is the cluster's time of the delivery in milliseconds, or one more
@@ -24,31 +25,46 @@ const tokenCost = 64
 
 // newToken returns the token of a delivery that begins now. It returns 0 if the consumer wants none, and no earlier
 // delivery had one.
-func (s *jobTable) newToken(now int64, id *jobid.ID, wanted bool, fx *Effects) int64 {
+func (s *jobTable) newToken(now int64, id *jobid.ID, how *Taking, fx *Effects) int64 {
 	latest, has := s.tokens[*id]
-	if !has && !wanted {
+	if !has && !how.Token {
 		return 0
 	}
 	value := max(s.toClusterTime(now), latest.value+1)
 	if has && planted.Is(planted.SameToken) {
 		value = latest.value
 	}
-	s.setToken(id, value, fx)
+	var tie wire.Tie
+	if how.Tie != nil && !id.AtMostOnce() {
+		tie = *how.Tie
+	}
+	s.setToken(id, value, tie, fx)
 	return value
 }
 
-// setToken notes a token of a job, unless a later one is known.
-func (s *jobTable) setToken(id *jobid.ID, value int64, fx *Effects) {
+// setToken notes a token of a job and its tie, unless a later token is known.
+func (s *jobTable) setToken(id *jobid.ID, value int64, tie wire.Tie, fx *Effects) {
+	isLater := s.raiseToken(id, value)
+	isTied := s.mergeTie(id, value, tie)
+	if isLater || isTied {
+		s.journalToken(id, fx)
+	}
+}
+
+// raiseToken makes a token the latest one of a job, and returns false if it is not later than the known one.
+func (s *jobTable) raiseToken(id *jobid.ID, value int64) bool {
 	t, has := s.tokens[*id]
 	if value <= t.value {
-		return
+		return false
 	}
-	if !has {
+	if has {
+		s.dropTie(id)
+	} else {
 		s.used += tokenCost
 	}
 	t.value = value
 	s.tokens[*id] = t
-	s.journalToken(id, fx)
+	return true
 }
 
 // dropToken forgets the token of a job.
@@ -57,6 +73,7 @@ func (s *jobTable) dropToken(id *jobid.ID) {
 		return
 	}
 	if t, has := s.tokens[*id]; has {
+		s.dropTie(id)
 		s.moveRecord(&t.recordedIn, 0, int64(record.TokenSize))
 		delete(s.tokens, *id)
 		s.used -= tokenCost
@@ -79,16 +96,20 @@ func (s *jobTable) HasDelivery(id *jobid.ID, token int64) bool {
 	return j.state.inCluster() == Active || unannounced
 }
 
-// journalToken writes the record of a token.
+// journalToken writes the records of a token and its tie.
 func (s *jobTable) journalToken(id *jobid.ID, fx *Effects) {
 	if s.segment == 0 {
 		return
 	}
 	t := s.tokens[*id]
-	s.moveRecord(&t.recordedIn, s.segment, int64(record.TokenSize))
+	s.moveRecord(&t.recordedIn, s.segment, s.tokenRecordSize(id))
 	s.tokens[*id] = t
 	fx.Journal.Buf = record.AppendToken(fx.Journal.Buf, id, t.value)
 	fx.Journal.end()
+	if tie := s.tieOf(id); tie != (wire.Tie{}) {
+		fx.Journal.Buf = record.AppendTie(fx.Journal.Buf, id, t.value, tie)
+		fx.Journal.end()
+	}
 }
 
 // rewriteToken writes the record of a job's token again if it is in a segment before below. It returns false if the
@@ -101,7 +122,7 @@ func (s *jobTable) rewriteToken(h, below uint32, fits func(int64) bool, fx *Effe
 	if t, has := s.tokens[*id]; !has || t.recordedIn >= below {
 		return true
 	}
-	if !fits(int64(record.TokenSize)) {
+	if !fits(s.tokenRecordSize(id)) {
 		return false
 	}
 	s.journalToken(id, fx)
@@ -114,6 +135,7 @@ func (s *jobTable) replayToken(id *jobid.ID, value int64) {
 	if !has {
 		s.used += tokenCost
 	}
+	s.dropTie(id) // if the token has one, that follows
 	t.value = max(t.value, value)
 	s.moveRecord(&t.recordedIn, s.segment, int64(record.TokenSize))
 	s.tokens[*id] = t

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // take delivers the next job of a queue with a token.
@@ -138,7 +139,7 @@ func TestOldTokenIsAnswered(t *testing.T) {
 	a, b := m.nodes[0], m.nodes[1]
 	id, _ := a.add(m.spec("q", "x", 2, 2, 20))
 	m.pass(10)
-	a.apply(func(s *Shard) { s.setToken(&id, m.now+5000, &a.fx) })
+	a.apply(func(s *Shard) { s.setToken(&id, m.now+5000, wire.Tie{}, &a.fx) })
 	a.apply(func(s *Shard) { s.Dequeue(m.now, &id, &a.fx) })
 	b.apply(func(s *Shard) { s.Enqueue(m.now, &id, &b.fx) })
 	token := b.take("q")

@@ -241,7 +241,7 @@ func wideSet(nodes *nodeset.High) bool {
 
 // verifySums compares what the shard counts with the sums.
 func (s *Shard) verifySums(sum *recount) error {
-	sum.used += int64(tokenCost*len(s.tokens)) + s.agenda.cost()
+	sum.used += int64(tokenCost*len(s.tokens)+tieCost*len(s.ties)) + s.agenda.cost()
 	parts := s.recountUsage()
 	sum.used += parts.Total() - parts.Queues + s.limiterBytes() // verifyQueues has added the queues themselves
 	switch {
@@ -280,9 +280,9 @@ func (s *Shard) verifySums(sum *recount) error {
 	if s.inAOF(s.clock.recordedIn) {
 		sum.live[s.clock.recordedIn] += record.ClockSize
 	}
-	for _, t := range s.tokens {
+	for id, t := range s.tokens {
 		if s.inAOF(t.recordedIn) {
-			sum.live[t.recordedIn] += int64(record.TokenSize)
+			sum.live[t.recordedIn] += s.tokenRecordSize(&id)
 		}
 	}
 	for _, o := range s.keys.All {

@@ -66,7 +66,7 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 		fmt.Fprintf(out, " queue=%q pause=%s paused=%s purged=%s", q.Name, store.Pause(q.Pause), formatTime(q.PausedAt), formatTime(q.LatestPurge()))
 	case record.KindList:
 		fmt.Fprintf(out, " queue=%q tail=%s", r.Queue, store.Side(r.Tail))
-	case record.KindToken:
+	case record.KindToken, record.KindTie:
 		fmt.Fprintf(out, " %s token=%d", r.ID, r.Token)
 	case record.KindRevision:
 		fmt.Fprintf(out, " %s revision=%d", r.ID, r.Revision)

@@ -160,7 +160,7 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 	case record.KindList:
 		l.queue(r.Queue)
 		l.Tail = store.Side(r.Tail).String()
-	case record.KindToken:
+	case record.KindToken, record.KindTie:
 		l.Token = r.Token
 	case record.KindRevision:
 		l.Revision = r.Revision

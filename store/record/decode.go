@@ -118,6 +118,12 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		if !wire.ValidTime(r.Token) {
 			return wire.Corrupt("the token %d", r.Token)
 		}
+	case noteTie:
+		r.Kind = KindTie
+		if len(rec) < TieSize {
+			return wire.Corrupt("the tie of a lease in %d bytes", len(rec))
+		}
+		r.ID, r.Token, r.Tie = jobid.ID(note), int64(binary.LittleEndian.Uint64(note[len(jobid.ID{}):])), wire.ReadTie(rec[TokenSize:])
 	case noteRevision:
 		r.Kind = KindRevision
 		if len(rec) < RevisionSize {

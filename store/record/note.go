@@ -32,6 +32,7 @@ const (
 	noteFailure  = 13 // id 24 | wire.Failure
 	noteHistory  = 14 // id 24 | wire.History
 	noteScore    = 15 // id 24 | score 8
+	noteTie      = 17 // id 24 | token 8 | wire.Tie
 )
 
 // Sizes of notes in bytes, without names.
@@ -45,6 +46,7 @@ const (
 	FailureHead  = NoteHead + len(jobid.ID{})
 	HistorySize  = NoteHead + len(jobid.ID{}) + wire.HistorySize
 	ScoreSize    = NoteHead + len(jobid.ID{}) + 8
+	TieSize      = TokenSize + wire.TieSize
 	TokenSize    = NoteHead + len(jobid.ID{}) + 8
 )
 
@@ -121,6 +123,11 @@ func AppendExpiry(dst []byte, name string, at, stamp int64) []byte {
 // AppendToken appends the note with the latest token of a job.
 func AppendToken(dst []byte, id *jobid.ID, token int64) []byte {
 	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteToken), id[:]...), uint64(token))
+}
+
+// AppendTie appends the note with the tie of a delivery. It follows that of the token.
+func AppendTie(dst []byte, id *jobid.ID, token int64, tie wire.Tie) []byte {
+	return tie.Append(binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteTie), id[:]...), uint64(token)))
 }
 
 // AppendRevision appends the note with the revision of a job's body.

@@ -21,6 +21,7 @@ const (
 	KindList     = "list"     // a queue is used as a list
 	KindExpiry   = "expiry"   // when a list expires
 	KindToken    = "token"    // the latest token of a job
+	KindTie      = "tie"      // the connection with which the lease of that token ends
 	KindRevision = "revision" // NACK has changed the body or the TTL of a job
 	KindYield    = "yield"    // NACK has moved a job back in its queue
 	KindFailure  = "failure"  // the last failure of a job
@@ -53,6 +54,7 @@ type Record struct {
 	Clock     Clock
 	Entry     settings.Entry // of a setting, schedule or rules
 	Token     int64
+	Tie       wire.Tie
 	Revision  uint64
 	Yield     wire.Yield
 	Failure   *wire.Failure

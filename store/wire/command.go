@@ -6,11 +6,12 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// COMMAND asks a node to change the jobs that it owns, for a client of the sender. Its first byte says whether it is a question or an
-// answer. Bytes at its end are ignored.
+// COMMAND asks a node to change the jobs that it owns, for a client of the sender. Its first byte says whether it is a question, an
+// answer or a LeaseCheck. Bytes at its end are ignored.
 const (
 	commandQuestion = 1 + iota
 	commandAnswer
+	commandLeaseCheck
 )
 
 // Op says what a Command does to each job. The numbers are part of the protocol.
@@ -40,6 +41,7 @@ type Command struct {
 	Group    bool   // NACK lets the group rest
 	Yield    bool   // NACK gives up the place of the job
 	Crashed  bool   // the connection that held the job has ended, and no client has sent this NACK
+	Undone   bool   // as Crashed, but the job is not to blame, so the delivery does not count; version 0.4 sees NACK FREE
 	Worker   string // who reports a reason, or has crashed; up to MaxWorker bytes
 	Failed   bool   // ACKJOB reports a failure, and Text is its reason
 	Priority uint32 // of PROMOTE
@@ -114,7 +116,7 @@ type Receipts struct {
 // Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
 // id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4.
 func (m *Order) Append(dst []byte) []byte {
-	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield, m.Crashed))
+	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield, m.Crashed, m.Undone))
 	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for i := range m.Jobs {
@@ -158,7 +160,7 @@ const maxDelay = 1<<32 - 1
 func (r *reader) order() *Order {
 	m, hasText := &Order{Round: r.uint64()}, false
 	m.Op = Op(r.uint8())
-	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield, &m.Crashed)
+	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield, &m.Crashed, &m.Undone)
 	m.Delay, m.Priority = int64(r.uint64()), r.uint32()
 	if text := r.bytes(r.uint32()); hasText {
 		m.Text = append([]byte{}, text...)

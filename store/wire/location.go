@@ -13,14 +13,30 @@ type Location struct {
 	Left       int64  // milliseconds for which the announcement is valid
 	Counts     Counts // of a Leased, only with BackingOff
 	Attributes *Attributes
+	Tie        Tie // of the delivery with the message's token; it has the place of the name, which version 0.4 ignores
 }
 
-func (l *Location) packAs(kind Kind) packet {
-	return packet{kind: kind, id: l.ID, node: l.Node, number: l.Number, time: l.Left, counts: l.Counts, attributes: l.Attributes}
+func (l *Location) packAs(kind Kind) (p packet) {
+	p = packet{kind: kind, id: l.ID, node: l.Node, number: l.Number, time: l.Left, counts: l.Counts, attributes: l.Attributes}
+	if l.Tie != (Tie{}) {
+		p.parts, p.name = partName, l.Tie.Append(make([]byte, 0, TieSize))
+	}
+	return p
+}
+
+// TieIn returns the tie that a message announces.
+func TieIn(message Message) Tie {
+	switch m := message.(type) {
+	case *Leased:
+		return m.Tie
+	case *Queued:
+		return m.Tie
+	}
+	return Tie{}
 }
 
 func (p *packet) location() Location {
-	return Location{ID: p.id, Node: p.node, Number: p.number, Left: p.time, Counts: p.counts, Attributes: p.attributes}
+	return Location{ID: p.id, Node: p.node, Number: p.number, Left: p.time, Counts: p.counts, Attributes: p.attributes, Tie: ReadTie(p.name)}
 }
 
 // Queued announces that the job is in the queue of a node.
@@ -57,7 +73,7 @@ func (m *Leased) pack() packet {
 		p.kind = KindWorking
 	}
 	if m.BackingOff {
-		p.flags, p.parts = leasedBackingOff, partCounts
+		p.flags, p.parts = leasedBackingOff, p.parts|partCounts
 	}
 	p.flags |= bit(m.Uncounted, leasedUncounted)
 	return p

@@ -86,9 +86,9 @@ type Reservation struct {
 	Class aof.Class
 }
 
-// ChangeSize is the space that a change needs for each job: one record for the change, one for a token, and one for
+// ChangeSize is the space that a change needs for each job: one record for the change, two for a token and its tie, and one for
 // handing the job over to another node, which the change may cause.
-const ChangeSize = 2*(store.StateSize+aof.RecordOverhead) + record.TokenSize + aof.RecordOverhead
+const ChangeSize = 2*(store.StateSize+aof.RecordOverhead) + record.TokenSize + record.TieSize + 2*aof.RecordOverhead
 
 // FramedSize returns how many bytes records take in the AOF.
 func FramedSize(j *store.Journal) int { return len(j.Buf) + len(j.Ends)*aof.RecordOverhead }
