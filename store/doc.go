@@ -29,6 +29,7 @@
 // The packages below this one know no Shard:
 //
 //	jobid, nodeset  the id of a job, and sets of nodes
+//	jobkind         what a job is, and whether the leader serves it
 //	wire            the messages between nodes
 //	record          the records in the AOF
 //	unique          the keys of unique jobs

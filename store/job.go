@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/settings"
@@ -78,6 +79,21 @@ type Spec struct {
 
 func (spec *Spec) isMember() bool { return spec.Attributes != nil && spec.Attributes.Scored }
 
+// kind decides what a new job is.
+func (spec *Spec) kind() jobkind.Kind {
+	switch {
+	case spec.Side == 0:
+		return jobkind.OfAddJob(spec.TTL)
+	case spec.Tracked:
+		return jobkind.Tube
+	case spec.isMember():
+		return jobkind.Member
+	}
+	return jobkind.Element
+}
+
+func (spec *Spec) isEndless() bool { return jobkind.Endless(int64(spec.TTL) * 1000) }
+
 // Job is a view of a job. Its memory belongs to the store and is valid only during the call that passed it.
 type Job struct {
 	ID           jobid.ID
@@ -139,5 +155,5 @@ const (
 // The replicated table has a purge time for each class.
 var _ [settings.NumClasses]int = [numJobClasses]int{}
 
-// Forever is the TTL of elements of lists, in seconds, because they do not expire in Redis: 136 years.
+// Forever is the TTL of a job that never expires, in seconds: 136 years.
 const Forever = math.MaxUint32

@@ -85,7 +85,7 @@ func (s *protocol) CatchUp(now int64, fx *Effects) (more bool) {
 // they need it when they take the lead. It returns the number of the queue to go on with, -1 at the end.
 func (s *protocol) resendTails(now int64, to nodeset.Set, from int, fx *Effects) int {
 	return s.walkQueues(from, fx, func(q *queue) {
-		if q.list.tail != 0 && q.list.elements > 1 {
+		if q.list.tail != 0 && q.list.served > 1 {
 			s.send(to.And(s.view.Current), &wire.List{Queue: []byte(q.name), Tail: uint8(q.list.tail), Sent: uint32(now)}, fx)
 		}
 	})

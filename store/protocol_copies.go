@@ -138,7 +138,7 @@ func (s *protocol) sendLeaseAfter(now int64, h uint32, to nodeset.Set, fx *Effec
 // isForLeader reports whether a node is the leader, and serves the queue of a job.
 func (s *protocol) isForLeader(h uint32, node uint16) bool {
 	j := s.slots.get(h)
-	return (j.isElement() || s.leaderHolds(h)) && s.follows(node)
+	return (j.leaderServes() || s.leaderHolds(h)) && s.follows(node)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.
@@ -158,6 +158,7 @@ func (s *protocol) copyOf(now int64, h uint32) wire.Copy {
 func (s *protocol) toWire(now int64, h uint32) wire.Job {
 	job, l := s.jobView(h).toWire(now), &s.queues[s.slots.get(h).queue].list
 	job.Tail, job.Expiring = uint8(l.tail), l.expiresAt() != 0
+	job.Kind = s.slots.kind(h, s.slots.get(h))
 	return job
 }
 

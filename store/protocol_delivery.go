@@ -262,6 +262,7 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	}
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, spec)
+	s.slots.setKind(h, j, spec.kind())
 	s.slots.setDefaultRepl(h, spec.DefaultRepl)
 	switch {
 	case spec.place != nil:

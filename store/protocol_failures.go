@@ -105,6 +105,7 @@ func (s *protocol) failDelivery(now int64, h uint32, j *slot) {
 func (s *protocol) postpone(now int64, h uint32, wait int64, restsGroup bool, fx *Effects) {
 	s.slots.attributes(h).flags &^= attrDelivered
 	s.slots.copies(h).preferClient()
+	s.leaveTimeToRun(now, h, wait, fx)
 	s.backOff(now, h, wait, restsGroup, fx)
 }
 
@@ -165,6 +166,7 @@ func (s *protocol) dieOrBackOff(now int64, h uint32, wait int64, restsGroup bool
 	if s.slots.attributes(h).exhausted() {
 		s.die(now, h, fx)
 	} else {
+		s.leaveTimeToRun(now, h, wait, fx)
 		s.backOff(now, h, wait, restsGroup, fx)
 	}
 }

@@ -25,7 +25,7 @@ import (
 func (s *protocol) leaderHolds(h uint32) bool {
 	j := s.slots.get(h)
 	mayWaitLong := j.state == stateDead || j.flags&flagDelay != 0
-	return s.queues[j.queue].limiter != nil || s.slots.history(h) != nil || j.isElement() && mayWaitLong
+	return s.queues[j.queue].limiter != nil || s.slots.history(h) != nil || j.leaderServes() && mayWaitLong
 }
 
 // hasChanged reports whether the attributes of a job may differ from those that each copy has begun with.
@@ -40,7 +40,7 @@ func (s *protocol) hasChanged(h uint32) bool {
 // isGathered reports whether a job changes its node by gathering.
 func (s *protocol) isGathered(h uint32) bool {
 	j := s.slots.get(h)
-	return s.view.Role != Standalone && j.isElement() && j.retry > 0 && j.flags&flagDelay == 0
+	return s.view.Role != Standalone && j.leaderServes() && j.retry > 0 && j.flags&flagDelay == 0
 }
 
 // Offer goes on with the answer to a question of the leader. It visits up to n jobs from position pos on (0 at first), and
@@ -61,16 +61,17 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 		if q.list.expiry != nil && j.state != stateAcked {
 			s.offerList(now, q, j, question, fx)
 		}
+		unclaimed := question.LacksKinds && !j.isEndless()
 		switch {
-		case j.state == stateQueued && s.needsHandover(h):
+		case j.state == stateQueued && (unclaimed || s.needsHandover(h)):
 			s.noteMisplaced(q)
-		case !j.isElement() && !s.leaderHolds(h):
+		case !j.leaderServes() && !s.leaderHolds(h):
 		case j.state == stateAcked:
 			s.notePastElement(now, &j.id)
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}
-		case s.reportBusy(now, h, leader, fx):
+		case s.reportBusy(now, h, leader, fx), unclaimed:
 			if s.leaderHolds(h) && s.shareWithLeader(h, question.Step, fx) {
 				ids = append(ids, j.id)
 			}
@@ -97,7 +98,7 @@ func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather
 func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effects) bool {
 	j, c := s.slots.get(h), s.slots.copies(h)
 	s.offerRevision(h, leader, fx)
-	mayKnowMore := s.tokens[j.id].value != 0 || s.generation(h) > 0 || j.isElement() && s.hasChanged(h)
+	mayKnowMore := s.tokens[j.id].value != 0 || s.generation(h) > 0 || j.leaderServes() && s.hasChanged(h)
 	if mayKnowMore && leader.In(s.holders(h)) {
 		s.sendUpdate(h, leader, fx)
 	}
@@ -209,7 +210,7 @@ func (s *protocol) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Ef
 		case s.slots.get(h).state == stateAcked:
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
-			if s.addHolders(h, nodeset.Of(from), fx); s.slots.get(h).isElement() && !s.isGathered(h) {
+			if s.addHolders(h, nodeset.Of(from), fx); s.slots.get(h).leaderServes() && !s.isGathered(h) {
 				s.markOwnerless(now, h) // Claim passes it over, but the follower may have left it to this node
 			}
 		}
@@ -242,12 +243,12 @@ func (s *protocol) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int)
 // Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
 // first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
 func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
-	if s.elements == 0 || !s.view.Role.leads() {
+	if s.served == 0 || !s.view.Role.leads() {
 		return -1
 	}
 	return s.walk(pos, n, func(h uint32) {
 		switch j := s.slots.get(h); {
-		case !j.isElement() || !s.isStandby(h) || j.state == stateSetAside:
+		case !j.leaderServes() || !s.isStandby(h) || j.state == stateSetAside:
 		case !s.isGathered(h) || j.mayBeLeased():
 			s.markIfOwnerGone(now, h)
 		case s.dropIfExpired(now, h, fx):

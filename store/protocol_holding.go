@@ -109,6 +109,10 @@ func (s *protocol) addCopy(now int64, m *wire.Copy, holders nodeset.Set, from ui
 		id: m.ID, ctime: job.Created, etime: expires, queue: q.num, bodyLen: uint32(len(job.Body)),
 		retry: job.Retry, nacks: m.Counts.Nacks, redeliveries: m.Counts.Redeliveries, repl: job.Repl,
 	}
+	s.slots.setKind(h, j, job.Kind)
+	if job.Endless() {
+		j.flags |= flagEndless
+	}
 	if job.Delay > 0 {
 		j.flags |= flagDelay
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
@@ -31,7 +32,7 @@ type laterRevision struct {
 	node     uint16
 }
 
-// longestLife is the most that NACK TTL makes of a job's life, in milliseconds. A longer one would make it an element; see livesForever.
+// longestLife is the most that NACK TTL makes of a job's life, in milliseconds. A longer one would make it endless.
 const longestLife = (Forever - 2*86_400) * 1000
 
 // revise gives a job the body and the TTL of a NACK.
@@ -47,6 +48,20 @@ func (s *protocol) revise(now int64, h uint32, how *Refusal, fx *Effects) {
 	s.setRevision(h, revision)
 	s.journalJob(h, fx)
 	s.sendRevised(now, h, s.others(h).Minus(s.view.Congested), fx) // those ask for it when they get the announcement
+}
+
+// leaveTimeToRun is called before a job is delayed for some milliseconds. The clients of a tube cannot choose a TTL, so that of its
+// jobs begins anew after each delay, as it does after that of put.
+func (s *protocol) leaveTimeToRun(now int64, h uint32, wait int64, fx *Effects) {
+	j := s.slots.get(h)
+	if s.slots.kind(h, j) != jobkind.Tube || j.isEndless() {
+		return
+	}
+	ttl := j.ttlAfterKick() // if the tube has lost its setting
+	if r := s.queues[j.queue].rules(); r != nil && r.Defaults.TTL != 0 {
+		ttl = int64(r.Defaults.TTL) * 1000
+	}
+	s.revise(now, h, &Refusal{TTL: uint32(min((wait+ttl+999)/1000, Forever))}, fx)
 }
 
 // prolong lets a job live at least until a time, and reports whether that is later than before.

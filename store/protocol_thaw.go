@@ -16,7 +16,7 @@ func (s *protocol) Thaw(now, maxRetry int64) {
 	}
 	for pos := int64(0); pos >= 0; {
 		pos = s.walk(pos, slabSlots, func(h uint32) {
-			if j := s.slots.get(h); j.isElement() || j.retryMillis() <= maxRetry {
+			if j := s.slots.get(h); j.leaderServes() || j.retryMillis() <= maxRetry {
 				s.thawJob(now, h)
 			}
 		})

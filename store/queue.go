@@ -34,7 +34,7 @@ type queueTable struct {
 	changes        changes
 	marks          marks
 	markAt         int      // the queue that UnmarkedLists has visited last
-	elements       int      // jobs that are elements of lists
+	served         int      // jobs that the leader serves
 	superseded     []uint32 // members that may have to be deleted; see queue_sorted_sets.go
 }
 
@@ -46,7 +46,7 @@ func (s *queueTable) init(now int64) {
 	s.counts.Jobs, s.resting = [numJobClasses]int{}, 0
 	s.names, s.lastNamed, s.directory = map[string]*queue{}, nil, newDirectory()
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
-	s.expiries, s.loadedExpiries, s.elements, s.superseded = expiries{}, nil, 0, nil
+	s.expiries, s.loadedExpiries, s.served, s.superseded = expiries{}, nil, 0, nil
 	s.changes.forgetAll()
 }
 

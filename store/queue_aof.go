@@ -14,6 +14,9 @@ import (
 func (s *queueTable) putSize(h uint32) int64 {
 	j := s.slots.get(h)
 	size := record.PutFixed + int64(len(s.queues[j.queue].name)) + int64(j.bodyLen) + int64(holdersSize(j.repl))
+	if j.leaderServes() {
+		size += s.kindRecordSize(h, j)
+	}
 	if a := s.slots.attributes(h); a != nil {
 		size += a.recordSize(holdersSize(j.repl)) + s.notesSize(h)
 	}
@@ -35,7 +38,7 @@ func (s *queueTable) recordSize(h uint32) int64 {
 	if a := s.slots.attributes(h); a != nil {
 		size += int(a.recordSize(holders) + s.notesSize(h))
 	}
-	return int64(size + holders)
+	return int64(size+holders) + s.kindRecordSize(h, j)
 }
 
 // journalJob writes a record with all of a job.
@@ -62,6 +65,9 @@ func (s *queueTable) journalJob(h uint32, fx *Effects) {
 	jn.Buf = record.AppendPut(jn.Buf, flags, &job, s.queues[j.queue].name, s.recordedHolders(h, new(record.Holders)), attributes)
 	jn.end()
 	jn.Awaited = true
+	if j.leaderServes() {
+		s.journalKind(h, j, fx)
+	}
 	if a == nil {
 		return
 	}

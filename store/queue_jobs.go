@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/store/internal/arena"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -56,6 +57,9 @@ func (s *queueTable) fill(now int64, j *slot, q *queue, spec *Spec) {
 		queue: q.num, bodyLen: uint32(len(spec.Body)), retry: spec.Retry,
 		repl: spec.Repl,
 	}
+	if spec.isEndless() {
+		j.flags |= flagEndless
+	}
 	if spec.TTL == Forever {
 		j.etime = foreverFrom(j.ctime / 1e6)
 	}
@@ -73,7 +77,7 @@ func (s *queueTable) insert(h uint32, j *slot, q *queue) {
 	s.index.Insert(h)
 	q.refs++
 	s.touched.touch(q.num)
-	s.countElement(q, j, 1)
+	s.countKind(q, h, j, 1)
 	if j.state != stateAcked {
 		q.bytes += int64(j.bodyLen)
 	}
@@ -116,7 +120,7 @@ func (s *queueTable) remove(h uint32, fx *Effects) {
 	s.index.Remove(&j.id)
 	s.used -= jobCost + int64(arena.ChunkSize(j.chunk()))
 	s.arena.Release(j.body)
-	s.countElement(q, j, -1)
+	s.countKind(q, h, j, -1)
 	s.slots.release(h)
 	if q.refs--; q.refs == 0 && q.list.expiry != nil {
 		s.dropExpiry(q, fx)
@@ -124,12 +128,33 @@ func (s *queueTable) remove(h uint32, fx *Effects) {
 	s.releaseQueue(q)
 }
 
-// countElement adds n to the numbers of elements, if a job is one.
-func (s *queueTable) countElement(q *queue, j *slot, n int) {
-	if j.isElement() {
-		q.list.elements += int32(n)
-		s.elements += n
+// countKind adds n to the numbers that include jobs of this kind.
+func (s *queueTable) countKind(q *queue, h uint32, j *slot, n int32) {
+	if j.leaderServes() {
+		s.countServed(q, h, n)
 	}
+}
+
+func (s *queueTable) countServed(q *queue, h uint32, n int32) {
+	q.list.served += n
+	s.served += int(n)
+	if s.slots.kind(h, s.slots.get(h)).IsPopped() {
+		q.list.elements += n
+	}
+}
+
+// replayKind gives a job the kind that a note after its put names or implies.
+func (s *queueTable) replayKind(id *jobid.ID, k jobkind.Kind) {
+	h := s.index.Find(id)
+	if h == 0 {
+		return
+	}
+	j := s.slots.get(h)
+	q, size := s.queues[j.queue], s.kindRecordSize(h, j)
+	s.countKind(q, h, j, -1)
+	s.slots.setKind(h, j, k)
+	s.countKind(q, h, j, 1)
+	s.growRecord(h, s.kindRecordSize(h, j)-size)
 }
 
 // removeFromOrder takes a job out of the order of its queue's queued or dead jobs.
@@ -249,7 +274,7 @@ func (s *queueTable) toAcked(h uint32, j *slot, successor jobid.ID, fx *Effects)
 		s.dropAttributes(h)
 		s.used -= int64(arena.ChunkSize(j.chunk()))
 		s.arena.Release(j.body)
-		j.body, j.bodyLen, j.flags = 0, 0, j.flags&flagDelivered
+		j.body, j.bodyLen, j.flags = 0, 0, j.flags&(flagDelivered|flagLeaderServes|flagEndless)
 		if !successor.IsZero() {
 			j.bodyLen = uint32(len(successor))
 			s.keepBody(j, 0, successor[:])

@@ -26,7 +26,7 @@ type version struct {
 
 // countEntry adds n to the entries of a queue. Elements are left out: the leader counts their changes, and passes the count on.
 func (v *version) countEntry(j *slot, n int32) {
-	if !j.isElement() {
+	if !j.leaderServes() {
 		v.entered += uint32(n)
 	}
 }

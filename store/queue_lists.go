@@ -82,7 +82,8 @@ type list struct {
 	front      int64   // creation time of the latest job that was pushed in front; 0: none since the queue was empty
 	newest     int64   // when the latest job was added whose copy has said where the tail is, in milliseconds
 	passedAt   int64   // when a job was last handed over to the leader, in milliseconds
-	elements   int32   // jobs that are elements, in whatever state
+	served     int32   // jobs that the leader serves, in whatever state
+	elements   int32   // those of them that are elements or members
 	offeredIn  uint32  // the round in which the leader was last told about the list
 	mark       *mark   // nil: it has none; see protocol_leader.go
 	expiry     *expiry // nil if nobody has set one
@@ -95,10 +96,7 @@ func (s *queueTable) placeLast(jobs *line.Line, j *slot) {
 		return
 	}
 	if h, ok := jobs.GetAt(jobs.Len() - 1); ok && s.slots.place(h) >= j.ctime {
-		element := j.isElement()
-		if j.ctime = s.slots.place(h) + 1; element {
-			j.etime = foreverFrom(j.ctime / 1e6)
-		}
+		j.setCreated(s.slots.place(h) + 1)
 		if s.newest = max(s.newest, j.ctime); j.ctime/1e6 == s.lastCtime/1e6 { // an ADDJOB in this millisecond must come behind it
 			s.lastCtime = j.ctime
 		}
@@ -107,11 +105,9 @@ func (s *queueTable) placeLast(jobs *line.Line, j *slot) {
 
 // placeAtTail puts a new job behind those of its queue, and behind all that this node has pushed to Tail.
 func (s *queueTable) placeAtTail(q *queue, j *slot) {
-	if element := j.isElement(); s.limits.NextPlace != nil {
+	if s.limits.NextPlace != nil {
 		s.lastCtime = s.limits.NextPlace(j.ctime)
-		if j.ctime = s.lastCtime; element {
-			j.etime = foreverFrom(j.ctime / 1e6)
-		}
+		j.setCreated(s.lastCtime)
 	}
 	if s.placeLast(q.jobs.usual, j); q.jobs.special != nil {
 		s.placeLast(q.jobs.special, j)

@@ -76,12 +76,12 @@ func (s *queueTable) setMark(name []byte, m *mark) {
 }
 
 // HasLists reports whether IsList may be true for some name.
-func (s *queueTable) HasLists() bool { return s.elements+s.marks.len()+s.limiters.count > 0 }
+func (s *queueTable) HasLists() bool { return s.served+s.marks.len()+s.limiters.count > 0 }
 
 // IsList reports whether the leader serves a queue.
 func (s *queueTable) IsList(now int64, name []byte) bool {
 	q, m := s.lookup(name), s.markOf(name)
-	return q != nil && q.list.elements > 0 || m != nil && now < m.until
+	return q != nil && q.list.served > 0 || m != nil && now < m.until
 }
 
 // InList reports whether this node knows a job, and whether the leader serves its queue.
@@ -92,7 +92,7 @@ func (s *queueTable) InList(id *jobid.ID) (known, listed bool) {
 
 // isList reports whether the jobs of a queue belong at the leader.
 func (s *queueTable) isList(q *queue) bool {
-	return s.view.Role != Standalone && (q.list.elements > 0 || q.list.mark != nil || q.limiter != nil)
+	return s.view.Role != Standalone && (q.list.served > 0 || q.list.mark != nil || q.limiter != nil)
 }
 
 // follows reports whether a node is the leader of this one.
@@ -127,7 +127,7 @@ func (s *queueTable) Gathered(now int64, firstRound uint64, name []byte) (ok, re
 }
 
 // isInUse reports whether list commands have left something that keeps a queue at the leader.
-func (l *list) isInUse() bool { return l.elements > 0 || l.expiresAt() != 0 }
+func (l *list) isInUse() bool { return l.served > 0 || l.expiresAt() != 0 }
 
 // ListState is Gathered for reads, which renew no mark. inUse says that the queue has elements or an expiry time.
 func (s *queueTable) ListState(now int64, firstRound uint64, name []byte) (inUse, gathered bool) {

@@ -91,8 +91,8 @@ func (s *queueTable) endWaiting(now int64, q *queue, h uint32, j *slot) {
 func (s *queueTable) endRun(now int64, h uint32, j *slot, outcome Event) {
 	q := s.queues[j.queue]
 	s.countEvent(q, outcome)
-	isElement := q.list.elements > 0 && j.isElement() && s.slots.history(h) == nil
-	if q.times != nil && !isElement && j.state == stateLeased {
+	popped := s.slots.kind(h, j).IsPopped() && s.slots.history(h) == nil
+	if q.times != nil && !popped && j.state == stateLeased {
 		q.times.Running.add(s.deliveredAt(h, j), now)
 	}
 }

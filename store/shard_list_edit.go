@@ -26,7 +26,7 @@ func (j *slot) setPosition(p *big.Int) {
 	ctime := new(big.Int).Rsh(p, 64)
 	j.ctime = ctime.Int64()
 	j.id.SetRank(new(big.Int).Sub(p, ctime.Lsh(ctime, 64)).Uint64())
-	if j.isElement() {
+	if j.isEndless() {
 		j.etime = max(j.etime, foreverFrom(j.ctime/1e6))
 	}
 }

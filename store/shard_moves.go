@@ -84,7 +84,11 @@ func relocate(now int64, from, to *Shard, h uint32, q *queue, m *Move, place fun
 	old := from.slots.get(h)
 	from.takeFromQueue(now, h, old)
 	job := *from.jobView(h)
-	newH := to.addMoved(now, q, &job, m, place, fx)
+	newH := to.addMoved(now, q, &job, m, func(newH uint32, j *slot) {
+		to.slots.setKind(newH, j, from.slots.kind(h, old).AfterMove())
+		j.inheritTTL(old)
+		place(j)
+	}, fx)
 	m.Moved = to.slots.get(newH).id
 	if to.observer != nil {
 		to.observer.Moves(job.ID, to.jobView(newH))
@@ -156,15 +160,13 @@ func (s *Shard) toBeMoved(now int64, m *Move, fx *Effects) uint32 {
 }
 
 // addMoved queues a job that was in another queue. The nodes that hold it there shall hold it here, if they answer.
-func (s *Shard) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slot), fx *Effects) uint32 {
+// complete gives it its kind, TTL and position.
+func (s *Shard) addMoved(now int64, q *queue, job *Job, m *Move, complete func(uint32, *slot), fx *Effects) uint32 {
 	id := m.NewID(uint32((job.Expires-now)/1000), job.Retry == 0)
 	h, j := s.slots.alloc()
 	s.fill(now, j, q, &Spec{ID: id, Body: job.Body, Retry: job.Retry, Repl: job.Repl})
 	s.slots.setDefaultRepl(h, job.DefaultRepl)
-	if j.etime = job.Expires; livesForever(job.Created, job.Expires) {
-		j.etime = foreverFrom(j.ctime / 1e6)
-	}
-	place(j)
+	complete(h, j)
 	if a := job.Attributes; a != nil {
 		s.setAttributes(h, renewed(a))
 		s.setRevision(h, a.Revision)
@@ -179,6 +181,13 @@ func (s *Shard) addMoved(now int64, q *queue, job *Job, m *Move, place func(*slo
 	s.putInQueue(now, h, j)
 	s.journalJob(h, fx)
 	return h
+}
+
+// inheritTTL lets a new job expire with the one that it replaces.
+func (j *slot) inheritTTL(old *slot) {
+	j.etime = old.etime
+	j.flags |= old.flags & flagEndless
+	j.setCreated(j.ctime)
 }
 
 // renewed returns the attributes of a job that was moved: what its producer said, without its history.
@@ -268,6 +277,9 @@ func ReceiveMoved(now int64, from, to *Shard, sender uint16, m *wire.Moved, fx *
 		moved, old := &wire.Copy{ID: m.ID, Job: m.Job, Holders: m.Holders}, from.jobView(from.index.Find(&m.OldID))
 		if moved.Job.Body = old.Body; old.Attributes != nil {
 			moved.Attributes = renewed(old.Attributes)
+		}
+		if h := from.index.Find(&m.OldID); from.slots.get(h).leaderServes() { // a sender of version 0.4 names no kind
+			moved.Job.Kind = from.slots.kind(h, from.slots.get(h))
 		}
 		if to.takeCopy(now, sender, moved, fx) != nil {
 			return

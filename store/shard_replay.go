@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/record"
@@ -58,10 +59,16 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		if s.lives(&r.ID) {
 			s.setHistory(s.index.Find(&r.ID), r.History)
 		}
+		if r.History.PrecedesDelivery() {
+			s.replayKind(&r.ID, jobkind.Signs{Put: true}.Implied())
+		}
 	case record.KindScore:
 		if s.lives(&r.ID) {
 			s.setScore(s.index.Find(&r.ID), r.Score)
+			s.replayKind(&r.ID, jobkind.Signs{Scored: true}.Implied())
 		}
+	case record.KindJobKind:
+		s.replayKind(&r.ID, r.JobKind)
 	case record.KindKey:
 		s.replayKey(&r)
 	case record.KindFinished:
@@ -95,6 +102,7 @@ func (s *Shard) replayPut(r *record.Record) error {
 	slot.begin(recordedState(State(j.State), r.Flags, j.Retry == 0, !r.Holders.Empty(), backsOff(r.Attributes)), j.NextQueue)
 	s.slots.setDefaultRepl(h, r.Flags&record.DefaultRepl != 0 && slot.state != stateAcked)
 	slot.queue, slot.flags = q.num, slot.flags|r.Flags&flagDelivered
+	s.slots.setKind(h, slot, jobkind.Signs{Endless: slot.isEndless()}.Implied())
 	s.keepBody(slot, j.Delay, j.Body)
 	s.lastCtime = max(s.lastCtime, slot.added())
 	if r.Attributes != nil {
@@ -455,6 +463,9 @@ func slotOf(j *record.Job) slot {
 	if j.Delay > 0 {
 		out.flags = flagDelay
 	}
+	if jobkind.Endless(j.Expires - j.Created/1e6) {
+		out.flags |= flagEndless
+	}
 	return out
 }
 
@@ -464,8 +475,6 @@ func (s *Shard) toNodeTime(h uint32) {
 		return
 	}
 	j := s.slots.get(h)
-	s.countElement(s.queues[j.queue], j, -1)
-	defer s.countElement(s.queues[j.queue], j, 1)
 	s.reschedule(h, func() {
 		if s.keepsPositions {
 			s.newest, s.newestUnshifted = max(s.newest, j.added()), max(s.newestUnshifted, j.ctime)

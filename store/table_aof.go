@@ -83,13 +83,14 @@ func (s *jobTable) isWithheld(id *jobid.ID) bool {
 
 // PutSize returns the size of the record for adding the job.
 func (spec *Spec) PutSize() int {
-	return record.PutFixed + len(spec.Queue) + len(spec.Body) + holdersSize(spec.Repl) + recordSizeOf(spec.Attributes) + keySize(spec.Queue, len(spec.Unique))
+	notes := keySize(spec.Queue, len(spec.Unique)) + kindNoteSize(spec.kind(), spec.isEndless())
+	return record.PutFixed + len(spec.Queue) + len(spec.Body) + holdersSize(spec.Repl) + recordSizeOf(spec.Attributes) + notes
 }
 
 // CopySize returns the size of the record for taking a copy. Its sender and this node become holders.
 func CopySize(c *wire.Copy) int {
 	holders, key := holdersSize(uint16(c.Holders.Len()+2)), keySize([]byte(c.Job.Queue), len(c.Key))
-	return record.PutFixed + len(c.Job.Queue) + len(c.Job.Body) + holders + recordSizeOf(c.Attributes) + key
+	return record.PutFixed + len(c.Job.Queue) + len(c.Job.Body) + holders + recordSizeOf(c.Attributes) + key + kindNoteSize(c.Job.Kind, c.Job.Endless())
 }
 
 // RevisedSize bounds the records of a job that gets a body of so many bytes, without the name of its queue.

@@ -49,8 +49,8 @@ func (s *jobTable) creationShift() int64 {
 	return s.shift * 1e6
 }
 
-// keepsExpiry reports whether shift does not apply to the end of a job's TTL. That of an element says when it was pushed.
-func (s *jobTable) keepsExpiry(j *slot) bool { return s.keepsPositions && j.isElement() }
+// keepsExpiry reports whether shift does not apply to the end of a job's TTL. That of an endless job says when it was added.
+func (s *jobTable) keepsExpiry(j *slot) bool { return s.keepsPositions && j.isEndless() }
 
 // Nodes compare the creation times of jobs and keys, and the times of purges. So these are in the cluster's time. With its own
 // clock, the jobs of a node that is ahead would wait behind all that other nodes add meanwhile. Deadlines stay in the node's time.

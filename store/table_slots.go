@@ -5,14 +5,17 @@ import (
 
 	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // Flags of a slot.
 const (
-	flagDelivered = record.Delivered // this node has delivered the job at some time, or has given an at-most-once job away
-	flagDelay     = 1 << 3           // the arena has the four bytes of DELAY before the body
+	flagDelivered    = record.Delivered // this node has delivered the job at some time, or has given an at-most-once job away
+	flagLeaderServes = 1 << 1           // see table_kinds.go
+	flagEndless      = 1 << 2           // the job never expires, and etime says when it was added
+	flagDelay        = 1 << 3           // the arena has the four bytes of DELAY before the body
 
 	seqShift = 4 // the bits above the flags count the deliveries, modulo 16
 )
@@ -65,6 +68,7 @@ type slab struct {
 	yields      *[slabSlots]wire.Yield        // nil until a job of the slab has yielded
 	histories   *[slabSlots]wire.History      // nil until a job of the slab is tracked
 	scores      *scores                       // nil until a job of the slab is a member
+	kinds       *[slabSlots]jobkind.Kind      // nil until the leader serves a job of the slab
 	defaultRepl [(slabSlots + 63) / 64]uint64 // a bit for each job; see protocol_growth.go
 	retrying    [(slabSlots + 63) / 64]uint64 // a bit for each job that queue.retrying counts
 	free        uint32                        // the first free slot plus one; slot.next links them

@@ -113,13 +113,19 @@ func (s *jobTable) isStandby(h uint32) bool {
 func (j *slot) withConsumer() bool { return j.state.in(1<<stateLeased | 1<<stateSpent) }
 
 // added returns when a job was added to its queue, in nanoseconds. The creation time of a job that was pushed in front
-// of others is earlier. But it lives forever, so the end of its TTL says when it was added.
+// of others is earlier. If it never expires, the end of its TTL says when it was added.
 func (j *slot) added() int64 { return max(j.ctime, (j.etime-Forever*1000)*1e6) }
 
-// isElement reports whether a job was pushed to a list. In AOFs of version 0.2, copies have a TTL that is a little shorter.
-func (j *slot) isElement() bool { return livesForever(j.ctime, j.etime) }
+// isEndless reports whether a job never expires. That says nothing about its kind.
+func (j *slot) isEndless() bool { return j.flags&flagEndless != 0 }
 
-func livesForever(created, expires int64) bool { return expires-created/1e6 > (Forever-86_400)*1000 }
+// setCreated gives a new job a later creation time, which also counts as the time when it was added.
+func (j *slot) setCreated(ctime int64) {
+	j.ctime = ctime
+	if j.isEndless() {
+		j.etime = foreverFrom(ctime / 1e6)
+	}
+}
 
-// foreverFrom returns the end of the TTL of an element that was pushed at a time, in milliseconds.
+// foreverFrom returns the end of the TTL of an endless job that was added at a time, in milliseconds.
 func foreverFrom(pushed int64) int64 { return min(pushed+Forever*1000, maxTime-1) }

@@ -84,16 +84,16 @@ func (s *Shard) VerifyCounts() error {
 
 // recount has the sums over all jobs.
 type recount struct {
-	used                       int64
-	refs, bytes                []int // by queue
-	classes                    [][numJobClasses]int
-	leased, deadHere, elements []int       // by queue
-	inherited                  []Inherited // by queue
-	informed, attributed       int
-	resting                    int
-	evictable, adders, wides   int
-	chunks                     arena.Chunks
-	live                       map[uint32]int64 // bytes of records by segment
+	used                     int64
+	refs, bytes              []int // by queue
+	classes                  [][numJobClasses]int
+	leased, deadHere, served []int       // by queue
+	inherited                []Inherited // by queue
+	informed, attributed     int
+	resting                  int
+	evictable, adders, wides int
+	chunks                   arena.Chunks
+	live                     map[uint32]int64 // bytes of records by segment
 }
 
 // all returns the number of jobs of each class.
@@ -122,7 +122,7 @@ func (s *Shard) verifyStructure(now int64) error {
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
-	sum.inherited, sum.elements, sum.bytes = make([]Inherited, n), make([]int, n), make([]int, n)
+	sum.inherited, sum.served, sum.bytes = make([]Inherited, n), make([]int, n), make([]int, n)
 	var err error
 	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
@@ -164,8 +164,8 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	if s.slots.standing(h) != 0 {
 		sum.used += standingCost
 	}
-	if j.isElement() {
-		sum.elements[j.queue]++
+	if j.leaderServes() {
+		sum.served[j.queue]++
 	}
 	sum.classes[j.queue][s.class(h)]++
 	if j.withConsumer() {

@@ -67,8 +67,8 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if e := q.list.expiry; e != nil && s.inAOF(e.recordedIn) {
 			sum.live[e.recordedIn] += int64(record.ExpiryFixed + len(q.name))
 		}
-		if int(q.list.elements) != sum.elements[num] || q.list.expiry != nil && q.refs == 0 {
-			return badQueue(q, "it has %d elements, or an expiry time without a job", sum.elements[num])
+		if int(q.list.served) != sum.served[num] || q.list.expiry != nil && q.refs == 0 {
+			return badQueue(q, "it has %d jobs that the leader serves, or an expiry time without a job", sum.served[num])
 		}
 		if int(q.refs) != sum.refs[num] || q.bytes != int64(sum.bytes[num]) {
 			return badQueue(q, "it has %d jobs with %d bytes", sum.refs[num], sum.bytes[num])

@@ -75,6 +75,8 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 	case record.KindHistory:
 		h := r.History
 		fmt.Fprintf(out, " %s deliveries=%d timeouts=%d nacks=%d deaths=%d kicks=%d", r.ID, h.Deliveries, h.Timeouts, h.Nacks, h.Deaths, h.Kicks)
+	case record.KindJobKind:
+		fmt.Fprintf(out, " %s is=%s", r.ID, r.JobKind)
 	case record.KindScore:
 		fmt.Fprintf(out, " %s score=%v", r.ID, r.Score)
 	case record.KindFailure:

@@ -39,6 +39,7 @@ type line struct {
 	Yield    int64     `json:"yield,omitempty"` // nanoseconds from the creation of a job to its place
 	Failure  *failure  `json:"failure,omitempty"`
 	History  *history  `json:"history,omitempty"`
+	Is       string    `json:"is,omitempty"`
 	Score    string    `json:"score,omitempty"` // as text, because it may be infinite
 	Key      string    `json:"key,omitempty"`
 	Until    int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
@@ -168,6 +169,8 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.Yield = r.Yield.Distance()
 	case record.KindHistory:
 		l.History = &history{r.History.Deliveries, r.History.Timeouts, r.History.Nacks, r.History.Deaths, r.History.Kicks}
+	case record.KindJobKind:
+		l.Is = r.JobKind.String()
 	case record.KindScore:
 		l.Score = fmt.Sprint(r.Score)
 	case record.KindFailure:

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
@@ -158,6 +159,8 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		if r.ID, r.Score = jobid.ID(note), math.Float64frombits(binary.LittleEndian.Uint64(note[len(jobid.ID{}):])); math.IsNaN(r.Score) {
 			return wire.Corrupt("a score that is not a number")
 		}
+	case noteJobKind:
+		err = r.decodeJobKind(note)
 	case noteKey:
 		r.Kind = KindKey
 		if len(note) < len(jobid.ID{}) {
@@ -187,6 +190,18 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		r.Kind = KindNote
 	}
 	return err
+}
+
+// decodeJobKind treats the kind of a later version like an unknown note.
+func (r *Record) decodeJobKind(note []byte) error {
+	if len(note) <= len(jobid.ID{}) {
+		return wire.Corrupt("the kind of a job in %d bytes", len(note))
+	}
+	r.Kind = KindNote
+	if k := jobkind.Kind(note[len(jobid.ID{})]); k.Valid() {
+		r.Kind, r.ID, r.JobKind = KindJobKind, jobid.ID(note), k
+	}
+	return nil
 }
 
 // cutKey reads the record of a key after its id. It is empty if the key is free.

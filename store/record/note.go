@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -32,6 +33,7 @@ const (
 	noteFailure  = 13 // id 24 | wire.Failure
 	noteHistory  = 14 // id 24 | wire.History
 	noteScore    = 15 // id 24 | score 8
+	noteJobKind  = 16 // id 24 | kind 1: of the put before it, unless that implies it
 	noteTie      = 17 // id 24 | token 8 | wire.Tie
 )
 
@@ -46,6 +48,7 @@ const (
 	FailureHead  = NoteHead + len(jobid.ID{})
 	HistorySize  = NoteHead + len(jobid.ID{}) + wire.HistorySize
 	ScoreSize    = NoteHead + len(jobid.ID{}) + 8
+	JobKindSize  = NoteHead + len(jobid.ID{}) + 1
 	TieSize      = TokenSize + wire.TieSize
 	TokenSize    = NoteHead + len(jobid.ID{}) + 8
 )
@@ -153,6 +156,11 @@ func AppendHistory(dst []byte, id *jobid.ID, h *wire.History) []byte {
 // AppendScore appends the note that makes a job a member of a sorted set.
 func AppendScore(dst []byte, id *jobid.ID, score float64) []byte {
 	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteScore), id[:]...), math.Float64bits(score))
+}
+
+// AppendJobKind appends the note with the kind of a job.
+func AppendJobKind(dst []byte, id *jobid.ID, k jobkind.Kind) []byte {
+	return append(append(appendNote(dst, id.Hash(), noteJobKind), id[:]...), byte(k))
 }
 
 // AppendKey appends the note with the key of a job. added becomes the time of the note.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
@@ -27,6 +28,7 @@ const (
 	KindFailure  = "failure"  // the last failure of a job
 	KindHistory  = "history"  // what has happened to a tracked job
 	KindScore    = "score"    // of a member of a sorted set
+	KindJobKind  = "kind"     // what a job is
 	KindKey      = "key"      // the key of a unique job
 	KindSchedule = "schedule" // a schedule, or that it was deleted
 	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
@@ -60,6 +62,7 @@ type Record struct {
 	Failure   *wire.Failure
 	History   *wire.History
 	Score     float64
+	JobKind   jobkind.Kind
 	Key       string         // "": it is free
 	Finished  *wire.Finished // nil: it was dropped
 	Bodiless  bool           // an earlier record has the body of the finished job

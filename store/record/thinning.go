@@ -41,5 +41,5 @@ func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
 
 // followsJob reports whether notes of a kind begin with the id of a job, and mean nothing without it.
 func followsJob(kind byte) bool {
-	return kind == noteFailure || kind == noteHistory || kind == noteScore
+	return kind == noteFailure || kind == noteHistory || kind == noteScore || kind == noteJobKind
 }

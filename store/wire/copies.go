@@ -2,6 +2,7 @@ package wire
 
 import (
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -10,7 +11,7 @@ type Job struct {
 	Queue     string
 	Body      []byte
 	Created   int64  // nanoseconds since the epoch; orders the jobs of a queue
-	Pushed    int64  // of an element of a list: milliseconds since the epoch; 0 for other jobs
+	Pushed    int64  // when a job that never expires was added, in milliseconds since the epoch; 0 for other jobs
 	TTLLeft   int64  // milliseconds
 	DelayLeft int64  // milliseconds; 0: the delay is over
 	Delay     uint32 // seconds
@@ -19,7 +20,8 @@ type Job struct {
 	Tail      uint8 // the end of its list that is delivered last, 1 for left and 2 for right; 0: not known
 	Expiring  bool  // its list has an expiry time; see List
 
-	DefaultRepl bool // its producer has named no number of copies, so Repl grows with the default
+	Kind        jobkind.Kind // only Copy and Moved carry it
+	DefaultRepl bool         // its producer has named no number of copies, so Repl grows with the default
 }
 
 // The flags of a packet with a job.
@@ -67,12 +69,13 @@ func (c *Copy) packAs(kind Kind) packet {
 	if c.Attributes != nil && len(c.Attributes.Group) > 0 {
 		p.parts, p.name = p.parts|partName, c.Attributes.Group
 	}
+	p.nameJobKind()
 	return p
 }
 
 func (p *packet) copy() Copy {
 	return Copy{
-		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
+		ID: p.id, Job: *p.jobWithKind(), Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
 		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader), WithoutBody: p.has(copyWithoutBody),
 	}
 }
@@ -215,5 +218,6 @@ type Moved struct {
 func (m *Moved) pack() packet {
 	p := m.Job.packAs(KindMoved, m.ID, m.Holders)
 	p.otherID = m.OldID
+	p.nameJobKind()
 	return p
 }

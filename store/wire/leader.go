@@ -107,11 +107,19 @@ type Gather struct {
 	Keep  bool   // of AskQueues: the receiver must remember the names; of AskNames: also queues whose jobs are moving
 	Names [][]byte
 	IDs   []jobid.ID
+
+	LacksKinds bool // the sender has version 0.4, so it claims only jobs that never expire
 }
 
-// Append appends the encoding: step 1 | keep 1 | round 8 | names 4, each with length 4 | ids 4, each of 24.
+const (
+	gatherKeep = 1 << iota
+	gatherKnowsKinds
+)
+
+// Append appends the encoding: step 1 | flags 1 | round 8 | names 4, each with length 4 | ids 4, each of 24.
 func (m *Gather) Append(dst []byte) []byte {
-	dst = le.AppendUint32(le.AppendUint64(append(dst, byte(m.Step), bit(m.Keep, 1)), m.Round), uint32(len(m.Names)))
+	flags := bit(m.Keep, gatherKeep) | bit(!m.LacksKinds, gatherKnowsKinds)
+	dst = le.AppendUint32(le.AppendUint64(append(dst, byte(m.Step), flags), m.Round), uint32(len(m.Names)))
 	for _, name := range m.Names {
 		dst = append(le.AppendUint32(dst, uint32(len(name))), name...)
 	}
@@ -125,7 +133,9 @@ func (m *Gather) Append(dst []byte) []byte {
 // DecodeGather reads what Gather.Append wrote. The names alias src. Errors wrap ErrCorrupt.
 func DecodeGather(src []byte) (m Gather, err error) {
 	r := reader{rest: src}
-	m.Step, m.Keep, m.Round = Step(r.uint8()), r.uint8()&1 != 0, r.uint64()
+	m.Step = Step(r.uint8())
+	flags := r.uint8()
+	m.Keep, m.LacksKinds, m.Round = flags&gatherKeep != 0, flags&gatherKnowsKinds == 0, r.uint64()
 	if m.Step == 0 || m.Step >= steps {
 		r.fail(fmt.Errorf("the unknown step %d", m.Step))
 	}

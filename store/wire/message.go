@@ -113,7 +113,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindSurplus:
 		return &Surplus{ID: p.id, Holders: p.holders}
 	case KindMoved:
-		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.job, Holders: p.holders}
+		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.jobWithKind(), Holders: p.holders}
 	case KindQueued:
 		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient)}
 	case KindLeased, KindWorking:

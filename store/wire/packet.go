@@ -30,6 +30,7 @@ type packet struct {
 	kind             Kind
 	parts            byte // besides those that the kind must have
 	flags, serial    uint8
+	jobKindCode      uint8 // see job_kinds.go
 	id               jobid.ID
 	node             uint16
 	time             int64
@@ -102,7 +103,9 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 		dst = p.job.append(dst)
 	}
 	if parts&partAttributes != 0 {
+		flagsAt := len(dst) + attributeFlagsAt
 		dst = AppendAttributes(dst, p.attributes)
+		dst[flagsAt] |= p.jobKindCode << encodedKindShift
 	}
 	if parts&partOtherID != 0 {
 		dst = append(dst, p.otherID[:]...)
@@ -170,10 +173,7 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 		p.job.DefaultRepl = p.has(jobDefaultRepl)
 	}
 	if parts&partAttributes != 0 {
-		encoded := r.rest
-		if p.attributes = r.attributes(); r.err == nil && encoded[attributeFlagsAt]&encodedAnnex != 0 {
-			r.cutAnnex(p.attributes)
-		}
+		p.readAttributes(&r)
 	}
 	if parts&partOtherID != 0 {
 		if p.otherID = r.id(); p.attributes != nil {
@@ -207,6 +207,18 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 		r.fail(errors.New("it has no key, or a job of another queue"))
 	}
 	return r.err
+}
+
+func (p *packet) readAttributes(r *reader) {
+	encoded := r.rest
+	p.attributes = r.attributes()
+	if r.err != nil {
+		return
+	}
+	p.jobKindCode = encoded[attributeFlagsAt] >> encodedKindShift
+	if encoded[attributeFlagsAt]&encodedAnnex != 0 {
+		r.cutAnnex(p.attributes)
+	}
 }
 
 func (p *packet) readTail(r *reader, nodes nodeset.Index) {

@@ -63,7 +63,7 @@ func (in *Intake) takeHandover(sh *shards.Shard, from uint16, e wire.Envelope, m
 
 // isOrdered reports whether a job is in a list, or in an ORDERED queue.
 func (in *Intake) isOrdered(c *wire.Copy) bool {
-	return c.Job.Pushed != 0 || in.rules.Book().For([]byte(c.Job.Queue)).Ordered()
+	return c.Job.Kind.LeaderServes() || in.rules.Book().For([]byte(c.Job.Queue)).Ordered()
 }
 
 // takeFromReserve is takeHandover for a job that needs the reserve.
