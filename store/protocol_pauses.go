@@ -29,25 +29,29 @@ func (s *protocol) MaySet(name []byte) error {
 
 // pauseAll writes a pause for all nodes. It wins against each one that this node knows, whatever the clocks say.
 func (s *protocol) pauseAll(now int64, name []byte, p Pause, fx *Effects) {
-	last := s.settings.QueueOf(string(name))
-	s.writeEntry(&settings.Queue{Name: last.Name, Pause: uint8(p), PausedAt: max(now, last.PausedAt+1)}, fx)
+	e := s.settings.QueueOf(string(name)).Pauses()
+	e.Pause, e.PausedAt = uint8(p), e.NextPauseAt(now)
+	s.writeEntry(e, fx)
 }
 
-// onPause applies the PAUSE bcast of another node, if it is the latest.
+// onPause applies the pauses of another node, each if it is the latest.
 //
 // Invariant: the table has a pause only after its queue had it. So a pause that is refused is still new when it comes again.
 func (s *protocol) onPause(now int64, m *wire.Pause, fx *Effects) error {
-	e := settings.FromPause(m)
-	merged, changed := s.settings.Merge(e)
+	merged, changed := s.settings.Merge(settings.FromPause(m))
 	if !changed {
 		return nil
 	}
-	q, err := s.queueToPause(m.Queue, Pause(e.Pause))
+	e, last, p := merged.(*settings.Queue), s.settings.QueueOf(string(m.Queue)), s.OperatorPause(m.Queue)
+	if e.PausedAt != last.PausedAt || e.Pause != last.Pause {
+		p = Pause(e.Pause)
+	}
+	q, err := s.queueToPause(m.Queue, p != 0 || e.PausedFor != 0)
 	if err != nil {
 		return err
 	}
-	s.storeEntry(merged, fx)
-	s.pauseQueue(now, q, Pause(e.Pause), fx)
+	s.storeEntry(e, fx)
+	s.pauseQueue(now, q, p, fx)
 	return nil
 }
 
@@ -61,22 +65,23 @@ func (s *protocol) refusesImports(q *queue) bool {
 }
 
 // queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
-func (s *protocol) queueToPause(name []byte, p Pause) (*queue, error) {
-	if p == 0 && s.PauseState(name) == 0 {
+func (s *protocol) queueToPause(name []byte, pauses bool) (*queue, error) {
+	if !pauses && s.PauseState(name) == 0 {
 		return nil, nil
 	}
 	return s.intern(name)
 }
 
-// pauseQueue sets the pause of a queue that queueToPause has returned.
+// pauseQueue gives a queue that queueToPause has returned a PAUSE, and the pause-tube that the table has.
 func (s *protocol) pauseQueue(now int64, q *queue, p Pause, fx *Effects) {
 	if q == nil {
 		return
 	}
 	s.makeLive(q, now)
-	if q.pause != p {
-		q.pause = p
-		s.touched.touch(q.num)
+	changed := q.operatorPause != p
+	q.setPauses(p, s.settings.QueueOf(q.name).PausedFor != 0)
+	s.touched.touch(q.num)
+	if changed {
 		s.journalQueue(q, fx)
 	}
 	s.askAgain(q)
@@ -97,7 +102,7 @@ func (s *protocol) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Eff
 			return err
 		}
 	}
-	q, err := s.queueToPause(name, p)
+	q, err := s.queueToPause(name, p != 0)
 	if err != nil {
 		return err
 	}
@@ -106,45 +111,6 @@ func (s *protocol) SetPause(now int64, name []byte, p Pause, bcast bool, fx *Eff
 	}
 	s.pauseQueue(now, q, p, fx)
 	return nil
-}
-
-// PauseFor stops the output of a queue at all nodes for some seconds, or with 0 resumes it. It refuses like SetPause.
-func (s *protocol) PauseFor(now int64, name []byte, seconds uint32, fx *Effects) error {
-	if seconds == 0 {
-		return s.SetPause(now, name, s.PauseState(name)&^PauseOut, true, fx)
-	}
-	if err := s.MaySet(name); err != nil {
-		return err
-	}
-	p, last := s.PauseState(name)|PauseOut, s.settings.QueueOf(string(name))
-	err := s.SetPause(now, name, p, false, fx)
-	if err == nil {
-		s.writeEntry(&settings.Queue{Name: last.Name, Pause: uint8(p), PausedFor: seconds, PausedAt: max(s.toClusterTime(now), last.PausedAt+1)}, fx)
-	}
-	return err
-}
-
-// nextPauseEnd returns when endPauses has something to do. There must be a timed pause.
-func (s *protocol) nextPauseEnd() int64 {
-	first, _ := s.timedPauses.Min()
-	return s.fromClusterTime(first.PauseEnd())
-}
-
-// endPauses resumes up to n queues whose time has come, and reports whether more are due.
-//
-// Invariant: all nodes write the same entry, and it loses against each later pause.
-func (s *protocol) endPauses(now int64, n int, fx *Effects) (more bool) {
-	for ; s.timedPauses != nil && s.nextPauseEnd() <= now; n-- {
-		if n == 0 {
-			return true
-		}
-		e, _ := s.timedPauses.Min()
-		s.writeEntry(&settings.Queue{Name: e.Name, Pause: e.Pause &^ uint8(PauseOut), PausedAt: e.PausedAt + 1}, fx)
-		if q := s.names[e.Name]; q != nil {
-			s.pauseQueue(now, q, q.pause&^PauseOut, fx)
-		}
-	}
-	return false
 }
 
 // fallDueInPause is timeIsUp while the input of the job's queue is paused. If a lease has ended, the try counts now, because any holder
@@ -207,7 +173,7 @@ func (s *protocol) endPauseWaits(now int64, q *queue) {
 // would go to the leader, and be delivered there.
 func (s *protocol) sharePause(now int64, q *queue, fx *Effects) {
 	informed := s.view.Role == Follower || s.view.Role == Leader // of the latest pause for all nodes
-	if q.pause != 0 && informed && s.isList(q) && Pause(s.settings.QueueOf(q.name).Pause) != q.pause {
-		s.pauseAll(now, []byte(q.name), q.pause, fx)
+	if q.operatorPause != 0 && informed && s.isList(q) && Pause(s.settings.QueueOf(q.name).Pause) != q.operatorPause {
+		s.pauseAll(now, []byte(q.name), q.operatorPause, fx)
 	}
 }

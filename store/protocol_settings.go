@@ -56,7 +56,11 @@ func (s *protocol) resendEntries(now int64, to nodeset.Set, at *settings.Cursor,
 // clearEntries makes all entries blank, because this node has left its cluster. expireEntries forgets them.
 func (s *protocol) clearEntries(fx *Effects) {
 	for row := range s.settings.All {
-		s.storeEntry(row.Blank(), fx)
+		blank := row.Blank()
+		if q, ok := row.Entry.(*settings.Queue); ok && q.PausedFor != 0 { // only its entry ends a pause-tube
+			blank = &settings.Queue{Name: q.Name, PausedFor: q.PausedFor, TubePausedAt: q.TubePausedAt}
+		}
+		s.storeEntry(blank, fx)
 	}
 	s.expiry.nextAt = 0
 }

@@ -66,32 +66,34 @@ func (p Pause) String() string {
 // queue is a queue of this shard. It is kept while a job refers to it. Commands see it only while it is live: from its
 // first queued job, waiting consumer or pause until it has been idle for long enough (Sweep).
 type queue struct {
-	name       string
-	num        uint32 // its index in queueTable.queues
-	recordedIn uint32 // the AOF segment with its pause, or a later one; 0: none
-	refs       int32  // jobs that belong to it, in whatever state
-	leased     int32  // jobs that consumers of this node have
-	bytes      int64  // of the bodies of those that are not acknowledged
-	live       bool
-	unserved   bool // it may have both jobs and waiters, because Serve or ServeMover is about to be called
-	hasQueued  bool // the directory counts it as a list of its database
-	hasAsked   bool // RequestForWaiters has nothing to do for it; such queues are last in queueTable.waited
-	pause      Pause
-	deadHere   int32           // dead jobs that this node counts for the cluster; see countsDead
-	retrying   int32           // delayed jobs that have failed before
-	times      *Times          // nil until a job is delivered
-	jobs       *order          // queued jobs in order of delivery
-	list       list            // the queue as a list; see queue_lists.go
-	dead       tree.Of[uint32] // dead jobs, oldest first; nil until there is one
-	waiters    waitList
-	ctime      int64  // when it became live
-	atime      int64  // when a job was last queued or delivered
-	leftAt     int64  // when a job last left it for no consumer here, while it was no list
-	counts     Counts // of Jobs only some classes, see countsOf
-	database   int
-	inherited  Inherited
-	imported   uint64   // jobs that other nodes gave or refused
-	imports    *imports // jobs from other nodes; nil until this queue needs some
+	name          string
+	num           uint32 // its index in queueTable.queues
+	recordedIn    uint32 // the AOF segment with its pause, or a later one; 0: none
+	refs          int32  // jobs that belong to it, in whatever state
+	leased        int32  // jobs that consumers of this node have
+	bytes         int64  // of the bodies of those that are not acknowledged
+	live          bool
+	unserved      bool            // it may have both jobs and waiters, because Serve or ServeMover is about to be called
+	hasQueued     bool            // the directory counts it as a list of its database
+	hasAsked      bool            // RequestForWaiters has nothing to do for it; such queues are last in queueTable.waited
+	operatorPause Pause           // what PAUSE has set
+	tubePaused    bool            // a pause-tube lasts
+	pause         Pause           // the effect of both; see setPauses
+	deadHere      int32           // dead jobs that this node counts for the cluster; see countsDead
+	retrying      int32           // delayed jobs that have failed before
+	times         *Times          // nil until a job is delivered
+	jobs          *order          // queued jobs in order of delivery
+	list          list            // the queue as a list; see queue_lists.go
+	dead          tree.Of[uint32] // dead jobs, oldest first; nil until there is one
+	waiters       waitList
+	ctime         int64  // when it became live
+	atime         int64  // when a job was last queued or delivered
+	leftAt        int64  // when a job last left it for no consumer here, while it was no list
+	counts        Counts // of Jobs only some classes, see countsOf
+	database      int
+	inherited     Inherited
+	imported      uint64   // jobs that other nodes gave or refused
+	imports       *imports // jobs from other nodes; nil until this queue needs some
 
 	consumption *consumption // nil until a consumer takes a job while this node has peers
 
@@ -271,7 +273,23 @@ func (s *queueTable) Len(name []byte) int {
 	return 0
 }
 
-// PauseState returns the pause of a queue.
+// setPauses sets the two independent pauses of a queue.
+func (q *queue) setPauses(operator Pause, tube bool) {
+	q.operatorPause, q.tubePaused, q.pause = operator, tube, operator
+	if tube {
+		q.pause |= PauseOut
+	}
+}
+
+// OperatorPause returns what PAUSE has set for a queue.
+func (s *queueTable) OperatorPause(name []byte) Pause {
+	if q := s.lookup(name); q != nil {
+		return q.operatorPause
+	}
+	return 0
+}
+
+// PauseState returns in which directions a queue is paused, by PAUSE or by pause-tube.
 func (s *queueTable) PauseState(name []byte) Pause {
 	if q := s.lookup(name); q != nil {
 		return q.pause

@@ -136,14 +136,14 @@ func (s *queueTable) journalQueue(q *queue, fx *Effects) {
 		return
 	}
 	s.noteQueueRecord(q, s.segment)
-	fx.Journal.Buf = record.AppendQueue(fx.Journal.Buf, q.name, uint8(q.pause))
+	fx.Journal.Buf = record.AppendQueue(fx.Journal.Buf, q.name, uint8(q.operatorPause))
 	fx.Journal.end()
 	fx.Journal.Awaited = true
 }
 
 // noteQueueRecord notes that the record of a queue is in segment. A queue without settings needs none.
 func (s *queueTable) noteQueueRecord(q *queue, segment uint32) {
-	if q.pause == 0 {
+	if q.operatorPause == 0 {
 		segment = 0
 	}
 	s.moveRecord(&q.recordedIn, segment, int64(record.QueueFixed+len(q.name)))

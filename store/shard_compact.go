@@ -67,7 +67,7 @@ func (s *Shard) Rewrite(pos int64, n int, below uint32, most int, fx *Effects) (
 	}
 	for ; n > 0 && pos-queuePositions < int64(len(s.queues)); n-- {
 		if q := s.queues[pos-queuePositions]; q != nil {
-			paused, listed := q.pause != 0 && q.recordedIn < below, q.list.tail != 0 && q.list.recordedIn < below
+			paused, listed := q.operatorPause != 0 && q.recordedIn < below, q.list.tail != 0 && q.list.recordedIn < below
 			if listed && q.refs < 2 {
 				s.noteListRecord(q, 0)
 				listed = false

@@ -39,6 +39,8 @@ func (s *Shard) Replay(rec []byte, segment uint32) error {
 		s.moveRecord(&s.clock.recordedIn, segment, record.ClockSize)
 	case record.KindSetting, record.KindSchedule, record.KindRules, record.KindRateUse:
 		s.replayEntry(r.Entry, r.Time)
+	case record.KindTubePause:
+		s.replayTubePause(r.Entry)
 	case record.KindList:
 		s.replayList(&r)
 	case record.KindExpiry:
@@ -225,7 +227,7 @@ func (s *Shard) replayQueue(r *record.Record) error {
 		return err
 	}
 	s.makeLive(q, s.wheel.cur)
-	q.pause = Pause(r.Pause)
+	q.setPauses(Pause(r.Pause), false)
 	s.noteQueueRecord(q, s.segment)
 	return nil
 }
@@ -252,7 +254,7 @@ func (s *Shard) replayFlush(low, high uint16) {
 	}
 	for _, q := range s.queues {
 		if q != nil && q.pause != 0 && in(jobid.Hash16([]byte(q.name))) {
-			q.pause = 0
+			q.setPauses(0, false)
 			s.noteQueueRecord(q, 0)
 		}
 	}
@@ -301,6 +303,7 @@ func (s *Shard) Settle(now, pos int64, n int, trust Trust, fx *Effects, sum *Set
 	next = s.walk(pos, n, func(h uint32) { s.settleJob(now, h, trust, fx, sum) })
 	if next < 0 {
 		s.settleEntries()
+		s.settleTubePauses(now, fx)
 		s.settleLists()
 		s.settleExpiries(fx)
 		s.settleTokens()

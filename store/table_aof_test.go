@@ -96,7 +96,7 @@ func FuzzParseRecord(f *testing.F) {
 		}
 		require.Contains(t, []string{
 			record.KindPut, record.KindState, record.KindDel, record.KindQueue, record.KindFlush, record.KindClock, record.KindSetting, record.KindList, record.KindExpiry, record.KindToken,
-			record.KindRevision, record.KindYield, record.KindFailure, record.KindJobKind,
+			record.KindRevision, record.KindYield, record.KindFailure, record.KindJobKind, record.KindTubePause,
 			record.KindKey, record.KindSchedule, record.KindFinished, record.KindRules, record.KindRateUse, record.KindNote,
 		}, r.Kind)
 		if r.Kind == record.KindPut {

@@ -12,7 +12,13 @@ import (
 // kind. A shard has the entries whose names have one of its hashes. protocol_pauses.go, protocol_purge_broadcast.go, shard_schedules.go
 // and protocol_settings.go write them.
 
-func entryRecordSize(e settings.Entry) int64 { return int64(record.NoteHead + e.RecordSize()) }
+func entryRecordSize(e settings.Entry) int64 {
+	size := record.NoteHead + e.RecordSize()
+	if q, ok := e.(*settings.Queue); ok && q.TubePausedAt != 0 {
+		size += record.TubePauseFixed + len(q.Name)
+	}
+	return int64(size)
+}
 
 // entryPart returns the part of a usage that counts an entry.
 func (u *Usage) entryPart(e settings.Entry) *int64 {
@@ -85,6 +91,10 @@ func (s *jobTable) journalEntry(row *settings.Row, fx *Effects) {
 	s.moveRecord(&row.Segment, s.segment, entryRecordSize(row.Entry))
 	fx.Journal.Buf = record.AppendEntry(fx.Journal.Buf, row.MapTimes(s.aofTime), row.LatestPurge())
 	fx.Journal.end()
+	if q, ok := row.Entry.(*settings.Queue); ok && q.TubePausedAt != 0 {
+		fx.Journal.Buf = record.AppendTubePause(fx.Journal.Buf, q)
+		fx.Journal.end()
+	}
 	fx.Journal.Awaited = true
 }
 
@@ -112,7 +122,17 @@ func (s *jobTable) replayEntry(e settings.Entry, latestPurge int64) {
 	}
 	row := s.putEntry(e)
 	row.InAOFTime = latestPurge == 0
+	if q, ok := e.(*settings.Queue); ok {
+		row.JointPause = q.PausedFor != 0
+	}
 	s.moveRecord(&row.Segment, s.segment, entryRecordSize(e))
+}
+
+// replayTubePause reads the note that follows the record of a queue's entry.
+func (s *jobTable) replayTubePause(e settings.Entry) {
+	merged, _ := s.settings.Merge(e)
+	row := s.putEntry(merged)
+	s.moveRecord(&row.Segment, s.segment, entryRecordSize(merged))
 }
 
 // settleEntries converts the times of the entries that version 0.2 has recorded, after the AOF was read.

@@ -93,6 +93,9 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 	case record.KindSchedule:
 		sc := r.Entry.(*settings.Schedule)
 		fmt.Fprintf(out, " name=%q ran=%s runs=%d does=%s", sc.Name, formatTime(sc.Ran), sc.Runs, sc.Text)
+	case record.KindTubePause:
+		q := r.Entry.(*settings.Queue)
+		fmt.Fprintf(out, " name=%q set=%s until=%s", q.Name, formatTime(q.TubePausedAt), formatTime(q.PauseEnd()))
 	case record.KindRateUse:
 		use := r.Entry.(*settings.RateUse)
 		fmt.Fprintf(out, " name=%q set=%s until=%s", use.Queue, formatTime(use.At), formatTime(use.Until))

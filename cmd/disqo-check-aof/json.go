@@ -190,6 +190,9 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 	case record.KindSchedule:
 		sc := r.Entry.(*settings.Schedule)
 		l.Name, l.Ran, l.Runs, l.Does = sc.Name, sc.Ran, sc.Runs, sc.Text
+	case record.KindTubePause:
+		q := r.Entry.(*settings.Queue)
+		l.Name, l.Set, l.Until = q.Name, q.TubePausedAt, q.PauseEnd()
 	case record.KindRateUse:
 		use := r.Entry.(*settings.RateUse)
 		l.Name, l.Set, l.Until = use.Queue, use.At, use.Until

@@ -98,12 +98,10 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		}
 	case noteSetting:
 		r.Kind = KindSetting
-		if r.Time, err = timeOfNote(rec); err != nil {
-			return err
-		}
-		if r.Entry, err = settings.ParseQueue(note); err == nil {
-			r.Entry.(*settings.Queue).PausedFor = binary.LittleEndian.Uint32(rec[notePausedForAt:])
-		}
+		err = r.decodeSetting(rec, note)
+	case noteTubePause:
+		r.Kind = KindTubePause
+		err = r.decodeTubePause(rec, note)
 	case noteList:
 		r.Kind = KindList
 		if len(note) == 0 || note[0] == 0 || note[0] > MaxSide {
@@ -230,5 +228,28 @@ func (r *Record) decodeExpiry(rec, note []byte) (err error) {
 	}
 	r.Until, r.Queue = int64(binary.LittleEndian.Uint64(note)), note[8:]
 	r.Time, err = timeOfNote(rec)
+	return err
+}
+
+func (r *Record) decodeSetting(rec, note []byte) (err error) {
+	if r.Time, err = timeOfNote(rec); err != nil {
+		return err
+	}
+	if r.Entry, err = settings.ParseQueue(note); err != nil {
+		return err
+	}
+	if seconds := binary.LittleEndian.Uint32(rec[notePausedForAt:]); seconds != 0 {
+		q := r.Entry.(*settings.Queue)
+		q.Pause, q.PausedFor, q.TubePausedAt = q.Pause&^wire.PauseOut, seconds, q.PausedAt
+	}
+	return nil
+}
+
+func (r *Record) decodeTubePause(rec, note []byte) error {
+	if len(rec) < TubePauseFixed {
+		return wire.Corrupt("the pause of a tube in %d bytes", len(note))
+	}
+	at, err := timeOfNote(rec)
+	r.Entry = &settings.Queue{Name: string(rec[TubePauseFixed:]), PausedFor: binary.LittleEndian.Uint32(note), TubePausedAt: at}
 	return err
 }

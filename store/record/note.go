@@ -18,39 +18,41 @@ import (
 //
 // A note of an unknown kind is ignored, too.
 const (
-	noteClock    = 1  // ahead 8 | boot 16 | up 8, see Clock
-	noteSetting  = 2  // see settings.Queue
-	noteList     = 3  // tail 1 | name
-	noteToken    = 4  // id 24 | token 8
-	noteKey      = 5  // id 24 | until 8 | nodes: n 2, ids 20 each | queue length 2 | queue | key; only the id if the key is free
-	noteSchedule = 6  // see settings.Schedule
-	noteExpiry   = 7  // time 8 | name
-	noteFinished = 8  // see finished.go
-	noteRules    = 9  // see settings.Rules
-	noteRevision = 10 // id 24 | revision 8: of the put before it
-	noteYield    = 11 // id 24 | wire.Yield 8
-	noteRateUse  = 12 // see settings.RateUse
-	noteFailure  = 13 // id 24 | wire.Failure
-	noteHistory  = 14 // id 24 | wire.History
-	noteScore    = 15 // id 24 | score 8
-	noteJobKind  = 16 // id 24 | kind 1: of the put before it, unless that implies it
-	noteTie      = 17 // id 24 | token 8 | wire.Tie
+	noteClock     = 1  // ahead 8 | boot 16 | up 8, see Clock
+	noteSetting   = 2  // see settings.Queue
+	noteList      = 3  // tail 1 | name
+	noteToken     = 4  // id 24 | token 8
+	noteKey       = 5  // id 24 | until 8 | nodes: n 2, ids 20 each | queue length 2 | queue | key; only the id if the key is free
+	noteSchedule  = 6  // see settings.Schedule
+	noteExpiry    = 7  // time 8 | name
+	noteFinished  = 8  // see finished.go
+	noteRules     = 9  // see settings.Rules
+	noteRevision  = 10 // id 24 | revision 8: of the put before it
+	noteYield     = 11 // id 24 | wire.Yield 8
+	noteRateUse   = 12 // see settings.RateUse
+	noteFailure   = 13 // id 24 | wire.Failure
+	noteHistory   = 14 // id 24 | wire.History
+	noteScore     = 15 // id 24 | score 8
+	noteJobKind   = 16 // id 24 | kind 1: of the put before it, unless that implies it
+	noteTie       = 17 // id 24 | token 8 | wire.Tie
+	noteTubePause = 18 // seconds 4 | name: completes the setting before it
 )
 
 // Sizes of notes in bytes, without names.
 const (
-	NoteHead     = StateSize + 4 + 1
-	ListFixed    = NoteHead + 1
-	ExpiryFixed  = NoteHead + 8
-	KeyFixed     = NoteHead + len(jobid.ID{}) + 8 + 2 + 2
-	RevisionSize = NoteHead + len(jobid.ID{}) + 8
-	YieldSize    = NoteHead + len(jobid.ID{}) + 8
-	FailureHead  = NoteHead + len(jobid.ID{})
-	HistorySize  = NoteHead + len(jobid.ID{}) + wire.HistorySize
-	ScoreSize    = NoteHead + len(jobid.ID{}) + 8
-	JobKindSize  = NoteHead + len(jobid.ID{}) + 1
-	TieSize      = TokenSize + wire.TieSize
-	TokenSize    = NoteHead + len(jobid.ID{}) + 8
+	NoteHead       = StateSize + 4 + 1
+	ListFixed      = NoteHead + 1
+	TubePauseFixed = NoteHead + 4
+	ExpiryFixed    = NoteHead + 8
+	KeyFixed       = NoteHead + len(jobid.ID{}) + 8 + 2 + 2
+	RevisionSize   = NoteHead + len(jobid.ID{}) + 8
+	YieldSize      = NoteHead + len(jobid.ID{}) + 8
+	FailureHead    = NoteHead + len(jobid.ID{})
+	HistorySize    = NoteHead + len(jobid.ID{}) + wire.HistorySize
+	ScoreSize      = NoteHead + len(jobid.ID{}) + 8
+	JobKindSize    = NoteHead + len(jobid.ID{}) + 1
+	TokenSize      = NoteHead + len(jobid.ID{}) + 8
+	TieSize        = TokenSize + wire.TieSize
 )
 
 // appendNote appends the beginning of a note for the shard with a hash.
@@ -67,8 +69,7 @@ func appendNote(dst []byte, hash uint16, kind byte) []byte {
 // and ignores it.
 const noteTimeAt = 2 + len(jobid.ID{}) + 1
 
-// notePausedForAt is where the note of a setting has the length of a pause: in the place of the counts of a state. Version 0.3
-// writes 0 there, and ignores it.
+// notePausedForAt is where version 0.4 has the length of a pause-tube in the note of a setting: in the place of the counts of a state.
 const notePausedForAt = noteTimeAt + 8
 
 // appendTimedNote is appendNote for a note with a time, in milliseconds.
@@ -106,10 +107,13 @@ var entryNotes = [...]byte{
 func AppendEntry(dst []byte, e settings.Entry, latestPurge int64) []byte {
 	kind, name := e.Key()
 	dst = appendTimedNote(dst, jobid.Hash16([]byte(name)), entryNotes[kind], latestPurge)
-	if q, ok := e.(*settings.Queue); ok {
-		binary.LittleEndian.PutUint32(dst[len(dst)-NoteHead+notePausedForAt:], q.PausedFor)
-	}
 	return e.AppendRecord(dst)
+}
+
+// AppendTubePause appends the note with the latest pause-tube of a queue. The time of the note is when that began.
+func AppendTubePause(dst []byte, q *settings.Queue) []byte {
+	dst = appendTimedNote(dst, jobid.Hash16([]byte(q.Name)), noteTubePause, q.TubePausedAt)
+	return append(binary.LittleEndian.AppendUint32(dst, q.PausedFor), q.Name...)
 }
 
 // AppendList appends the note that says where the tail of a list is.

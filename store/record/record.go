@@ -12,29 +12,30 @@ import (
 
 // The kinds of records, as Record has them.
 const (
-	KindPut      = "put"      // all of a job
-	KindState    = "state"    // the state of a job
-	KindDel      = "del"      // a job is gone
-	KindQueue    = "queue"    // the settings of a queue
-	KindFlush    = "flush"    // jobs and settings are gone
-	KindClock    = "clock"    // how the time of the AOF relates to other clocks
-	KindSetting  = "setting"  // what PAUSE and QPURGE said last about a queue, for all nodes
-	KindList     = "list"     // a queue is used as a list
-	KindExpiry   = "expiry"   // when a list expires
-	KindToken    = "token"    // the latest token of a job
-	KindTie      = "tie"      // the connection with which the lease of that token ends
-	KindRevision = "revision" // NACK has changed the body or the TTL of a job
-	KindYield    = "yield"    // NACK has moved a job back in its queue
-	KindFailure  = "failure"  // the last failure of a job
-	KindHistory  = "history"  // what has happened to a tracked job
-	KindScore    = "score"    // of a member of a sorted set
-	KindJobKind  = "kind"     // what a job is
-	KindKey      = "key"      // the key of a unique job
-	KindSchedule = "schedule" // a schedule, or that it was deleted
-	KindFinished = "finished" // a job that has ended and is kept, or that it is kept no more
-	KindRateUse  = "rate"     // how much of a queue's RATE and BURST is used
-	KindRules    = "rules"    // what QSET or a directive has said about a pattern, or that it was deleted
-	KindNote     = "note"     // something that this program does not know
+	KindPut       = "put"        // all of a job
+	KindState     = "state"      // the state of a job
+	KindDel       = "del"        // a job is gone
+	KindQueue     = "queue"      // the settings of a queue
+	KindFlush     = "flush"      // jobs and settings are gone
+	KindClock     = "clock"      // how the time of the AOF relates to other clocks
+	KindSetting   = "setting"    // what PAUSE and QPURGE said last about a queue, for all nodes
+	KindTubePause = "pause-tube" // what pause-tube said last about a queue
+	KindList      = "list"       // a queue is used as a list
+	KindExpiry    = "expiry"     // when a list expires
+	KindToken     = "token"      // the latest token of a job
+	KindRevision  = "revision"   // NACK has changed the body or the TTL of a job
+	KindYield     = "yield"      // NACK has moved a job back in its queue
+	KindFailure   = "failure"    // the last failure of a job
+	KindHistory   = "history"    // what has happened to a tracked job
+	KindScore     = "score"      // of a member of a sorted set
+	KindJobKind   = "kind"       // what a job is
+	KindKey       = "key"        // the key of a unique job
+	KindSchedule  = "schedule"   // a schedule, or that it was deleted
+	KindFinished  = "finished"   // a job that has ended and is kept, or that it is kept no more
+	KindRateUse   = "rate"       // how much of a queue's RATE and BURST is used
+	KindRules     = "rules"      // what QSET or a directive has said about a pattern, or that it was deleted
+	KindNote      = "note"       // something that this program does not know
+	KindTie       = "tie"        // the connection with which the lease of that token ends
 )
 
 // Record is a decoded record. Which fields count depends on its kind. Times are in milliseconds.
@@ -54,7 +55,7 @@ type Record struct {
 	Tail      uint8  // of a list
 	Low, High uint16 // of a flush
 	Clock     Clock
-	Entry     settings.Entry // of a setting, schedule or rules
+	Entry     settings.Entry // of a setting, pause-tube, schedule or rules
 	Token     int64
 	Tie       wire.Tie
 	Revision  uint64

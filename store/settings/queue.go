@@ -12,13 +12,14 @@ import (
 // NumClasses is the number of classes of jobs that a purge can name. It is part of the format of the AOF.
 const NumClasses = 6
 
-// Queue has the latest PAUSE bcast and QPURGE bcast of a queue. The pause and each class merge on their own.
+// Queue has the latest PAUSE bcast, pause-tube and QPURGE bcast of a queue. Each pause and each class merge on their own.
 type Queue struct {
-	Name      string
-	Pause     uint8             // a store.Pause
-	PausedFor uint32            // seconds from PausedAt until the output resumes by itself; 0: it does not
-	PausedAt  int64             // milliseconds; 0: never
-	Purged    [NumClasses]int64 // for each class: jobs that were created until then are deleted, in milliseconds; 0: none
+	Name         string
+	PausedAt     int64             // when Pause was set, in milliseconds; 0: never
+	Pause        uint8             // of PAUSE: a store.Pause
+	PausedFor    uint32            // of pause-tube: seconds from TubePausedAt without deliveries; 0: they are over
+	TubePausedAt int64             // when PausedFor was set, in milliseconds of the cluster's time; 0: never
+	Purged       [NumClasses]int64 // for each class: jobs that were created until then are deleted, in milliseconds; 0: none
 }
 
 // maxPause is a pause of both input and output.
@@ -34,8 +35,18 @@ func (t *Table) QueueOf(name string) *Queue {
 
 // FromPause returns the entry that a message stands for.
 func FromPause(m *wire.Pause) *Queue {
-	return &Queue{Name: string(m.Queue), Pause: m.State & maxPause, PausedAt: m.At, PausedFor: m.For}
+	return &Queue{Name: string(m.Queue), Pause: m.State & maxPause, PausedAt: m.At, PausedFor: m.For, TubePausedAt: m.TubeAt}
 }
+
+// Pauses returns a new entry with the pauses of this one, and no purges.
+func (q *Queue) Pauses() *Queue {
+	pauses := *q
+	clear(pauses.Purged[:])
+	return &pauses
+}
+
+// NextPauseAt returns the time for a new pause of either kind. It wins against those of the entry, whatever the clocks say.
+func (q *Queue) NextPauseAt(now int64) int64 { return max(now, q.PausedAt+1, q.TubePausedAt+1) }
 
 // Purge returns the entry that stands for a purge. classes has a bit for each.
 func Purge(name string, classes uint8, until int64) *Queue {
@@ -58,8 +69,8 @@ func (q *Queue) PurgedBefore(until int64) (classes uint8) {
 	return classes
 }
 
-// PauseEnd returns the cluster's time at which a pause with PausedFor ends, in milliseconds.
-func (q *Queue) PauseEnd() int64 { return q.PausedAt + int64(q.PausedFor)*1000 }
+// PauseEnd returns the cluster's time at which a pause-tube ends, in milliseconds.
+func (q *Queue) PauseEnd() int64 { return q.TubePausedAt + int64(q.PausedFor)*1000 }
 
 // Key implements Entry.
 func (q *Queue) Key() (Kind, string) { return KindQueue, q.Name }
@@ -67,8 +78,11 @@ func (q *Queue) Key() (Kind, string) { return KindQueue, q.Name }
 // Merge implements Entry. Of two pauses in the same millisecond, that with the higher number wins.
 func (q *Queue) Merge(other Entry) (Entry, bool) {
 	merged, o := *q, other.(*Queue)
-	if cmp.Or(cmp.Compare(o.PausedAt, q.PausedAt), cmp.Compare(o.Pause, q.Pause), cmp.Compare(o.PausedFor, q.PausedFor)) > 0 {
-		merged.Pause, merged.PausedAt, merged.PausedFor = o.Pause, o.PausedAt, o.PausedFor
+	if cmp.Or(cmp.Compare(o.PausedAt, q.PausedAt), cmp.Compare(o.Pause, q.Pause)) > 0 {
+		merged.Pause, merged.PausedAt = o.Pause, o.PausedAt
+	}
+	if cmp.Or(cmp.Compare(o.TubePausedAt, q.TubePausedAt), cmp.Compare(o.PausedFor, q.PausedFor)) > 0 {
+		merged.PausedFor, merged.TubePausedAt = o.PausedFor, o.TubePausedAt
 	}
 	for class, until := range o.Purged {
 		merged.Purged[class] = max(merged.Purged[class], until)
@@ -77,13 +91,13 @@ func (q *Queue) Merge(other Entry) (Entry, bool) {
 }
 
 // WrittenAt implements Entry.
-func (q *Queue) WrittenAt() int64 { return max(q.PausedAt, q.LatestPurge()) }
+func (q *Queue) WrittenAt() int64 { return max(q.PausedAt, q.TubePausedAt, q.LatestPurge()) }
 
 // LatestPurge implements Entry.
 func (q *Queue) LatestPurge() int64 { return slices.Max(q.Purged[:]) }
 
 // Ended implements Entry.
-func (q *Queue) Ended() bool { return q.Pause == 0 }
+func (q *Queue) Ended() bool { return q.Pause == 0 && q.PausedFor == 0 }
 
 // Blank implements Entry.
 func (q *Queue) Blank() Entry { return &Queue{Name: q.Name} }
@@ -102,8 +116,8 @@ func (q *Queue) MapTimes(f func(int64) int64) Entry {
 // Messages implements Entry. Classes that were purged together share a message.
 func (q *Queue) Messages() (list []wire.Message) {
 	name := []byte(q.Name)
-	if q.PausedAt != 0 {
-		list = append(list, &wire.Pause{Queue: name, State: q.Pause, At: q.PausedAt, For: q.PausedFor})
+	if q.PausedAt != 0 || q.TubePausedAt != 0 {
+		list = append(list, &wire.Pause{Queue: name, State: q.Pause, At: q.PausedAt, For: q.PausedFor, TubeAt: q.TubePausedAt})
 	}
 	for class, until := range q.Purged {
 		if until != 0 && slices.Index(q.Purged[:], until) == class {
@@ -116,7 +130,7 @@ func (q *Queue) Messages() (list []wire.Message) {
 // queueFixed is the size of a queue's record without the name.
 const queueFixed = 1 + 8 + 8*NumClasses
 
-// AppendRecord implements Entry: pause 1 | paused at 8 | purged until 8 for each class | name.
+// AppendRecord implements Entry: pause 1 | paused at 8 | purged until 8 for each class | name. A pause-tube has its own note.
 func (q *Queue) AppendRecord(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(append(dst, q.Pause), uint64(q.PausedAt))
 	for _, until := range q.Purged {
@@ -129,7 +143,7 @@ func (q *Queue) AppendRecord(dst []byte) []byte {
 func (q *Queue) RecordSize() int { return queueFixed + len(q.Name) }
 
 // Cost implements Entry.
-func (q *Queue) Cost() int64 { return rowCost + 80 + memory.StringCost(len(q.Name)) }
+func (q *Queue) Cost() int64 { return rowCost + 96 + memory.StringCost(len(q.Name)) }
 
 // ParseQueue reads what AppendRecord wrote.
 func ParseQueue(src []byte) (Entry, error) {

@@ -47,8 +47,9 @@ type Entry interface {
 // Row is the place of an entry in the table.
 type Row struct {
 	Entry
-	Segment   uint32 // of the AOF: it has the entry's record, or a later segment does; 0: none
-	InAOFTime bool   // while the AOF is read: its purges have times of the AOF's clock
+	Segment    uint32 // of the AOF: it has the entry's record, or a later segment does; 0: none
+	InAOFTime  bool   // while the AOF is read: its purges have times of the AOF's clock
+	JointPause bool   // while the AOF is read: version 0.4 has recorded its pause-tube as a PAUSE of the queue too
 }
 
 // rowCost is what each entry takes besides its own fields and strings, in bytes.

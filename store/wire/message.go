@@ -160,7 +160,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindNeedEarlier:
 		return &NeedEarlier{Queue: p.name, Count: p.amount, Priority: p.number, Created: p.time, Round: p.stamp}
 	case KindPause:
-		return &Pause{Queue: p.name, State: uint8(p.amount), At: p.time, For: uint32(p.stamp)}
+		return p.pause()
 	case KindPurge:
 		if p.has(purgeResend) {
 			return &Resend{}

@@ -27,18 +27,6 @@ func (m *NeedEarlier) pack() packet {
 	return packet{kind: KindNeedEarlier, name: m.Queue, amount: m.Count, number: m.Priority, time: m.Created, stamp: m.Round}
 }
 
-// Pause has the latest PAUSE bcast of a queue.
-type Pause struct {
-	Queue []byte
-	State uint8  // a store.Pause
-	At    int64  // milliseconds, by the clock of the node that got the command
-	For   uint32 // see settings.Queue.PausedFor
-}
-
-func (m *Pause) pack() packet {
-	return packet{kind: KindPause, name: m.Queue, amount: uint32(m.State), time: m.At, stamp: int64(m.For)}
-}
-
 // Purge has the latest QPURGE bcast of some classes of jobs in a queue.
 type Purge struct {
 	Queue   []byte

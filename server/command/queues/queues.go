@@ -264,7 +264,11 @@ func Pause(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	if !set {
+	switch {
+	case set:
+	case bcast: // a pause-tube must not become a lasting pause
+		pause = s.Node.Queues.OperatorPause(name)
+	default:
 		pause = s.Node.Shards.PauseState(name)
 	}
 	if set || bcast {

@@ -80,7 +80,7 @@ func (in *Intake) spaceFor(message wire.Message) (need shards.Reservation, ok bo
 	case *wire.NeedJobs:
 		need = shards.ForJobs(store.MostGiven)
 	case *wire.Pause:
-		need.Bytes += 2 * len(m.Queue) // the pause of this node, and the entry of the table
+		need.Bytes += 3 * len(m.Queue) // the pause of this node, and the two notes of the entry
 		ok = len(m.Queue) <= store.LongName || in.shards.MemoryLevel() == 0
 	case *wire.List:
 		need.Bytes += 2 * len(m.Queue)

@@ -131,6 +131,12 @@ func (qs *Queues) SetPause(name []byte, p store.Pause, bcast bool, logged *shard
 	return shards.FirstError(err, refused)
 }
 
+// OperatorPause returns what PAUSE has set for a queue at this node.
+func (qs *Queues) OperatorPause(name []byte) (p store.Pause) {
+	qs.shards.ByQueue(name).Read(func(s *store.Shard) { p = s.OperatorPause(name) })
+	return p
+}
+
 // PauseFor stops the deliveries of a queue at all nodes for some seconds, or with 0 resumes them.
 func (qs *Queues) PauseFor(name []byte, seconds uint32, logged *shards.AOFPos) error {
 	var refused error

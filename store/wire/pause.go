@@ -1,0 +1,39 @@
+package wire
+
+// Pause has the latest PAUSE bcast and the latest pause-tube of a queue; see settings.Queue.
+//
+// Version 0.4 has one pause for both. So the fields that it reads have their joint effect, and its messages set both.
+type Pause struct {
+	Queue  []byte
+	State  uint8  // of PAUSE: a store.Pause
+	At     int64  // of PAUSE: milliseconds, by the clock of the node that got the command
+	For    uint32 // of pause-tube: seconds
+	TubeAt int64  // of pause-tube: milliseconds of the cluster's time
+}
+
+// PauseOut is the bit of Pause.State that stops deliveries.
+const PauseOut = 1 << 1
+
+// pauseHasBoth says that serial, number and other id have the two pauses.
+const pauseHasBoth = 1 << 0
+
+func (m *Pause) pack() packet {
+	p := packet{
+		kind: KindPause, name: m.Queue, amount: uint32(m.State), time: m.At,
+		flags: pauseHasBoth, parts: partNumber | partOtherID, serial: m.State, number: m.For,
+	}
+	le.PutUint64(p.otherID[:], uint64(m.At))
+	le.PutUint64(p.otherID[8:], uint64(m.TubeAt))
+	if m.State&PauseOut == 0 && m.TubeAt >= m.At {
+		p.amount, p.time, p.stamp = uint32(m.State|bit(m.For != 0, PauseOut)), m.TubeAt, int64(m.For)
+	}
+	return p
+}
+
+func (p *packet) pause() *Pause {
+	at, tubeAt := int64(le.Uint64(p.otherID[:])), int64(le.Uint64(p.otherID[8:]))
+	if p.has(pauseHasBoth) && ValidTime(at) && ValidTime(tubeAt) {
+		return &Pause{Queue: p.name, State: p.serial, At: at, For: p.number, TubeAt: tubeAt}
+	}
+	return &Pause{Queue: p.name, State: uint8(p.amount) &^ bit(p.stamp != 0, PauseOut), At: p.time, For: uint32(p.stamp), TubeAt: p.time}
+}
