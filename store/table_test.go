@@ -16,7 +16,7 @@ func TestTimesChangeInReschedule(t *testing.T) {
 	t.Parallel()
 	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
 	exempt := []string{
-		"fill", "addCopy", "addMoved", "startCopies", "placeLast", "placeAtTail", "setPosition", // before insert
+		"fill", "addCopy", "addMoved", "startCopies", "setPosition", "setCreated", "inheritTTL", // before insert
 		"settleState", "settleCopies", "informLater", "ownLease", "resumeClock", "forgetLocation", // within reschedule, or before insert
 	}
 	found := 0

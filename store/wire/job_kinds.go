@@ -9,9 +9,10 @@ const encodedKindShift = 5
 // nameJobKind must be called when the packet has its job and attributes.
 func (p *packet) nameJobKind() {
 	switch code := uint8(p.job.Kind) + 1; {
+	case p.job.Kind == p.signs().Implied():
 	case p.attributes != nil:
 		p.jobKindCode = code
-	case p.job.Kind != p.signs().Implied():
+	default:
 		p.parts, p.amount = p.parts|partName, uint32(code)
 	}
 }

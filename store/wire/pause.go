@@ -14,18 +14,18 @@ type Pause struct {
 // PauseOut is the bit of Pause.State that stops deliveries.
 const PauseOut = 1 << 1
 
-// pauseHasBoth says that serial, number and other id have the two pauses.
+// pauseHasBoth says that serial, number and other id have the two pauses, because their joint effect does not tell them.
 const pauseHasBoth = 1 << 0
 
 func (m *Pause) pack() packet {
-	p := packet{
-		kind: KindPause, name: m.Queue, amount: uint32(m.State), time: m.At,
-		flags: pauseHasBoth, parts: partNumber | partOtherID, serial: m.State, number: m.For,
-	}
-	le.PutUint64(p.otherID[:], uint64(m.At))
-	le.PutUint64(p.otherID[8:], uint64(m.TubeAt))
+	p := packet{kind: KindPause, name: m.Queue, amount: uint32(m.State), time: m.At}
 	if m.State&PauseOut == 0 && m.TubeAt >= m.At {
 		p.amount, p.time, p.stamp = uint32(m.State|bit(m.For != 0, PauseOut)), m.TubeAt, int64(m.For)
+	}
+	if joint := p.pause(); joint.At != m.At || joint.TubeAt != m.TubeAt || joint.For != m.For {
+		p.flags, p.parts, p.serial, p.number = pauseHasBoth, partNumber|partOtherID, m.State, m.For
+		le.PutUint64(p.otherID[:], uint64(m.At))
+		le.PutUint64(p.otherID[8:], uint64(m.TubeAt))
 	}
 	return p
 }

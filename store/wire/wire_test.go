@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -40,7 +41,7 @@ func examples() []Message {
 	location := Location{ID: id, Node: 2, Number: 25, Left: 26, Counts: counts, Attributes: &Attributes{Priority: 1, WithoutReason: true}}
 	lease := Location{ID: id, Node: 2, Number: 25, Left: 26}
 	news := Update{ID: id, Counts: counts, Attributes: attributes, Holders: holders}
-	element := Job{Queue: "q", Created: 17, Pushed: 38, TTLLeft: 18, Retry: 21, Repl: 22}
+	element := Job{Queue: "q", Created: 17, Pushed: 38, Kind: jobkind.Element, TTLLeft: 18, Retry: 21, Repl: 22}
 	queued := full
 	queued.Job.DelayLeft = 0
 	return []Message{
@@ -57,7 +58,7 @@ func examples() []Message {
 		&OrphanAck{ID: id, Token: 28, Keep: true}, &OrphanAck{ID: id, Deleted: true}, &GotAck{ID: id, Known: true},
 		&DelJob{ID: id, Deleted: true}, &DelJob{ID: id, FreeKey: true},
 		&Watch{ID: id}, &Ended{ID: id, Outcome: Died, Queue: queue, Reason: []byte("why")}, &Ended{ID: id, Outcome: Unknown},
-		&NeedJobs{Queue: queue, Count: 29}, &NeedJobs{Queue: queue, Polls: true}, &Pause{Queue: queue, State: 2, At: 30},
+		&NeedJobs{Queue: queue, Count: 29}, &NeedJobs{Queue: queue, Polls: true}, &Pause{Queue: queue, State: 2, At: 30, TubeAt: 30},
 		&Purge{Queue: queue, Classes: 31, Until: 32}, &Schedule{Name: queue, Text: "text", At: 33, LastRun: 34, Runs: 35},
 		&Schedule{Name: queue, At: 33}, &Resend{},
 		&Claim{ID: id, Round: 36, Queue: queue, Key: "key", Owner: other}, &Claimed{ID: id, Round: 36, Owner: other, Kept: true, Quiet: true},
@@ -72,8 +73,8 @@ func examples() []Message {
 		&WillQueue{ID: id, Takeover: true}, &WillQueue{ID: id, Audit: true}, &Delayed{ID: id},
 		&Stopping{Round: 36}, &Staying{Round: 36, Stays: true}, &NeedKeys{}, &SentKeys{},
 		&KeptKey{ID: id, Queue: queue, Key: "key", Added: 39, Left: 23, Copies: 3},
-		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
-		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Retry: 21, Repl: 22, Expiring: true}, Holders: holders, ForLeader: true}},
+		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Kind: jobkind.Element, Retry: 21, Repl: 22, Tail: 2}, Holders: holders}},
+		&ReplJob{Copy{ID: id, Job: Job{Queue: "q", Created: 17, Pushed: 38, Kind: jobkind.Element, Retry: 21, Repl: 22, Expiring: true}, Holders: holders, ForLeader: true}},
 		&List{Queue: queue, Tail: 1, Expires: 41, Sent: 42, Stamp: 43, Element: other}, &GiveBack{ID: id, Lease: 44, Turn: 5},
 		&ReplJob{Copy{ID: id, Job: job, Holders: holders, Attributes: &Attributes{Keep: 45, DiedAt: 46, Reason: []byte("why")}, Key: "key"}},
 		&SetAck{ID: id, Holders: holders, End: &End{Fate: Deleted, At: 47, Left: 48}},
