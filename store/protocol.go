@@ -41,7 +41,8 @@ type protocol struct {
 	recentPurges  []recentPurge        // the latest last
 	catchUp       catchUp
 	expiry        entryExpiry
-	misplaced     []*queue   // queues whose jobs must go to the leader
+	misplaced     []*queue // queues whose jobs must go to the leader
+	sharing       sharingWalk
 	drainedAt     int64      // when this node has last left a job to others because it was leaving, or 0
 	earlyAcks     Deliveries // the jobs whose SETACK found no copy here; one may have been on its way
 	droppedCopies Deliveries // the jobs that it has left to others because their copies were surplus
@@ -56,7 +57,7 @@ func (s *protocol) init(now int64) {
 	s.orphanAcks, s.orphanNext = map[jobid.ID]*orphanAck{}, maxTime
 	s.claims, s.fairness, s.stale = newClaims(), fairness{}, staleCopies{}
 	s.pastElements = pastElements{turnedAt: now, since: now}
-	s.misplaced, s.replacements = nil, replacements{}
+	s.misplaced, s.sharing, s.replacements = nil, sharingWalk{}, replacements{}
 	s.notices, s.takeover, s.auditAt = notices{}, takeover{}, 0
 	s.refusers, s.locating, s.repair = nodeset.Set{}, locating{on: true}, repair{repaired: s.repair.repaired}
 }

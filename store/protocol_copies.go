@@ -32,7 +32,7 @@ func (s *protocol) startCopies(now int64, h uint32, j *slot, spec *Spec, fx *Eff
 		c.flags |= flagExternal
 	}
 	var others nodeset.Set
-	if spec.Side != 0 || s.queues[j.queue].limiter != nil {
+	if j.leaderServes() || s.isList(s.queues[j.queue]) {
 		others = s.pickSuccessors(wanted)
 	}
 	others = others.Or(s.pickCopies(now, wanted-others.Len(), own.Or(others), others))
@@ -137,8 +137,7 @@ func (s *protocol) sendLeaseAfter(now int64, h uint32, to nodeset.Set, fx *Effec
 
 // isForLeader reports whether a node is the leader, and serves the queue of a job.
 func (s *protocol) isForLeader(h uint32, node uint16) bool {
-	j := s.slots.get(h)
-	return (j.leaderServes() || s.leaderHolds(h)) && s.follows(node)
+	return s.follows(node) && s.leaderHolds(h)
 }
 
 // copyOf returns what another node needs to hold a job, without the rest of a delay. The body belongs to the store.

@@ -286,6 +286,9 @@ func (s *protocol) add(now int64, spec *Spec, fx *Effects) (q *queue, waits bool
 	}
 	s.journalJob(h, fx)
 	s.awaitCopies(&j.id, fx.Replacement, fx)
+	if j.state == stateDelayed && s.isForLeader(h, s.view.Leader) && s.mayPass(now) {
+		s.shareJob(now, h, fx)
+	}
 	return q, waits, nil
 }
 

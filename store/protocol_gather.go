@@ -18,14 +18,13 @@ import (
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
 // a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover.
 //
-// If their queue has a limiter, the leader gets a copy of each at once, and hears of all leases: its limits count them. An at-most-once
-// job has no copies, so it moves to the leader, in the same way as from a node that leaves.
+// The leader also gets a copy of every other job of a queue that it serves, and hears of all leases. An at-most-once job has no copies,
+// so it moves to the leader, in the same way as from a node that leaves.
 
-// leaderHolds reports whether the leader needs a copy of a job that is not queued: for its limits, or for its agenda.
+// leaderHolds reports whether the leader needs a copy of a job in every state: it serves its queue, or must find it by its number.
 func (s *protocol) leaderHolds(h uint32) bool {
 	j := s.slots.get(h)
-	mayWaitLong := j.state == stateDead || j.flags&flagDelay != 0
-	return s.queues[j.queue].limiter != nil || s.slots.history(h) != nil || j.leaderServes() && mayWaitLong
+	return j.leaderServes() || s.isList(s.queues[j.queue]) || s.slots.history(h) != nil
 }
 
 // hasChanged reports whether the attributes of a job may differ from those that each copy has begun with.
@@ -50,6 +49,9 @@ func (s *protocol) isGathered(h uint32) bool {
 // so one that returns to its queue meanwhile is passed on.
 func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.ID, fx *Effects) (int64, []jobid.ID) {
 	s.changes.listsHere = false
+	if pos == 0 {
+		s.resetSharing()
+	}
 	if !s.HasLists() || !s.follows(s.view.Leader) || planted.Is(planted.NoGather) {
 		s.passesOn = s.follows(s.view.Leader)
 		return -1, ids
@@ -65,14 +67,16 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 		switch {
 		case j.state == stateQueued && (unclaimed || s.needsHandover(h)):
 			s.noteMisplaced(q)
-		case !j.leaderServes() && !s.leaderHolds(h):
+		case !s.leaderHolds(h):
 		case j.state == stateAcked:
 			s.notePastElement(now, &j.id)
 			if question.Step == wire.AskAgain || !leader.In(s.confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
 			}
 		case s.reportBusy(now, h, leader, fx), unclaimed:
-			if s.leaderHolds(h) && s.shareWithLeader(h, question.Step, fx) {
+			c := s.slots.copies(h)
+			leaderHasIt := j.retry > 0 && question.Step == wire.AskMisplaced && c != nil && leader.Has(c.node)
+			if !leaderHasIt && s.shareWithLeader(h, fx) {
 				ids = append(ids, j.id)
 			}
 		case j.state == stateQueued || question.Step == wire.AskAll || !s.slots.copies(h).queuedAt(s.view.Leader):
@@ -117,12 +121,10 @@ func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effec
 }
 
 // shareWithLeader makes the leader a holder of a job that it must not queue, and reports whether to offer the job.
-func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
-	c, leader := s.slots.copies(h), s.view.Leader
-	once := s.slots.get(h).retry == 0
-	leaderHasIt := !once && step == wire.AskMisplaced && c != nil && c.node == leader
-	staysHere := once && !s.movesToLeader(h)
-	if staysHere || s.isExternal(h) || leaderHasIt {
+func (s *protocol) shareWithLeader(h uint32, fx *Effects) bool {
+	leader := s.view.Leader
+	staysHere := s.slots.get(h).retry == 0 && !s.movesToLeader(h)
+	if staysHere || s.isExternal(h) {
 		return false
 	}
 	var newHolder bool
@@ -132,10 +134,13 @@ func (s *protocol) shareWithLeader(h uint32, step wire.Step, fx *Effects) bool {
 	return true
 }
 
-// movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader's limits must count.
+// movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader must count. After its
+// delivery, only limits do.
 func (s *protocol) movesToLeader(h uint32) bool {
 	j, v := s.slots.get(h), s.view
-	if j.retry > 0 || s.queues[j.queue].limiter == nil || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
+	q := s.queues[j.queue]
+	counts := q.limiter != nil || s.isList(q) && !j.isSpent()
+	if j.retry > 0 || !counts || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
 		return false
 	}
 	return j.state == stateDead || j.isActive() && !s.handedOver(h)
@@ -227,17 +232,22 @@ func (s *protocol) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int)
 	}
 	for ; done < len(ids) && len(fx.Outbox.Buf) < room; done++ {
 		if s.follows(leader) && s.lives(&ids[done]) {
-			switch h := s.index.Find(&ids[done]); {
-			case !s.holders(h).Has(leader):
-			case s.movesToLeader(h):
-				s.moveToLeader(now, h, fx)
-			case s.slots.get(h).retry > 0:
-				s.slots.copies(h).noteGiven(leader)
-				s.sendCopy(now, h, nodeset.Of(leader), fx)
-			}
+			s.copyToLeader(now, s.index.Find(&ids[done]), fx)
 		}
 	}
 	return done
+}
+
+// copyToLeader sends the leader a job after shareWithLeader or leaveToLeader.
+func (s *protocol) copyToLeader(now int64, h uint32, fx *Effects) {
+	switch leader := s.view.Leader; {
+	case !s.holders(h).Has(leader):
+	case s.movesToLeader(h):
+		s.moveToLeader(now, h, fx)
+	case s.slots.get(h).retry > 0:
+		s.slots.copies(h).noteGiven(leader)
+		s.sendCopy(now, h, nodeset.Of(leader), fx)
+	}
 }
 
 // Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at

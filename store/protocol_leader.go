@@ -7,7 +7,8 @@ import (
 	"github.com/disqo/disqo/store/planted"
 )
 
-// The jobs of a list are queued at the leader. A queue is a list while a node has elements of it, or has a mark for it.
+// The jobs of a list are queued at the leader. A queue is a list while a node has jobs of it whose kind the leader serves,
+// or has a mark for it.
 // A queue with a limiter counts as one, too. It needs no mark, because all nodes know its rules.
 //
 // Before the leader changes a list, it must have the jobs that ADDJOB has queued at other nodes. So it asks all
@@ -15,8 +16,8 @@ import (
 // job that enters it nevertheless. A mark expires, so a queue that no list command changes any more is leaderless again. The
 // leader relies on it for less than half of that time. Reads mark nothing; see shard_survey.go.
 
-// Yield is called when the leader asks for a queue. With keep, it marks the queue. It begins to pass the queued jobs on,
-// and reports whether the leader has all that it can get.
+// Yield is called when the leader asks for a queue. With keep, it marks the queue. It begins to pass the queued jobs on
+// and to share the others, and reports whether the leader has all that it can get.
 func (s *protocol) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool) {
 	q := s.lookup(name)
 	lacksMark := keep && s.markOf(name) == nil
@@ -25,7 +26,7 @@ func (s *protocol) Yield(now int64, name []byte, keep bool, fx *Effects) (done b
 		return true
 	case s.view.Role.leads() && !lacksMark:
 	case keep: // also at the leader, which must not give away the jobs that arrive
-		s.setMark(name, &mark{until: now + markLasts})
+		s.setMark(name, &mark{until: now + markLasts, leaders: s.markOf(name).knownTo().With(s.view.Leader)})
 	case q != nil:
 		q.list.mark = &mark{until: now + markLasts}
 	}
@@ -37,10 +38,12 @@ func (s *protocol) Yield(now int64, name []byte, keep bool, fx *Effects) (done b
 		if q.waiters.len == 0 {
 			s.cancelRequest(q, fx)
 		}
+		shares := s.mayPass(now) && !s.share(q)
 		if s.hasMisplaced(q) {
 			s.passToLeader(now, q, fx)
 		}
-		if s.hasMisplaced(q) && now >= s.passAt {
+		passes := s.hasMisplaced(q) && now >= s.passAt
+		if shares || passes {
 			return false
 		}
 	}
@@ -100,22 +103,26 @@ func (s *protocol) noteMisplaced(q *queue) {
 	}
 }
 
-// PassMisplaced hands some jobs over that are queued here and belong at the leader. more says that it can go on
+// PassMisplaced hands some jobs over that are queued here and belong at the leader, or shares others. more says that it can go on
 // when the link has room.
 func (s *protocol) PassMisplaced(now int64, fx *Effects) (more bool) {
-	if len(s.misplaced) == 0 || !s.mayPass(now) {
+	if !s.HasMisplaced() || !s.mayPass(now) {
 		return false
+	}
+	if len(s.misplaced) == 0 {
+		s.shareSome(now, fx)
+		return s.HasMisplaced()
 	}
 	q := s.misplaced[0]
 	s.misplaced[0], s.misplaced, q.list.misplaced = nil, s.misplaced[1:], false
 	if s.hasMisplaced(q) {
 		s.passToLeader(now, q, fx)
 	}
-	return len(s.misplaced) > 0
+	return s.HasMisplaced()
 }
 
 // HasMisplaced reports whether PassMisplaced may have something to do.
-func (s *protocol) HasMisplaced() bool { return len(s.misplaced) > 0 }
+func (s *protocol) HasMisplaced() bool { return len(s.misplaced) > 0 || s.sharing.isDue() }
 
 // AwaitsSlowLeader reports whether misplaced jobs wait here because the leader's link is up, but does not answer in time.
 func (s *protocol) AwaitsSlowLeader() bool {
@@ -127,6 +134,7 @@ func (s *protocol) AwaitsSlowLeader() bool {
 func (s *protocol) sweepList(now int64, q *queue, fx *Effects) {
 	if m := q.list.mark; m != nil && now >= m.until {
 		q.list.mark = nil
+		q.list.unshared = q.list.unshared || !s.isList(q) // the leader may drop its copies now
 	}
 	if s.sharePause(now, q, fx); s.passesOn {
 		s.noteMisplaced(q)
@@ -142,11 +150,15 @@ func (s *protocol) needsNoRequest(now int64, q *queue) bool {
 	return q.waiters.len == 0 && s.isList(q)
 }
 
-// pickSuccessors returns up to n nodes for the copies of an element: those that would succeed the leader. If there are
-// zones, each is in another one.
+// pickSuccessors returns up to n nodes for the copies of a job that the leader serves: the leader, or those that would succeed it. If
+// there are zones, each is in another one.
 func (s *protocol) pickSuccessors(n int) (out nodeset.Set) {
 	able := s.view.Linked.Minus(s.view.Full).Minus(s.refusers)
-	for _, node := range s.view.Successors {
+	nodes := s.view.Successors
+	if s.follows(s.view.Leader) {
+		nodes = []uint16{s.view.Leader}
+	}
+	for _, node := range nodes {
 		if len(s.view.Zones) > 0 {
 			able = s.view.Zones.apart(able, out.With(nodeset.Self))
 		}

@@ -346,7 +346,7 @@ func (s *protocol) onSurplus(now int64, from uint16, m *wire.Surplus, fx *Effect
 // for it.
 func (s *protocol) onlyHolds(h uint32) bool {
 	j := s.slots.get(h)
-	gathers := s.view.Role.leads() && (j.leaderServes() || s.leaderHolds(h)) // it may be about to queue its copy
+	gathers := s.view.Role.leads() && s.leaderHolds(h) // it may be about to queue its copy
 	return j.isActive() && s.class(h) == ClassActive && j.state != stateLeased && !gathers
 }
 

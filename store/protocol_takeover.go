@@ -80,10 +80,21 @@ func (s *protocol) isGone(node uint16) bool {
 	return node != nodeset.Self && (s.view.Gone.Has(node) || !s.view.Known.Has(node))
 }
 
-// isOverdue reports whether the owner of a job with copies has been absent for the job's RETRY.
+// isOverdue reports whether the owner of a job with copies has been absent for the job's RETRY, or is absent and keeps the job
+// from the leader.
 func (s *protocol) isOverdue(h uint32) bool {
 	silence, absent := s.view.Absent[s.slots.copies(h).node]
-	return absent && s.slots.get(h).retryMillis() <= silence
+	return absent && (s.slots.get(h).retryMillis() <= silence || s.leaderAwaits(h))
+}
+
+// leaderAwaits reports whether the leader serves the queue of a job with copies, and gets the job only by a takeover. The owner must know
+// that too, so that it locates the job when it thaws.
+func (s *protocol) leaderAwaits(h uint32) bool {
+	j := s.slots.get(h)
+	if j.leaderServes() {
+		return !s.isGathered(h)
+	}
+	return s.queues[j.queue].list.mark.knownTo().Has(s.slots.copies(h).node)
 }
 
 // isAbandoned reports whether the owner of a job with copies has lost it to the other holders.

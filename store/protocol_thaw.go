@@ -9,14 +9,14 @@ const AnyRetry = 1 << 62
 // come before any other change. As after a restart, the jobs that others hold too leave their queues until locating has
 // shown that no other node has them, and nothing is queued without asking. It writes nothing to the AOF.
 //
-// It covers the elements of lists, and the jobs with a RETRY of up to maxRetry milliseconds; see View.Absent.
+// It covers the jobs of lists, and the jobs with a RETRY of up to maxRetry milliseconds; see View.Absent.
 func (s *protocol) Thaw(now, maxRetry int64) {
 	if planted.Is(planted.NoThaw) {
 		return
 	}
 	for pos := int64(0); pos >= 0; {
 		pos = s.walk(pos, slabSlots, func(h uint32) {
-			if j := s.slots.get(h); j.leaderServes() || j.retryMillis() <= maxRetry {
+			if j := s.slots.get(h); j.leaderServes() || s.queues[j.queue].list.mark != nil || j.retryMillis() <= maxRetry {
 				s.thawJob(now, h)
 			}
 		})

@@ -78,6 +78,9 @@ func (s *queueTable) insert(h uint32, j *slot, q *queue) {
 	q.refs++
 	s.touched.touch(q.num)
 	s.countKind(q, h, j, 1)
+	if !q.list.unshared {
+		q.list.unshared = !s.isList(q) || !s.follows(s.view.Leader) || !s.holders(h).Has(s.view.Leader)
+	}
 	if j.state != stateAcked {
 		q.bytes += int64(j.bodyLen)
 	}

@@ -84,6 +84,8 @@ type list struct {
 	passedAt   int64   // when a job was last handed over to the leader, in milliseconds
 	served     int32   // jobs that the leader serves, in whatever state
 	elements   int32   // those of them that are elements or members
+	unshared   bool    // the leader may lack some of its jobs; see protocol_sharing.go
+	sharing    bool    // the queue is in protocol.sharing
 	offeredIn  uint32  // the round in which the leader was last told about the list
 	mark       *mark   // nil: it has none; see protocol_leader.go
 	expiry     *expiry // nil if nobody has set one

@@ -4,9 +4,10 @@ import (
 	"hash/fnv"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
-// A mark says that the leader serves a queue although it has no elements here. protocol_leader.go has the rules.
+// A mark says that the leader serves a queue although it has no job here of a kind that says so. protocol_leader.go has the rules.
 
 const (
 	markLasts   = 25_000 // milliseconds
@@ -23,6 +24,16 @@ type mark struct {
 	askedAt  int64  // when that round began
 	renewed  bool   // the next round has begun
 	jobsLeft bool   // in that round, a follower owned jobs that it could not hand over
+
+	leaders nodeset.Set // that have asked for the queue since it has had a mark
+}
+
+// knownTo returns nodes that are sure to have a mark too. m may be nil.
+func (m *mark) knownTo() nodeset.Set {
+	if m == nil {
+		return nodeset.Set{}
+	}
+	return m.leaders
 }
 
 // marks has the marks of a shard by the hashes of their names, because a queue need not exist to have one.
@@ -141,7 +152,7 @@ func (s *queueTable) MayMark() bool { return len(s.marks.recent) < marksMax }
 // NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began. jobsLeft says
 // that HasOtherJobs was true at one of them.
 func (s *queueTable) NoteGathered(name []byte, round uint64, askedAt int64, jobsLeft bool) {
-	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt, jobsLeft: jobsLeft})
+	s.setMark(name, &mark{until: askedAt + markLasts, round: round, askedAt: askedAt, jobsLeft: jobsLeft, leaders: s.markOf(name).knownTo()})
 }
 
 // UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no
@@ -155,7 +166,7 @@ func (s *queueTable) UnmarkedLists(now int64, n int) (names [][]byte) {
 			continue
 		}
 		if m := q.list.mark; !s.trusts(now, m) && !m.isBeingRenewed(now) {
-			q.list.mark = &mark{until: now + markLasts, askedAt: now, renewed: true}
+			q.list.mark = &mark{until: now + markLasts, askedAt: now, renewed: true, leaders: m.knownTo()}
 			names = append(names, []byte(q.name))
 		}
 	}

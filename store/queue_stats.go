@@ -100,3 +100,18 @@ func (s *queueTable) recountDead(h uint32) {
 		s.countDead(h, true)
 	}
 }
+
+// ClusterShare is Inventory with those leased, delayed and dead jobs that this node adds to the cluster's numbers. The leader counts all
+// of a queue that it serves. Each node counts its own of any other queue, so that statistics move no jobs.
+func (s *queueTable) ClusterShare(now int64, name []byte, leads bool) Inventory {
+	in, q := s.Inventory(now, name), s.lookup(name)
+	switch {
+	case q == nil, s.view.Role == Standalone:
+	case q.limiter == nil && !s.IsList(now, name):
+		in.Leased, in.Dead = int(q.leased)+q.inherited.Leased, int(q.deadHere)
+		in.Delayed = q.countsOf().Jobs[ClassDelayed] + q.inherited.Delayed
+	case !leads:
+		in.Leased, in.Delayed, in.Dead = 0, 0, 0
+	}
+	return in
+}

@@ -85,6 +85,12 @@ func (qs *Queues) Inventory(name []byte) (in store.Inventory) {
 	return in
 }
 
+// ClusterShare counts those jobs of a queue that no other node counts.
+func (qs *Queues) ClusterShare(name []byte, leads bool) (in store.Inventory) {
+	qs.withAgenda(name).Read(func(s *store.Shard) { in = s.ClusterShare(qs.clock.Now(), name, leads) })
+	return in
+}
+
 // ChangeFirst runs a command for the first count jobs of a queue in a phase, and returns how many have changed. The command must end
 // that phase.
 func (qs *Queues) ChangeFirst(name []byte, phase store.State, count int, op wire.Op, logged *shards.AOFPos) (done int, err error) {
