@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// Each node knows its own connections, and may have queued jobs that ADDJOB has added. So the leader asks all nodes for their numbers.
+// Each node knows its own connections, and may have jobs that ADDJOB has added. So the leader asks all nodes for their numbers.
 // A node that does not answer is left out.
 
 // censusPart takes the id of the leader, and a tube or "" for all.
@@ -69,7 +69,7 @@ func (sv *Service) answerCensus(s *session.Session, args [][]byte) {
 	if leads := string(args[1]) == s.Node.Self.ID(); len(args[2]) > 0 {
 		sv.addTube(s, &c, string(args[2]), leads)
 	} else {
-		for name := range sv.names(s, leads) {
+		for name := range sv.names(s) {
 			sv.addTube(s, &c, name, leads)
 		}
 		sv.addConnections(&c)
@@ -80,9 +80,9 @@ func (sv *Service) answerCensus(s *session.Session, args [][]byte) {
 }
 
 // names returns the queues and tubes for which this node may have numbers.
-func (sv *Service) names(s *session.Session, leads bool) map[string]bool {
+func (sv *Service) names(s *session.Session) map[string]bool {
 	names := map[string]bool{defaultTube: true}
-	s.Node.Shards.ScanQueues(0, -1, leads, func(q store.QueueStat) bool {
+	s.Node.Shards.ScanQueues(0, -1, true, func(q store.QueueStat) bool {
 		names[q.Name] = true
 		return true
 	})
@@ -94,16 +94,13 @@ func (sv *Service) names(s *session.Session, leads bool) map[string]bool {
 	return names
 }
 
-// addTube adds the numbers of a tube. The leader alone counts the jobs that are not queued, since it holds them.
+// addTube adds the numbers of a tube.
 func (sv *Service) addTube(s *session.Session, c *census, name string, leads bool) {
 	if !maySee(s, name) {
 		return
 	}
-	in := s.Node.Queues.Inventory([]byte(name))
-	one := census{Urgent: in.Urgent, Ready: in.Queued, Waiting: in.Blocked}
-	if leads {
-		one.Reserved, one.Delayed, one.Buried = in.Leased, in.Delayed, in.Dead
-	}
+	in := s.Node.Queues.ClusterShare([]byte(name), leads)
+	one := census{Urgent: in.Urgent, Ready: in.Queued, Waiting: in.Blocked, Reserved: in.Leased, Delayed: in.Delayed, Buried: in.Dead}
 	sv.mu.Lock()
 	if t := sv.tubes[name]; t != nil {
 		one.tubeCounts = *t
