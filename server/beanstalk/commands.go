@@ -84,6 +84,7 @@ func (sv *Service) addCommands(commands *session.Commands) {
 		commands.AddTranslated(cmd)
 	}
 	commands.Parts[censusPart] = session.Part{Run: sv.answerCensus, Arity: 3}
+	commands.Parts[consumerPart] = session.Part{Run: answerConsumer, Arity: 2}
 }
 
 // numberIn returns a number that a Conn or a command has written.

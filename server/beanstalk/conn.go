@@ -68,6 +68,7 @@ func (c *Conn) translate(r *request) {
 	switch n := r.numbers[:]; r.verb {
 	case put:
 		if c.s.Node.Self.Leaving() {
+			c.s.SendAway()
 			c.answer(draining)
 		} else {
 			c.command(put, c.used, n[:3]...)

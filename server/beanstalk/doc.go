@@ -10,6 +10,7 @@
 //	conn.go          requests become commands
 //	commands.go      the table of these commands; jobs.go and stats.go run them at the leader
 //	replies.go       their replies become bytes
+//	resume.go        a worker goes on over another connection
 //	reservations.go  DEADLINE_SOON
 //	service.go       what a node counts; census.go adds that up for the cluster
 package beanstalk

@@ -9,7 +9,6 @@ import (
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -63,13 +62,25 @@ func look(s *session.Session, args [][]byte, see func(store.Status)) (found bool
 
 func maySee(s *session.Session, queue string) bool { return isTube(queue) && s.User().Queue(queue) }
 
+// runReserveJob also resumes a reservation whose connection is lost, or which an earlier attempt of the same command has made.
 func runReserveJob(s *session.Session, args [][]byte) {
-	var id jobid.ID
+	var job wire.Target
 	var tube string
-	if !look(s, args, func(st store.Status) { id, tube = st.ID, st.Queue }) {
+	var holder wire.Consumer
+	found := look(s, args, func(st store.Status) {
+		job, tube = wire.Target{ID: st.ID, Token: st.Token}, st.Queue
+		if st.Phase == store.Active && st.Retry > 0 {
+			holder = st.History.Consumer
+		}
+	})
+	if !found {
 		return
 	}
-	if replied, err := s.Lease([]byte(tube), &id, extrasIn(args)); err != nil {
+	isRepeated := holder == consumerIn(args) && s.Repeats()
+	if !isRepeated && !isLost(s, holder) {
+		job.Token = 0
+	}
+	if replied, err := s.Lease([]byte(tube), &job, extrasIn(args)); err != nil {
 		s.Fail(err)
 	} else if !replied {
 		s.Reply.BulkString(notFound)
@@ -88,21 +99,15 @@ func replyChange(s *session.Session, args [][]byte, word string, done bool, err 
 	s.Reply.B = append(append(append(append(append(s.Reply.B, '+'), word...), ' '), args[2]...), crlf...)
 }
 
-// runDelete also deletes a job whose consumer has lost its node. That worker has connected again, and its work is done.
 func (sv *Service) runDelete(s *session.Session, args [][]byte) {
 	var tube string
-	var other wire.Consumer
-	deleteAs := func(consumer wire.Consumer) (bool, error) {
+	done, err := orResume(s, args, func() (bool, error) {
 		return s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, func(st store.Status) (queueing.Decision, bool) {
-			tube, other = st.Queue, st.History.Consumer
-			isFree := st.Phase != store.Active || st.History.Consumer == consumer
+			tube = st.Queue
+			isFree := st.Phase != store.Active || st.History.Consumer == consumerIn(args)
 			return queueing.Decision{Command: wire.Command{Op: wire.OpAck}}, isFree && maySee(s, tube)
 		})
-	}
-	done, err := deleteAs(consumerIn(args))
-	if !done && other != 0 && !s.Node.Peers.Reaches(other) {
-		done, err = deleteAs(other)
-	}
+	})
 	if done {
 		sv.count(s, tube, tubeCounts{Deletes: 1})
 	}
@@ -113,7 +118,7 @@ func (sv *Service) runDelete(s *session.Session, args [][]byte) {
 // changeReserved runs a command for a job that the client has reserved.
 func changeReserved(s *session.Session, args [][]byte, word string, d queueing.Decision) {
 	needless := false
-	done, err := s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, func(st store.Status) (queueing.Decision, bool) {
+	decide := func(st store.Status) (queueing.Decision, bool) {
 		wasLast := st.History.Consumer == consumerIn(args) && maySee(s, st.Queue)
 		if d.Op == wire.OpWorking {
 			needless = wasLast && st.Retry == 0 // its delivery never ends
@@ -121,7 +126,8 @@ func changeReserved(s *session.Session, args [][]byte, word string, d queueing.D
 			needless = wasLast && st.Phase != store.Active && s.Repeats()
 		}
 		return d, wasLast && st.Phase == store.Active
-	})
+	}
+	done, err := orResume(s, args, func() (bool, error) { return s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, decide) })
 	replyChange(s, args, word, done || needless, err)
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/wire"
 )
 
 // Service has what the connections of a node share. It is safe for concurrent use.
@@ -54,7 +53,7 @@ func (sv *Service) Connect(s *session.Session) *Conn {
 	defer sv.mu.Unlock()
 	sv.conns[c] = struct{}{}
 	sv.connections++
-	c.consumer = strconv.AppendUint(nil, uint64(wire.NewConsumer(s.Node.Self.StartID, uint32(sv.connections))), 10)
+	c.consumer = strconv.AppendUint(nil, uint64(s.Consumer()), 10)
 	return c
 }
 

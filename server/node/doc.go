@@ -8,6 +8,7 @@
 //	rulebook      the settings of queues
 //	queueing      add, fetch, push, move and purge at this node
 //	errand        run a command at the owner of a job
+//	consumers     check leases against the connections that they name
 //	intake        admit the messages of peers to the shards
 //	recovery      repair what the loss of a node or a link has damaged
 //	departure     hand the jobs over before the node leaves or stops

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/clustertime"
+	"github.com/disqo/disqo/server/node/consumers"
 	"github.com/disqo/disqo/server/node/departure"
 	"github.com/disqo/disqo/server/node/errand"
 	"github.com/disqo/disqo/server/node/intake"
@@ -49,6 +50,7 @@ type shared struct {
 	AOF       *persistence.AOF
 	Recovery  *recovery.Recovery
 	Departure *departure.Departure
+	Consumers *consumers.Consumers
 	Leader    *leader.Leader
 	Searcher  *search.Searcher
 	Asker     *ask.Asker
@@ -91,6 +93,7 @@ func New(o Options) (*Node, error) {
 	n.Queues = queueing.New(c, p, ss, &n.Rules, n.Stats)
 	n.Queues.SetDefaults(defaultRepl, defaultSync)
 	n.Errands = errand.New(c, n.Waits, p, ss, o.ErrorText)
+	n.Consumers = consumers.New(c, p, ss, &n.Errands)
 	n.Lookups = lookup.New(c, n.Waits, p, ss, o.Watched)
 	n.Searcher = search.New(c, ss)
 	n.Asker = ask.New(c, n.Waits, p, o.OnQuestion)

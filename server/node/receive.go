@@ -46,6 +46,9 @@ func (n *Node) receiveOne(from nodeset.ID, peer *peers.Sender, session uint64, k
 	case wire.KindClock:
 		err = n.Time.Receive(peer.Number, payload)
 	case wire.KindCommand:
+		if wire.IsLeaseCheck(payload) {
+			return n.Consumers.Receive(payload)
+		}
 		err = n.Errands.ReceiveCommand(peer.Number, payload)
 	case wire.KindForward:
 		err = n.Leader.ReceiveForward(peer.Number, payload)

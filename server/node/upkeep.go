@@ -25,6 +25,8 @@ func (n *Node) upkeep(now int64) {
 		n.UpdateView()
 	}
 	n.Recovery.TakeOver() // also without peers: the other holders may have been forgotten
+	n.Errands.Upkeep()
+	n.Consumers.Upkeep(now)
 	if hasPeers {
 		n.Leader.Upkeep()
 		n.Surveys.Upkeep()

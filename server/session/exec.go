@@ -78,7 +78,10 @@ func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, refusal str
 		return cmd, nil, "LOADING Disqo is loading the dataset in memory"
 	}
 	if sick := s.Sickness(); sick != nil && s.guest == nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
-		return cmd, nil, sickError(sick)
+		return cmd, nil, s.sickError(sick)
+	}
+	if s.sentAway && cmd.Flags&catalog.Write != 0 { // the client has stayed
+		s.sentAway = s.Node.Self.Leaving()
 	}
 	if s.tx != nil && cmd.Flags&catalog.NotInMulti != 0 {
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
@@ -199,6 +202,7 @@ func (s *Session) Errorf(format string, a ...any) { s.Reply.Error(fmt.Sprintf(fo
 const keepIDs = 64
 
 // sickError is the error of a node that cannot work. It has the code for which clients go to another node.
-func sickError(sick *broker.Sickness) string {
+func (s *Session) sickError(sick *broker.Sickness) string {
+	s.SendAway()
 	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason
 }

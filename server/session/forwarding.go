@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A follower forwards the requests of a client over a stream to a session at the leader (guest.go). It has checked the
@@ -39,6 +40,7 @@ type setup struct {
 	user     *acl.User
 	name     *string
 	worker   *broker.Worker
+	consumer wire.Consumer
 }
 
 // place says where a command of a forwarded transaction runs. SELECT runs at both nodes.
@@ -60,10 +62,14 @@ func (s *Session) forward(r *request) bool {
 		return false
 	}
 	s.asksLeader(r)
-	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User(), s.Client.Name.Load(), s.worker}); now != l.setup {
+	if s.worker != nil {
+		s.Consumer() // it may ask for held jobs
+	}
+	if now := (setup{s.Reply.Proto, s.Client.Database.Load(), s.User(), s.Client.Name.Load(), s.worker, s.tie.Consumer}); now != l.setup {
 		l.setup = now
 		b := message.AppendNumbers(append(l.stream.Begin(), message.Setup), uint64(s.Node.Leader.Term()), uint64(now.proto), uint64(now.database))
-		l.stream.End(s.appendIdentity(message.AppendText(b, []byte(now.user.ForwardedRules()))))
+		b = s.appendIdentity(message.AppendText(b, []byte(now.user.ForwardedRules())))
+		l.stream.End(message.AppendNumbers(b, uint64(now.consumer), uint64(s.streams)))
 	}
 	if r.sentAt = s.Node.Clock.Now(); r.marked {
 		l.stream.End(appendMark(append(l.stream.Begin(), message.Mark), &r.pushMark, r.sentAt))
@@ -99,6 +105,7 @@ func (s *Session) openStream(idle bool) bool {
 	}
 	if l.stream == nil {
 		l.stream, l.epoch = s.Node.Leader.OpenStream(s.wake), epoch
+		s.streams++
 	}
 	return l.stream != nil
 }
@@ -218,6 +225,7 @@ func (s *Session) watchBlocked() {
 	stopsHTTP := s.stopped && s.Client.HTTP
 	if s.leavingEndsWait(!s.requests.line[0].cmd.IsGetJob) || stopsHTTP {
 		why = broker.UnblockLeaving
+		s.SendAway()
 	}
 	switch {
 	case s.stopped && !s.Client.HTTP: // see Stop
@@ -337,7 +345,7 @@ func (s *Session) mergeExec(r *request, replies []byte) {
 	}
 }
 
-// closeStream ends the stream. Its requests are not forwarded any more. gone says that the client has gone.
+// closeStream ends the stream. Its requests are not forwarded any more. gone says that the client has crashed.
 func (s *Session) closeStream(gone bool) {
 	l := &s.link
 	if l.stream == nil {
@@ -346,6 +354,9 @@ func (s *Session) closeStream(gone bool) {
 	l.stream.Close(message.AppendNumbers(nil, l.seen, message.NumberOf(gone)))
 	s.setBlocked(false)
 	s.takeOverHeld(gone)
+	if l.setup.consumer != 0 {
+		s.Node.Consumers.Cut(wire.Tie{Consumer: l.setup.consumer, Stream: s.streams, Place: uint32(l.seen)})
+	}
 	*l, s.requests.sent, s.leaderDeliveries = link{}, 0, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/server/forward/message"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Guest is the session at the leader of a client of another node. Its owner repeats these steps until Over is true, and
@@ -134,6 +135,9 @@ func (g *Guest) setUp(f *message.Reader) bool {
 	term := int64(f.Number())
 	ok := g.s.adoptSetup(f)
 	origin, name := readIdentity(f)
+	if len(f.Rest) > 0 { // version 0.4 does not name the connection
+		g.s.tie = wire.Tie{Consumer: wire.Consumer(f.Number()), Stream: uint32(f.Number())}
+	}
 	if !ok || f.Bad {
 		return false
 	}

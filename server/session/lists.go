@@ -135,6 +135,7 @@ func (s *Session) awaitElement(p *Pop) {
 	case s.InExec, waiting.Timeout == 0 && !p.Blocks:
 		p.none(&s.Reply)
 	case s.takesNoWaits(true):
+		s.SendAway()
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })

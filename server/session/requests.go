@@ -305,7 +305,7 @@ func (s *Session) tryRequest(r *request) bool {
 	}
 	switch over := now >= s.requests.until || s.stopped; {
 	case sick != nil:
-		s.failRequest(sickError(sick))
+		s.failRequest(s.sickError(sick))
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && s.givesUpOnLeader(over):
 		s.runRequest(r)
 	case over:

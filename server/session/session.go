@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/consumers"
 	"github.com/disqo/disqo/server/node/lookup"
 	"github.com/disqo/disqo/server/node/publish"
 	"github.com/disqo/disqo/server/node/queueing"
@@ -69,9 +70,11 @@ type Session struct {
 	halted          bool                     // the last result of Halt, or of the same check in Settle
 	stopped         bool                     // Stop was called
 	translated      bool                     // see Translate
+	sentAway        bool                     // see SendAway
 
 	requests     requests // commands that wait for the leader
 	link         link     // to the leader
+	streams      uint32   // the number of its latest stream
 	guest        *Guest   // nil if the client is one of this node
 	history      history  // of the current command
 	census       *census  // for the current command; nil if it has none
@@ -93,6 +96,7 @@ type Session struct {
 	pops             int                       // how many of them were popped from lists
 	worker           *broker.Worker            // nil until the client asks for jobs
 	held             []heldJob                 // see held.go
+	tie              wire.Tie                  // of the next held jobs that this node delivers
 	heldMost         int                       // when to look which of them are done
 	fetchedBytes     int                       // the size of the last reply to a GETJOB that found jobs
 	ids              []queueing.Delivered      // reused by endPops
@@ -245,7 +249,8 @@ func (s *Session) Close(sent, arrived uint64) {
 		s.endJobWait()
 	}
 	s.Flush()
-	s.closeStream(!s.Stopping())
+	end := s.howEnded()
+	s.closeStream(end == consumers.Crashed)
 	s.cancel(s.pendingAdds)
 	s.pendingAdds = nil
 	for i := range s.sent {
@@ -256,7 +261,7 @@ func (s *Session) Close(sent, arrived uint64) {
 			d.Return(s.Node)
 		}
 	}
-	s.returnHeld()
+	s.endHeld(end)
 	s.closeWorker()
 	s.StopTracking()
 	s.stopPushes()

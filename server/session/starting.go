@@ -21,7 +21,7 @@ func (s *Session) mayNeedRules(cmd *Command) bool {
 // decideRoute goes on with the first request, whose route is route.AwaitsRules. It returns false if the request must wait.
 func (s *Session) decideRoute(r *request) bool {
 	if sick := s.Sickness(); sick != nil {
-		s.failRequest(sickError(sick))
+		s.failRequest(s.sickError(sick))
 		return true
 	}
 	mustRun := s.stopped && !r.cmd.IsGetJob

@@ -22,9 +22,9 @@ type GetJob struct {
 	Count   int
 	Timeout int64 // milliseconds; 0: none
 	NoHang  bool
-	Urgent  bool      // it takes one job, the most urgent of all queues
-	job     *jobid.ID // it takes this job; see Lease
-	Shares  []int     // at the leader: the jobs that each queue has at the client's node; see turns.go
+	Urgent  bool         // it takes one job, the most urgent of all queues
+	job     *wire.Target // it takes this job; see Lease
+	Shares  []int        // at the leader: the jobs that each queue has at the client's node; see turns.go
 	Extras
 }
 
@@ -37,10 +37,6 @@ type Extras struct {
 	Held     bool // the jobs return when the connection ends
 
 	Consumer wire.Consumer // the jobs remember it, and come with their RETRY; 0: it has no name
-}
-
-func (e Extras) taking() store.Taking {
-	return store.Taking{Token: e.Token || e.Held, Tries: e.Tries, Consumer: e.Consumer}
 }
 
 // Get replies with available jobs, or waits for one.
@@ -65,17 +61,19 @@ func (s *Session) Get(req *GetJob) {
 	case req.NoHang || s.InExec:
 		s.Reply.NullArray()
 	case s.takesNoWaits(req.Consumer != 0):
+		s.SendAway()
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
 }
 
-// Lease is Get for a certain job of a queue, which may be delayed or dead. If it cannot be delivered, there is no reply.
-func (s *Session) Lease(queue []byte, id *jobid.ID, with Extras) (replied bool, err error) {
+// Lease is Get for a certain job of a queue, which may be delayed or dead. With a token, the client resumes that lease. If the job
+// cannot be delivered, there is no reply.
+func (s *Session) Lease(queue []byte, job *wire.Target, with Extras) (replied bool, err error) {
 	s.dropHeld()
 	s.asks([][]byte{queue})
-	got, err := s.fetch(&GetJob{Count: 1, job: id, Extras: with})
+	got, err := s.fetch(&GetJob{Count: 1, job: job, Extras: with})
 	return got > 0, err
 }
 
@@ -112,14 +110,16 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 		return len(s.sent)-first == req.Count || s.ReplyTakesMore(limit, len(j.Body)) // after the last job it needs no space
 	}
 	switch {
+	case req.job != nil && req.job.Token != 0:
+		got, err = s.Node.Queues.Resume(req.job, s.resuming(&req.Extras), &s.Logged, write)
 	case req.job != nil:
-		got, err = s.Node.Queues.Lease(req.job, req.taking(), &s.Logged, write)
+		got, err = s.Node.Queues.Lease(&req.job.ID, s.taking(&req.Extras), &s.Logged, write)
 	case req.Urgent:
-		got, err = s.Node.Queues.FetchUrgent(req.Queues, req.taking(), &s.Logged, write)
+		got, err = s.Node.Queues.FetchUrgent(req.Queues, s.taking(&req.Extras), &s.Logged, write)
 	case req.Shares == nil:
-		got, err = s.Node.Queues.Fetch(req.Queues, req.taking(), req.Count, &s.Logged, write)
+		got, err = s.Node.Queues.Fetch(req.Queues, s.taking(&req.Extras), req.Count, &s.Logged, write)
 	default:
-		got, err = s.Node.Queues.FetchBeside(req.Queues, req.Shares, req.taking(), req.Count, &s.Logged, write)
+		got, err = s.Node.Queues.FetchBeside(req.Queues, req.Shares, s.taking(&req.Extras), req.Count, &s.Logged, write)
 	}
 	if got == 0 {
 		s.Reply.B = s.Reply.B[:from]
@@ -304,7 +304,7 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	if set(w); timeout > 0 {
 		w.until = w.began + timeout
 	}
-	how := w.extras.taking()
+	how := s.taking(&w.extras)
 	if w.pop != nil {
 		how = w.pop.taking(s.ReplyLimit())
 	}
@@ -371,8 +371,9 @@ func (s *Session) endWaitIfOver(done bool) bool {
 	case s.guest != nil:
 		return false
 	case sick != nil && w.takeClaim():
-		s.replyToWaiter(w, sickError(sick))
+		s.replyToWaiter(w, s.sickError(sick))
 	case s.leavingEndsWait(w.followsLeader) && w.takeClaim():
+		s.SendAway()
 		s.replyToWaiter(w, string(fault.ErrLeaving))
 	default:
 		return false

@@ -6,7 +6,7 @@ import "encoding/binary"
 // text comes after its length.
 const (
 	// To the leader. settled is for how many deliveries the client's node has taken responsibility.
-	Setup   = 'S' // term | RESP version | database | the user's rules for queues | the client's node, address, name, id and start
+	Setup   = 'S' // term | RESP version | database | the user's rules for queues | the client's node, address, name, id and start | its consumer and the number of the stream
 	Command = 'C' // settled | milliseconds since the client sent it | nonce | retried | command in RESP
 	Exec    = 'X' // settled | watched lists, each with its version | number of commands | commands in RESP
 	Mark    = 'M' // for the pushes of the next command: two random numbers | node | 1 + milliseconds since the first attempt, or 0

@@ -90,7 +90,7 @@ func TestNodeWithoutACopyReturnsHeldJobs(t *testing.T) {
 	require.Len(t, owner.Fetch("q", 2), 2)
 	owner.Errands.Run(&wire.Order{Command: wire.Command{Op: wire.OpNack, Delay: 60}, Jobs: held[:1]}, nil, &shards.AOFPos{})
 
-	c.Nodes[1].Errands.ReturnToOwners(held, "worker")
+	c.Nodes[1].Errands.ReturnCrashed(held, "worker")
 	c.Run(time.Second)
 	require.Equal(t, []jobid.ID{held[1].ID}, owner.Fetch("q", 1))
 	require.Zero(t, owner.Shards.QueueLen([]byte("q")), "the other job keeps its delay")

@@ -2,53 +2,91 @@ package errand
 
 import (
 	"slices"
+	"sync"
 
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// returnsBatch is how many jobs one order returns.
-const returnsBatch = 1024
+// The jobs of a connection that has ended return by an errand, as after a NACK. No client waits for it, so its answers and the upkeep drive it.
 
-// crashOf returns the command that gives back the held jobs of a worker whose connection has ended.
-func crashOf(worker string) wire.Command {
-	return wire.Command{Op: wire.OpNack, Delay: -1, Free: true, Crashed: true, Worker: worker}
+// returns has these errands. A delivery is in at most one, which bounds their number. No other lock is taken while mu is held.
+type returns struct {
+	mu       sync.Mutex
+	waiting  []*pendingReturn
+	underWay map[wire.Target]bool
 }
 
-// ReturnHeld returns the jobs of those deliveries that are not done. It overwrites held.
-func (es *Errands) ReturnHeld(held []wire.Target, worker string) {
-	held = slices.DeleteFunc(held, func(t wire.Target) bool { return !es.shards.HasDelivery(&t.ID, t.Token) })
-	for batch := range slices.Chunk(held, 1) {
-		es.Run(&wire.Order{Command: crashOf(worker), TakeOver: true, Jobs: batch}, nil, &shards.AOFPos{})
+type pendingReturn struct {
+	jobs []wire.Target
+
+	mu     sync.Mutex // comes before the locks of shards
+	errand *Errand    // nil: it is over
+}
+
+// advance goes on with the errand, and reports whether it is over.
+func (r *pendingReturn) advance() (over bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.errand != nil && r.errand.Step(&shards.AOFPos{}) {
+		r.errand = nil
+	}
+	return r.errand == nil
+}
+
+// ReturnCrashed gives back those of some deliveries that are not over, and counts a crash of a worker for each.
+func (es *Errands) ReturnCrashed(jobs []wire.Target, worker string) {
+	es.beginReturn(wire.Command{Op: wire.OpNack, Delay: -1, Free: true, Crashed: true, Worker: worker}, jobs)
+}
+
+// ReturnBlameless is ReturnCrashed, but counts neither a crash nor the delivery.
+func (es *Errands) ReturnBlameless(jobs []wire.Target) {
+	es.beginReturn(wire.Command{Op: wire.OpNack, Delay: -1, Free: true, Undone: true}, jobs)
+}
+
+// beginReturn ignores errors, because the next check of the leases finds the jobs again.
+func (es *Errands) beginReturn(c wire.Command, jobs []wire.Target) {
+	for batch := range slices.Chunk(es.returns.claim(jobs), errandBatch) {
+		r := &pendingReturn{jobs: batch}
+		_, r.errand = es.Run(&wire.Order{Command: c, TakeOver: es.peers.Size() == 1, Jobs: batch}, func() { r.advance() }, &shards.AOFPos{})
+		es.returns.step(r)
 	}
 }
 
-// ReturnToOwners returns held jobs of which this node has no copy, and waits for no answer. The node that has delivered them may be
-// gone, so it leaves them to the leader if it can; see returnForPeer.
-func (es *Errands) ReturnToOwners(held []wire.Target, worker string) {
-	v := es.peers.View()
-	if to := peers.Working(v); v.Leader != nodeset.Self && to.Has(v.Leader) {
-		es.sendReturns(nodeset.Of(v.Leader), wire.Order{Command: crashOf(worker), TakeOver: true}, held)
-	} else {
-		es.sendReturns(to, wire.Order{Command: crashOf(worker)}, held)
+// Upkeep goes on with the returns that wait for other nodes.
+func (es *Errands) Upkeep() {
+	rs := &es.returns
+	rs.mu.Lock()
+	waiting := rs.waiting
+	rs.waiting = nil
+	rs.mu.Unlock()
+	for _, r := range waiting {
+		rs.step(r)
 	}
 }
 
-// returnForPeer returns the held jobs of another node's client. For those without a copy here it tells all nodes. Only an owner obeys,
-// the token protects a later delivery, and a crash leaves a back-off alone.
-func (es *Errands) returnForPeer(held []wire.Target, worker string) {
-	unknown := slices.DeleteFunc(slices.Clone(held), func(t wire.Target) bool { return es.shards.Get(&t.ID, func(*store.Job) {}) })
-	es.ReturnHeld(held, worker)
-	es.sendReturns(peers.Working(es.peers.View()), wire.Order{Command: crashOf(worker)}, unknown)
+// claim marks deliveries as under way, and returns those that were not.
+func (rs *returns) claim(jobs []wire.Target) (fresh []wire.Target) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, t := range jobs {
+		if !rs.underWay[t] {
+			rs.underWay[t], fresh = true, append(fresh, t)
+		}
+	}
+	return fresh
 }
 
-func (es *Errands) sendReturns(to nodeset.Set, order wire.Order, held []wire.Target) {
-	for batch := range slices.Chunk(held, returnsBatch) {
-		part := order
-		part.Jobs = batch
-		es.peers.Send(to, wire.KindCommand, part.Append, nil)
+// step goes on with a return, and leaves it to Upkeep unless it is over.
+func (rs *returns) step(r *pendingReturn) {
+	over := r.advance()
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if !over {
+		rs.waiting = append(rs.waiting, r)
+		return
+	}
+	for _, t := range r.jobs {
+		delete(rs.underWay, t)
 	}
 }

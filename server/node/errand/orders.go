@@ -30,12 +30,15 @@ type state struct {
 	peers     *peers.Peers
 	errorText func(error) string
 
-	rounds rounds
+	rounds  rounds
+	returns returns
 }
 
 // New returns the Errands of a node.
 func New(c clock.Clock, w *clock.Waits, p *peers.Peers, ss *shards.Shards, errorText func(error) string) Errands {
-	return Errands{&state{clock: c, waits: w, peers: p, errorText: errorText, rounds: rounds{last: p.Self.StartID, inboxes: map[uint64]*inbox{}}}, ss}
+	st := &state{clock: c, waits: w, peers: p, errorText: errorText, rounds: rounds{last: p.Self.StartID, inboxes: map[uint64]*inbox{}}}
+	st.returns.underWay = map[wire.Target]bool{}
+	return Errands{st, ss}
 }
 
 // Through returns the Errands for the shards of a Hold or a Replacement.
@@ -182,8 +185,8 @@ func (es *Errands) ReceiveCommand(from uint16, payload []byte) error {
 		es.rounds.deliver(from, receipts)
 		return nil
 	}
-	if order.Crashed && order.TakeOver { // nobody waits for an answer
-		es.returnForPeer(order.Jobs, order.Worker)
+	if order.Crashed && order.TakeOver && order.Round == 0 { // version 0.4 leaves the errand to the leader
+		es.ReturnCrashed(order.Jobs, order.Worker)
 		return nil
 	}
 	es.meetHolder(from, order.Jobs)
