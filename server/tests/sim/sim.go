@@ -191,6 +191,7 @@ func (s *sim) run() {
 	s.watchMemory()
 	s.watchVerdicts()
 	s.watchJobWaiters()
+	s.watchTies()
 	s.in(settleTime, s.publish)
 	s.in(settleTime, s.clients.declareSchedule)
 	next := 0
