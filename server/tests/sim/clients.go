@@ -18,6 +18,7 @@ type clients struct {
 	forgottenJobs []*job // acknowledged, and known to no node
 	byID          map[jobid.ID]*job
 	kickSentAt    int64 // when the last KICK was sent
+	areTenants    bool  // producers and the clients of lists are limited users, and the latter use database 1
 	loadOver      bool  // the plan is over: consumers only acknowledge
 
 	waitsSince     map[wait]int64        // since when each wait has lasted

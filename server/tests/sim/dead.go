@@ -163,7 +163,7 @@ func (c *clients) checkDead(j *job) (isDead bool) {
 		for _, o := range c.s.procs {
 			if dead && o.alive && slices.Contains(holders, o.node.Self.ID()) {
 				lives, stranger := false, false
-				o.node.Shards.Get(&id, func(v *store.Job) {
+				o.getUnfinished(&id, func(v *store.Job) {
 					lives, stranger = v.State != store.Dead, !slices.Contains(o.node.Peers.Names(v.Holders), p.node.Self.ID())
 				})
 				if c.s.violates("disagree", j, lives, c.s.faultAtHolder(j, forgotten, j.added).when(stranger)) {

@@ -83,6 +83,9 @@
 //	model.go      compares a cluster without faults with a single node
 //	model_commands.go draws its commands from the catalog
 //	model_replies.go  removes from replies what may differ
+//	unrestricted.go   any commands from all clients at once, while a node fails
+//	settings.go      queue defaults, quotas, limited users and databases during the faults
+//	tenants.go       exact counts by state, quotas and results while a node is gone, and afterwards
 //	set_clients.go   programs that use a sorted set during the faults
 //	set_model.go     the sorted set of the list probes
 //	set_probes.go    new scores during a crash or a partition

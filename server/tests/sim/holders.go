@@ -127,7 +127,7 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 
 // checkOutcome checks that WAITJOB says done only for a job that a consumer has acknowledged.
 func (c *clients) checkOutcome(p *proc, j *job, id jobid.ID) {
-	if !p.node.Shards.Get(&id, func(*store.Job) {}) {
+	if !p.getUnfinished(&id, func(*store.Job) {}) {
 		return
 	}
 	done := false
@@ -240,7 +240,7 @@ func (s *sim) watchRepairs() {
 func (c *clients) safeCopies(j *job) (n int) {
 	for _, h := range j.holders {
 		if h.p.alive && !c.s.net.forgotten[h.p.num] {
-			h.p.node.Shards.Get(&j.id, func(v *store.Job) {
+			h.p.getUnfinished(&j.id, func(v *store.Job) {
 				if v.State != store.Acked && v.State != store.WaitRepl {
 					n++
 				}
@@ -268,7 +268,7 @@ func (c *clients) holdersAgree(j *job) bool {
 			return false
 		}
 		for _, id := range j.ids() {
-			h.p.node.Shards.Get(&id, func(v *store.Job) {
+			h.p.getUnfinished(&id, func(v *store.Job) {
 				if v.State == store.Acked {
 					return
 				}

@@ -57,7 +57,7 @@ func (c *clients) checkOneQueue(j *job) {
 	var queuedAt []*proc
 	var known [][]string
 	for _, p := range s.procs {
-		p.node.Shards.Get(&j.id, func(v *store.Job) {
+		p.getUnfinished(&j.id, func(v *store.Job) {
 			if v.State == store.Queued {
 				queuedAt, known = append(queuedAt, p), append(known, p.node.Peers.Names(v.Holders))
 			}

@@ -24,10 +24,6 @@ func (c *clients) planLimits() {
 		q := s.watchLimits(faultyQueue, mix(s.o.Seed, 98))
 		q.misdelivered, c.directives = s.profile.misdelivered > 0, []rules.Setting{{Pattern: q.name, Options: q.options}}
 	}
-	if w := &c.s.profile; w.lists > 0 { // a push has no option for this, and the default outlasts a simulation
-		options, _ := rules.Parse([]string{"RETRY", fmt.Sprint(w.retry)}) // it is valid
-		c.directives = append(c.directives, rules.Setting{Pattern: "q*", Options: options})
-	}
 }
 
 // declareLimits gives a process that starts the settings of its configuration.

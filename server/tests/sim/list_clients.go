@@ -48,8 +48,8 @@ func (c *conn) converse() func(command string, handle func(reply string)) {
 
 // useList connects a program to a node.
 func (c *clients) useList(p *proc, step *Step) {
-	cn, a := p.connect(), step.Arg
-	send := cn.converse()
+	a := step.Arg
+	cn, send := c.connectToLists(p)
 	for range mix(a, 1) % 4 {
 		body, e := c.newElement()
 		send("LPUSH "+inbox+" "+body, func(string) { e.holders = c.s.holdersOf(body) })
@@ -164,7 +164,8 @@ func (s *sim) checkElements() {
 }
 
 func ofListClient(v *store.Job) bool {
-	return v.Queue == inbox || v.Queue == workingList || v.Queue == taskSet || slices.Contains(tubes, v.Queue)
+	name := shortName(v.Queue)
+	return name == inbox || name == workingList || name == taskSet || slices.Contains(tubes, name)
 }
 
 // mayLose returns an excuse if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.
@@ -225,7 +226,7 @@ func (s *sim) removeElements(lists ...string) {
 	for _, p := range s.procs {
 		var ids []jobid.ID
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			if v.State != store.Acked && slices.Contains(lists, v.Queue) {
+			if v.State != store.Acked && slices.Contains(lists, shortName(v.Queue)) {
 				ids = append(ids, v.ID)
 			}
 			return true

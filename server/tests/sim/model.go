@@ -3,14 +3,12 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -50,6 +48,7 @@ type comparison struct {
 	words         int              // bodies and values so far
 	handovers     int              // that nodes of the cluster have received, or got back
 	totalsAreLate bool             // a command of this round may have changed the statistics
+	unrestricted  bool             // commands need not have a certain reply
 	log           []string         // the commands and their replies
 }
 
@@ -60,11 +59,13 @@ type twin struct {
 	got          map[string]int // how often it has got each job
 }
 
-// runComparison runs only the comparison of a seed.
+// runComparison runs only those parts of a seed that have their own nodes.
 func runComparison(o Options) *Result {
 	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History})
-	if s.recoverPanics(s.compareWithOneNode); s.failure == nil {
-		s.recoverPanics(s.compareTubes)
+	for _, part := range []func(){s.compareWithOneNode, s.compareTubes, s.probeTenant} {
+		if s.failure == nil {
+			s.recoverPanics(part)
+		}
 	}
 	s.result.Failure = s.failure
 	return &s.result
@@ -86,9 +87,13 @@ func (s *sim) compareWithOneNode() {
 	m := newComparison(s, rand.New(rand.NewPCG(s.o.Seed, 11)))
 	defer m.end()
 	m.start()
-	for round := range int64(modelRounds) {
-		m.runRound(firstRound + round*roundPeriod)
+	at := int64(firstRound)
+	for range modelRounds {
+		at = m.awaitExpiries(at)
+		m.runRound(at)
+		at += roundPeriod
 	}
+	m.runUnrestricted()
 }
 
 func newComparison(s *sim, rng *rand.Rand) *comparison {
@@ -98,12 +103,8 @@ func newComparison(s *sim, rng *rand.Rand) *comparison {
 }
 
 func (m *comparison) start() {
-	for _, side := range []*side{m.one, m.cluster} {
-		for range side.o.Nodes {
-			side.addNode()
-		}
-		side.gossip()
-	}
+	m.one.startNodes()
+	m.cluster.startNodes()
 	for _, p := range m.cluster.procs {
 		receive := p.links.options.Receive
 		p.links.options.Receive = func(from nodeset.ID, session uint64, kind byte, payloads ...[]byte) {
@@ -117,18 +118,23 @@ func (m *comparison) start() {
 
 // end passes a failure of either system on.
 func (m *comparison) end() {
-	for _, side := range []*side{m.one, m.cluster} {
-		side.endCoroutines()
-		m.s.hash.add(side.hash.sum)
-		m.s.failure = cmp.Or(m.s.failure, side.failure)
-	}
+	m.one.reportTo(m.s)
+	m.cluster.reportTo(m.s)
 }
 
+// reportTo ends a system, and passes its failure on.
+func (s *side) reportTo(parent *sim) {
+	s.endCoroutines()
+	parent.hash.add(s.hash.sum)
+	parent.failure = cmp.Or(parent.failure, s.failure)
+}
+
+func (m *comparison) newSide(nodes int) *side { return newSide(m.s.o, m.rng, nodes) }
+
 // newSide returns a system without faults, whose clocks agree.
-func (m *comparison) newSide(nodes int) *side {
-	o := m.s.o
+func newSide(o Options, rng *rand.Rand, nodes int) *side {
 	s := newSim(Options{Seed: o.Seed, Nodes: nodes, Time: time.Millisecond, Check: o.Check, Job: min(o.Job, 0), History: o.History})
-	s.profile = profile{latency: 1 + m.rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: m.rng.IntN(2)}
+	s.profile = profile{latency: 1 + rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: rng.IntN(2)}
 	s.plan, s.clients.limited, s.clients.directives, s.wholeBrokers = nil, nil, nil, true
 	s.addUser(tenant, "+@all", "~a:*", "~db1:a:*")
 	return &side{sim: s, names: map[string]string{}, ids: map[string]string{}, tokens: map[string][]string{}}
@@ -138,7 +144,6 @@ func (m *comparison) newSide(nodes int) *side {
 const tenant = "tenant"
 
 func (m *comparison) runRound(at int64) {
-	m.advance(at)
 	for len(m.clients) < 2*len(m.cluster.procs) {
 		m.clients = append(m.clients, m.connect(len(m.clients) > 0 && m.rng.IntN(4) == 0))
 	}
@@ -150,7 +155,7 @@ func (m *comparison) runRound(at int64) {
 	if slices.ContainsFunc(allQueues, func(queue string) bool { return m.pausedIn(queue) || m.pausedIn("db1:"+queue) }) {
 		m.one.resumed, m.cluster.resumed = true, true
 	}
-	m.totalsAreLate = m.deleteExpiring() || at == firstRound
+	m.totalsAreLate = at == firstRound
 	m.compareAllJobs()
 	m.totalsAreLate = true
 	for i := 0; i < roundCommands && m.cluster.now < at+roundLength; i++ {
@@ -159,22 +164,21 @@ func (m *comparison) runRound(at int64) {
 	m.compareAllJobs()
 }
 
-// deleteExpiring deletes the jobs that would expire during this round, and reports whether there were any. KICK renews a TTL by whole
-// minutes, so no choice of times avoids that.
-func (m *comparison) deleteExpiring() bool {
-	del, one := argv{"DELJOB"}, m.one.procs[0]
-	for _, name := range slices.Sorted(maps.Keys(m.one.ids)) {
-		id, _, _ := jobid.Parse([]byte(m.one.ids[name]))
-		one.node.Shards.Get(&id, func(j *store.Job) {
-			if j.Expires < one.clock()+answerTime {
-				del = append(del, name)
-			}
+// awaitExpiries moves the time to the first round, from at on, during which no job expires, and returns that time. KICK renews a TTL
+// by whole minutes, so no choice of times avoids such rounds.
+func (m *comparison) awaitExpiries(at int64) int64 {
+	one := m.one.procs[0]
+	for ; ; at += roundPeriod {
+		m.advance(at)
+		expires := false
+		one.node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
+			expires = expires || j.Expires < one.clock()+answerTime
+			return true
 		})
+		if !expires {
+			return at
+		}
 	}
-	if len(del) > 1 {
-		m.compare(m.clients[0], append(del, "CLUSTER"))
-	}
-	return len(del) > 1
 }
 
 func (m *comparison) advance(to int64) {
@@ -242,30 +246,43 @@ func (m *comparison) compare(c *twin, commands ...argv) {
 	mayResume := first.is("PAUSE") && m.pausedIn(string(c.fullName(first[1])))
 	handovers := m.handovers
 	want, got := m.exchange(m.one, c.one, commands), m.exchange(m.cluster, c.cluster, commands)
-	if slices.ContainsFunc(commands, argv.readsAllNodes) && fmt.Sprint(want) != fmt.Sprint(got) {
-		if m.advance(m.cluster.now + spreadTime); m.handovers > handovers { // a job has moved during the read
-			got = m.readAgain(c, commands, want, got)
+	var again []argv
+	if slices.ContainsFunc(commands, argv.readsAllNodes) && !slices.EqualFunc(want, got, reply.agrees) {
+		m.advance(m.cluster.now + spreadTime)
+		switch {
+		case m.handovers == handovers: // no job has moved during the read
+		case len(commands) == 1:
+			m.s.violates(modelCheck, nil, true, readInTransit)
+			got = m.exchange(m.cluster, c.cluster, commands)
+		default:
+			again = m.cutReads(commands, &want[len(want)-1], &got[len(got)-1])
 		}
 	}
-	if m.require(c, commands, reply{parts: want}, reply{parts: got}); mayResume {
+	m.require(c, commands, reply{parts: want}, reply{parts: got})
+	if mayResume {
 		m.advance(m.cluster.now + resumeTime)
+	}
+	for _, read := range again {
+		m.compare(c, read)
 	}
 }
 
-// readAgain repeats a read at the cluster. An EXEC cannot be repeated, so only its other commands are compared.
-func (m *comparison) readAgain(c *twin, commands []argv, want, got []reply) []reply {
+const readInTransit excuse = "a job has moved, so the read is repeated"
+
+// cutReads removes the reads that differ from both replies to an EXEC, which cannot be repeated as a whole. It returns their commands.
+func (m *comparison) cutReads(commands []argv, want, got *reply) (reads []argv) {
 	last := len(commands) - 1
-	if last == 0 {
-		return m.exchange(m.cluster, c.cluster, commands)
+	if !commands[last].is("EXEC") || len(got.parts) != len(want.parts) || slices.ContainsFunc(commands, argv.flushes) {
+		return nil
 	}
-	if model, parts := want[last].parts, got[last].parts; commands[last].is("EXEC") && len(parts) == len(model) {
-		for k, cmd := range commands[last-len(parts) : last] {
-			if cmd.readsAllNodes() && !slices.ContainsFunc(commands, argv.flushes) {
-				parts[k] = model[k]
-			}
+	for k, cmd := range slices.Backward(commands[last-len(got.parts) : last]) {
+		if cmd.readsAllNodes() && !want.parts[k].agrees(got.parts[k]) {
+			m.s.violates(modelCheck, nil, true, readInTransit)
+			want.parts, got.parts = slices.Delete(want.parts, k, k+1), slices.Delete(got.parts, k, k+1)
+			reads = append(reads, cmd)
 		}
 	}
-	return got
+	return reads
 }
 
 // compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups and
@@ -309,7 +326,7 @@ func (c *twin) fullName(queue string) []byte { return c.cluster.s.FullName([]byt
 // require fails if the cluster's reply is not that of the model.
 func (m *comparison) require(c *twin, commands []argv, want, got reply) {
 	m.note(c, fmt.Sprint(commands, ": ", want))
-	if m.s.violates(modelCheck, nil, want.String() != got.String()) {
+	if m.s.violates(modelCheck, nil, !want.agrees(got)) {
 		want, got = firstDifference(want, got)
 		m.s.fail(modelCheck, nil, "node %d of %d replies to %v\n\t%v\nbut a single node replies\n\t%v\nThe commands, with the replies of that node:\n%s",
 			c.cluster.p.num, len(m.cluster.procs), commands, got, want, strings.Join(m.log, "\n"))

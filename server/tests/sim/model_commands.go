@@ -12,7 +12,8 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// This file draws the commands of a comparison. Their names and options come from the catalog.
+// This file draws the commands of a comparison. Their names and options come from the catalog. Whatever it leaves out to keep
+// the replies certain is drawn for unrestricted.go.
 
 // argv is the words of a command.
 type argv []string
@@ -184,7 +185,11 @@ func (m *comparison) draw(c *twin, where place) argv {
 	if !strings.Contains(args, "$options") {
 		args += " $options"
 	}
-	return m.limitScope(c, m.fill(c, strings.ToUpper(name), args))
+	cmd := m.fill(c, strings.ToUpper(name), args)
+	if m.unrestricted {
+		return cmd
+	}
+	return m.limitScope(c, cmd)
 }
 
 // drawTransaction returns the commands from MULTI to its end. The list commands of an EXEC do not wait for the owners or the copies
@@ -274,11 +279,11 @@ func (m *comparison) expand(c *twin, name, word string) []string {
 	case "$delivery":
 		latest := m.recent(m.delivered, "#none")
 		word = m.oneOf(latest, latest, latest, latest+":0", latest+":0", latest+":1", m.recent(m.jobs, "#none"))
-		if m.isFormerConsumer(c, word) {
+		if !m.unrestricted && m.isFormerConsumer(c, word) {
 			word = "#none"
 		}
 	}
-	if name, _, _ := strings.Cut(word, ":"); name[0] == '#' && c.user == tenant && m.addedAt(name) == 0 {
+	if name, _, _ := strings.Cut(word, ":"); !m.unrestricted && name[0] == '#' && c.user == tenant && m.addedAt(name) == 0 {
 		word = "#none" // a cluster knows an ended job for a moment, and would refuse one of another queue
 	}
 	return []string{word}

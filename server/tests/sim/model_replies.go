@@ -54,7 +54,8 @@ func (s *side) nameOf(id, body string) string {
 	}
 	parsed, _, _ := jobid.Parse([]byte(id))
 	for _, p := range s.procs {
-		if body == "" || body == scheduledBody {
+		needsBody := body == "" || body == scheduledBody
+		if needsBody && p.alive {
 			p.node.Shards.Get(&parsed, func(j *store.Job) {
 				if body = string(j.Body); body == scheduledBody {
 					body = j.Key // it has the schedule and the time of the run
@@ -71,6 +72,23 @@ func (s *side) nameOf(id, body string) string {
 type reply struct {
 	text  string
 	parts []reply
+	slack int64 // if the text is a time: by how much it may differ between the two systems
+}
+
+// timeSlack is how much later than the single node the cluster may run a command, in milliseconds.
+const timeSlack = 100
+
+// agrees reports whether two replies are the same, apart from the slack of times.
+func (r reply) agrees(other reply) bool {
+	if r.parts != nil && other.parts != nil {
+		return slices.EqualFunc(r.parts, other.parts, reply.agrees)
+	}
+	if r.slack == 0 || other.slack == 0 {
+		return r.String() == other.String()
+	}
+	a, errA := strconv.ParseInt(r.text, 10, 64)
+	b, errB := strconv.ParseInt(other.text, 10, 64)
+	return errA == nil && errB == nil && max(a-b, b-a) <= r.slack
 }
 
 func parseReply(b []byte) (r reply, rest []byte) {
@@ -116,7 +134,7 @@ func firstDifference(a, b reply) (reply, reply) {
 	}
 	if len(a.parts) == len(b.parts) {
 		for i := range a.parts {
-			if a.parts[i].String() != b.parts[i].String() {
+			if !a.parts[i].agrees(b.parts[i]) {
 				return firstDifference(a.parts[i], b.parts[i])
 			}
 		}
@@ -177,10 +195,18 @@ func (m *comparison) essence(from *side, cmd argv, r reply) reply {
 		if cmd.has("BCAST") { // the reply counts the jobs of one node
 			return notCompared
 		}
-	case "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME":
-		if !strings.HasPrefix(r.text, "-") {
-			return reply{text: "a time"}
-		}
+	case "TTL", "EXPIRETIME":
+		return r.withSlack(1)
+	case "PTTL", "PEXPIRETIME":
+		return r.withSlack(timeSlack)
+	}
+	return r
+}
+
+// withSlack is essence for a time. The replies -1 and -2 are none.
+func (r reply) withSlack(slack int64) reply {
+	if !strings.HasPrefix(r.text, "-") {
+		r.slack = slack
 	}
 	return r
 }

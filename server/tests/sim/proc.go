@@ -346,9 +346,21 @@ func (p *proc) diskLatency() int64 {
 // holds reports whether the process runs and its node has a copy of a job.
 func (p *proc) holds(j *job) bool { return p.alive && p.get(j, func(*store.Job) {}) }
 
+// getUnfinished calls look with the node's copy of a job. The record that KEEP leaves behind is no copy.
+func (p *proc) getUnfinished(id *jobid.ID, look func(*store.Job)) (known bool) {
+	p.node.Shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
+		var j *store.Job
+		j, known = s.Get(id)
+		if known {
+			look(j)
+		}
+	})
+	return known
+}
+
 // hasLive reports whether the node has a job with this id that is not acknowledged.
 func (p *proc) hasLive(id jobid.ID) (live bool) {
-	p.node.Shards.Get(&id, func(v *store.Job) { live = v.State != store.Acked })
+	p.getUnfinished(&id, func(v *store.Job) { live = v.State != store.Acked })
 	return live
 }
 
@@ -357,8 +369,8 @@ func (p *proc) hasLive(id jobid.ID) (live bool) {
 func (p *proc) get(j *job, look func(*store.Job)) (known bool) {
 	for i := len(j.formerIDs) - 1; i >= 0; i-- {
 		if p.hasLive(j.formerIDs[i]) {
-			return p.node.Shards.Get(&j.formerIDs[i], look)
+			return p.getUnfinished(&j.formerIDs[i], look)
 		}
 	}
-	return p.node.Shards.Get(&j.id, look)
+	return p.getUnfinished(&j.id, look)
 }

@@ -20,7 +20,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 		words = append([]string{"ADDJOB", j.queue, j.body, fmt.Sprint(step.For)}, c.drawAddOptions(j, a)...)
 	}
 	c.writeHistory(j, "a client sends %.80q to node %d", words, p.num)
-	p.ask(func(reply string) { c.checkAdded(p, j, reply) }, words...)
+	c.connectProducer(p).askOnce(func(reply string) { c.checkAdded(p, j, reply) }, words...)
 }
 
 // drawAddOptions draws the options of ADDJOB.

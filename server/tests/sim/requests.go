@@ -38,15 +38,20 @@ var commandNames = map[wire.Op]string{
 
 // ask sends a command over a new connection, and closes that after the reply. then may be nil. It is not called if no reply comes.
 func (p *proc) ask(then func(reply string), words ...string) *conn {
-	cn := p.connect()
-	cn.onReply = func(reply string) {
-		if cn.hangUp(); then != nil {
+	return p.connect().askOnce(then, words...)
+}
+
+// askOnce is ask for a connection that is open.
+func (c *conn) askOnce(then func(reply string), words ...string) *conn {
+	c.onReply = func(reply string) {
+		c.hangUp()
+		if then != nil {
 			then(reply)
 		}
 	}
-	cn.sendWords(words...)
-	p.s.in(patience, cn.hangUp)
-	return cn
+	c.sendWords(words...)
+	c.p.s.in(patience, c.hangUp)
+	return c
 }
 
 // askNow is ask for a check that looks at the node just before and after the command. It returns the reply, which is not sent yet,

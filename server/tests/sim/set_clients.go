@@ -14,8 +14,8 @@ const taskSet = "tasks"
 
 // useSet connects a program to a node.
 func (c *clients) useSet(p *proc, arg uint64) {
-	cn, r := p.connect(), rand.New(rand.NewPCG(arg, 40))
-	send := cn.converse()
+	r := rand.New(rand.NewPCG(arg, 40))
+	cn, send := c.connectToLists(p)
 	for range r.IntN(4) {
 		body, e := c.newElement()
 		send(fmt.Sprintf("ZADD %s %d %s", taskSet, r.IntN(scoreRange), body), func(string) { e.holders = c.s.holdersOf(body) })

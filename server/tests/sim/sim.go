@@ -130,6 +130,7 @@ func newSim(o Options) *sim {
 	s.clients.init(s)
 	s.faults.init(s)
 	s.clients.planLimits()
+	s.clients.planSettings()
 	s.planTubes()
 	s.result = Result{Seed: o.Seed, Nodes: o.Nodes, Steps: len(s.plan), Checks: Checks{}}
 	return s
@@ -181,10 +182,7 @@ func (s *sim) run() {
 		return
 	}
 	s.byMajority = s.profile.majority
-	for range s.o.Nodes {
-		s.addNode()
-	}
-	s.gossip()
+	s.startNodes()
 	s.watchAcked()
 	s.watchWaits()
 	s.watchRepairs()
@@ -272,6 +270,14 @@ func (s *sim) waitUntil(ms int64, done func() bool) bool {
 
 // in calls do after ms milliseconds.
 func (s *sim) in(ms int64, do func()) { s.events.add(s.now+max(0, ms), do) }
+
+// startNodes starts the cluster.
+func (s *sim) startNodes() {
+	for range s.o.Nodes {
+		s.addNode()
+	}
+	s.gossip()
+}
 
 // addNode starts a new node, which joins the cluster.
 func (s *sim) addNode() *proc {

@@ -53,6 +53,9 @@ func TestSeeds(t *testing.T) {
 	}
 	require.Equal(t, *simCount, total.Seeds)
 	require.NotZero(t, total.Delivered)
+	if total.Seeds >= coverageSeeds && o.span() >= defaultTime && o.Nodes == defaultNodes {
+		require.Empty(t, coverageGaps(total.Checks, total.Seeds))
+	}
 }
 
 // This test repeats one simulation, with the flags that the report of a failure has.

@@ -19,8 +19,8 @@ func (s *sim) checkStatistics() {
 			first, _, _ := s.procs[0].node.Stats.Queue(name)
 			for _, p := range s.procs {
 				got, nodes, _ := p.node.Stats.Queue(name)
-				t := totals[string(name)]
-				if got != first || got.Queued != t.queued || got.Dead < t.dead || got.Dead > t.dead+t.doubtful || nodes != len(s.procs) && got != (stats.Queue{}) {
+				lacksNodes := nodes != len(s.procs) && got != (stats.Queue{})
+				if got != first || !totals[string(name)].match(&got) || lacksNodes {
 					wrong = string(name)
 				}
 			}
@@ -43,8 +43,15 @@ func (s *sim) checkStatistics() {
 // jobCounts has how many jobs of a queue all nodes together have.
 type jobCounts struct {
 	queued   int64 // a job in the queues of two nodes counts twice, because it will be delivered twice
+	spent    int64 // delivered with RETRY 0, and not acknowledged
 	dead     int64
 	doubtful int64 // copies of dead jobs whose holders do not agree who holds them: some lost their jobs or forgot the others
+}
+
+// match reports whether statistics have these counts. All leases, delays and back-offs have ended long ago.
+func (t jobCounts) match(got *stats.Queue) bool {
+	hasDead := got.Dead >= t.dead && got.Dead <= t.dead+t.doubtful
+	return hasDead && got.Queued == t.queued && got.Active == t.spent && got.Delayed == 0 && got.Retrying == 0
 }
 
 func (s *sim) countJobs() map[string]jobCounts {
@@ -60,6 +67,11 @@ func (s *sim) countJobs() map[string]jobCounts {
 			case store.Queued:
 				t.queued++
 				totals[j.Queue] = t
+			case store.Active:
+				if j.ID.AtMostOnce() {
+					t.spent++
+					totals[j.Queue] = t
+				}
 			case store.Dead:
 				d := dead[j.ID]
 				if d == nil {

@@ -142,7 +142,7 @@ func (s *sim) watchMemory() {
 		}
 		parts := p.node.Shards.MemoryParts()
 		runs := parts.Schedules // each may have a job that still claims its key, which is no larger and which no scan shows
-		most := memoryPerNode + parts.Settings + parts.Schedules + runs + parts.Keys + memoryPerAck*(p.recentAcks[0]+p.recentAcks[1])
+		most := memoryPerNode + parts.Settings + parts.Schedules + runs + parts.Keys + parts.Finished + memoryPerAck*(p.recentAcks[0]+p.recentAcks[1])
 		p.recentAcks = [2]int64{0, p.recentAcks[0]}
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
 			most += memoryPerJob + int64(len(v.Body))*5/4

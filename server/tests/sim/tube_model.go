@@ -49,6 +49,10 @@ type tubeTwin struct {
 func (s *sim) compareTubes() {
 	m := &tubeComparison{comparison: newComparison(s, rand.New(rand.NewPCG(s.o.Seed, 31))), check: tubeCheck}
 	defer m.end()
+	if s.hasDefaultTTL() {
+		m.one.clients.declare("*", defaultTTL)
+		m.cluster.clients.declare("*", defaultTTL)
+	}
 	m.start()
 	for round := range int64(tubeRounds) {
 		m.advance(firstRound + round*tubeRoundPeriod)

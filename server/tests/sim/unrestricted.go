@@ -1,0 +1,135 @@
+package sim
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// The comparison needs commands whose replies are certain. After it, the cluster alone gets commands without that restriction: any
+// options, any order in a transaction, late commands of former consumers, from all clients at once and at any time, while a node fails.
+// Then only invariants are checked: those of the nodes, that each command gets a reply, that a limited user sees no other queue, and
+// that no job ends up in two queues.
+
+const unrestrictedBursts = 20
+
+// foreignQueue matches the queues in a reply that the tenant may not access.
+var foreignQueue = regexp.MustCompile(`[[ ](db1:)?b:[a-z]+`)
+
+func (m *comparison) runUnrestricted() {
+	s := m.cluster
+	m.unrestricted, m.log = true, nil
+	faultAt := m.rng.IntN(unrestrictedBursts)
+	owed := map[*conn]int{} // how many replies each connection must get
+	for burst := range unrestrictedBursts {
+		for _, c := range m.clients {
+			if c.cluster.ended() || len(c.cluster.replies) < owed[c.cluster] {
+				continue
+			}
+			owed[c.cluster] += m.sendUnrestricted(c)
+		}
+		if burst == faultAt {
+			s.advance(s.now + m.rng.Int64N(5))
+			op := drawFrom(m.rng, []Op{opKill, opPowerLoss, opFreeze, opStop, opPartition})
+			step := Step{At: s.now, Op: op, Node: m.rng.IntN(len(s.procs)), For: m.rng.Int64N(2 * nodeTimeout), Arg: m.rng.Uint64() &^ 1}
+			m.log = append(m.log, step.String())
+			s.faults.do(&step, s.procs[step.Node])
+		}
+		s.advance(s.now + m.rng.Int64N(drawFrom(m.rng, []int64{spreadTime, 2 * second})))
+	}
+	s.advance(s.now + 2*nodeTimeout)
+	s.waitForLinks()
+	for _, c := range m.clients {
+		answered := s.waitUntil(patience, func() bool { return c.cluster.ended() || len(c.cluster.replies) == owed[c.cluster] })
+		m.requireInvariant("answered", answered, fmt.Sprintf("node %d has sent %d of %d replies", c.cluster.p.num, len(c.cluster.replies), owed[c.cluster]))
+	}
+	m.checkQueuedOnce()
+}
+
+// sendUnrestricted sends a command or a transaction, and returns the number of commands.
+func (m *comparison) sendUnrestricted(c *twin) int {
+	commands := []argv{m.draw(c, anywhere)}
+	if m.rng.IntN(4) == 0 {
+		commands = []argv{{"MULTI"}}
+		for range 1 + m.rng.IntN(5) {
+			commands = append(commands, m.draw(c, inMulti))
+		}
+		commands = append(commands, argv{"EXEC"})
+	}
+	c.cluster.onBytes = func(b []byte) {
+		r, _ := parseReply(b)
+		m.noteUnrestricted(c, commands[0], r)
+	}
+	m.note(c, fmt.Sprint(commands))
+	for _, cmd := range commands {
+		c.cluster.sendWords(m.cluster.spell(cmd.withTimeout())...)
+	}
+	return len(commands)
+}
+
+// withTimeout limits a command that may rightly wait for ever.
+func (c argv) withTimeout() argv {
+	switch {
+	case c.is("GETJOB") && !c.has("TIMEOUT"):
+		return slices.Insert(c, 1, "TIMEOUT", "1000")
+	case c.is("ADDJOB"):
+		c[3] = "5000"
+	}
+	return c
+}
+
+// noteUnrestricted checks a reply, and notes its jobs for later commands.
+func (m *comparison) noteUnrestricted(c *twin, cmd argv, r reply) {
+	text := r.String()
+	if c.user == tenant {
+		m.requireInvariant("access", !foreignQueue.MatchString(text), fmt.Sprint("a limited user gets ", text, " for ", cmd))
+	}
+	if cmd.is("GETJOB") {
+		for _, job := range r.parts {
+			m.nameDelivery(m.cluster, job.parts, true)
+			m.delivered = append(m.delivered, job.parts[1].text)
+		}
+		return
+	}
+	for _, id := range idsIn(text) {
+		name := "#" + id.String()
+		m.cluster.ids[name], m.jobs = id.String(), append(m.jobs, name)
+	}
+}
+
+// checkQueuedOnce checks that the nodes come to agree which of them has each queued job.
+func (m *comparison) checkQueuedOnce() {
+	s := m.cluster
+	twice := s.queuedTwice()
+	for end := s.now + noConsumersTime; len(twice) > 0 && s.now < end; twice = s.queuedTwice() {
+		s.advance(s.now + second)
+	}
+	m.requireInvariant("one queue", len(twice) == 0, fmt.Sprint(twice, " stay in the queues of two nodes"))
+}
+
+func (s *sim) queuedTwice() (twice []jobid.ID) {
+	queued := map[jobid.ID]bool{}
+	for _, p := range s.procs {
+		p.node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
+			if j.State != store.Queued {
+				return true
+			}
+			if queued[j.ID] {
+				twice = append(twice, j.ID)
+			}
+			queued[j.ID] = true
+			return true
+		})
+	}
+	return twice
+}
+
+func (m *comparison) requireInvariant(check string, holds bool, otherwise string) {
+	if m.s.violates(check, nil, !holds) {
+		m.cluster.fail(check, nil, "%s, after these commands:\n%s", otherwise, strings.Join(m.log, "\n"))
+	}
+}
