@@ -72,7 +72,7 @@ func (s *Shard) WorkingOn(now int64, id *jobid.ID, token int64, fx *Effects) (re
 // can have the job yet.
 func (s *Shard) renewLease(now int64, h uint32, j *slot) bool {
 	c, until := s.slots.copies(h), max(j.qtime, now+j.retryMillis())
-	mayBeTakenOver := c != nil && c.asked != askNever && now >= s.endOfDelay(j) // this node was away when the delay ended
+	mayBeTakenOver := c != nil && s.endOfDelay(j) <= now && now < s.rejoinedAt // this node was away when the delay ended
 	stillDelayed := j.state == stateDelayed && !mayBeTakenOver
 	if j.state == stateWaitRepl || stillDelayed {
 		s.reschedule(h, func() { j.prolong(until) })
