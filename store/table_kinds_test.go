@@ -83,3 +83,20 @@ func TestDelayLeavesTheJobOfATubeTimeToRun(t *testing.T) {
 		})
 	}
 }
+
+func TestJobWithTheHighestTTLHasARunningTime(t *testing.T) {
+	t.Parallel()
+	timesWith := func(ttl uint32) Times {
+		m := newMesh(t, 1)
+		n, sp := m.nodes[0], m.spec("q", "b", 1, 1, 60)
+		sp.TTL = ttl
+		id, _ := n.add(sp)
+		n.fetch("q", 1)
+		m.pass(50)
+		require.True(t, n.ack(id))
+		times, _ := n.s.TimesOf(listName)
+		return times
+	}
+	require.NotZero(t, timesWith(Forever).Running)
+	require.Equal(t, timesWith(100), timesWith(Forever))
+}

@@ -53,7 +53,8 @@ func TestKickReachesTheJobsOfFollowers(t *testing.T) {
 					do(fmt.Sprintf("ADDJOB mail dead%d 0 %s", i, options), fmt.Sprint("BURY #dead", i))
 				}
 				do("ADDJOB mail leased 0", "GETJOB FROM mail")
-				m.compare(c, "use mail")
+				m.advance(m.cluster.now + 2*second)
+				m.compare(c, "stats-tube mail", "use mail")
 				for range 3 {
 					m.compare(c, "kick 100", "stats-tube mail")
 				}
