@@ -87,8 +87,8 @@ func runReserveJob(s *session.Session, args [][]byte) {
 	}
 }
 
-// replyChange replies to a command that renews or ends a reservation.
-func replyChange(s *session.Session, args [][]byte, word string, done bool, err error) {
+// replyChange replies to a command that renews or ends a reservation. ttr is in seconds, and 0 unless it renews one.
+func replyChange(s *session.Session, args [][]byte, word string, ttr uint32, done bool, err error) {
 	if err != nil {
 		s.Fail(err)
 		return
@@ -96,7 +96,11 @@ func replyChange(s *session.Session, args [][]byte, word string, done bool, err 
 	if !done {
 		word = notFound
 	}
-	s.Reply.B = append(append(append(append(append(s.Reply.B, '+'), word...), ' '), args[2]...), crlf...)
+	line := append(append(append(append(s.Reply.B, '+'), word...), ' '), args[2]...)
+	if ttr > 0 {
+		line = strconv.AppendUint(append(line, ' '), uint64(ttr), 10)
+	}
+	s.Reply.B = append(line, crlf...)
 }
 
 func (sv *Service) runDelete(s *session.Session, args [][]byte) {
@@ -112,15 +116,16 @@ func (sv *Service) runDelete(s *session.Session, args [][]byte) {
 		sv.count(s, tube, tubeCounts{Deletes: 1})
 	}
 	doneBefore := tube == "" && s.Repeats()
-	replyChange(s, args, "DELETED", done || doneBefore, err)
+	replyChange(s, args, "DELETED", 0, done || doneBefore, err)
 }
 
 // changeReserved runs a command for a job that the client has reserved.
 func changeReserved(s *session.Session, args [][]byte, word string, d queueing.Decision) {
-	needless := false
+	needless, ttr := false, uint32(0)
 	decide := func(st store.Status) (queueing.Decision, bool) {
 		wasLast := st.History.Consumer == consumerIn(args) && maySee(s, st.Queue)
 		if d.Op == wire.OpWorking {
+			ttr = st.Retry
 			needless = wasLast && st.Retry == 0 // its delivery never ends
 		} else {
 			needless = wasLast && st.Phase != store.Active && s.Repeats()
@@ -128,7 +133,7 @@ func changeReserved(s *session.Session, args [][]byte, word string, d queueing.D
 		return d, wasLast && st.Phase == store.Active
 	}
 	done, err := orResume(s, args, func() (bool, error) { return s.Node.Queues.ChangeIf(jobIn(args), &s.Logged, decide) })
-	replyChange(s, args, word, done || needless, err)
+	replyChange(s, args, word, ttr, done || needless, err)
 }
 
 func runRelease(s *session.Session, args [][]byte) {

@@ -29,7 +29,7 @@ const outputKeep = 16 << 10
 // The session has them in RESP, where each type stands for a kind of reply:
 //
 //	bulk string    the reply itself, without its last line end
-//	simple string  a word, and the number of a job whose reservation is renewed or over
+//	simple string  a word, and the number of a job whose reservation is renewed or over; after a renewal also its TTR
 //	array          the job of a reserve, as in GETJOB; null if there is none
 //	error          a refusal
 func (c *Conn) TakeReplies(keep int) []byte {
@@ -42,7 +42,8 @@ func (c *Conn) TakeReplies(keep int) []byte {
 			out, rest = append(out, rest[:n]...), rest[n+len(crlf):]
 		case kind == '+':
 			word, job, _ := bytes.Cut(line, []byte(" "))
-			c.noteChange(jobid.Number(numberIn(job)), string(word) == touched)
+			_, ttr, _ := bytes.Cut(job, []byte(" "))
+			c.noteChange(jobid.Number(numberIn(job)), string(word) == touched, int64(numberIn(ttr))*1000)
 			out = append(out, word...)
 		case kind == '-':
 			out = append(out, c.refusal(string(line))...)

@@ -69,12 +69,16 @@ func (r *reservations) firstEnd(now int64) int64 {
 }
 
 // noteChange is called after a command for a job. Unless that has renewed the lease, the connection has none.
-func (c *Conn) noteChange(job jobid.Number, renewed bool) {
+// ttr is in milliseconds, or 0 if the reply lacks it.
+func (c *Conn) noteChange(job jobid.Number, renewed bool, ttr int64) {
 	r := &c.reservations
-	if i, has := r.byJob[job]; has && renewed {
+	switch i, has := r.byJob[job]; {
+	case has && renewed:
 		r.begin(c.s.Node.Clock.Now(), job, r.leases[i].ttr)
-	} else if has {
+	case has:
 		heap.Remove(r, i)
+	case renewed && ttr > 0: // the connection has resumed it
+		r.begin(c.s.Node.Clock.Now(), job, ttr)
 	}
 }
 

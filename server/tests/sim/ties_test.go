@@ -206,3 +206,34 @@ func TestClosingAtALeavingNodeIsNoCrash(t *testing.T) {
 		require.Equal(t, []string{"3600"}, c.other.askAndWait("WORKING "+jobsIn(told.replies[0])[0].id))
 	})
 }
+
+func TestResumedJobHasADeadline(t *testing.T) {
+	t.Parallel()
+	withTies(t, 3, func(c tieCase) {
+		replies := c.home.connectToTubes().ask(consumerCheck, "put 0 0 5 1\r\nx", "reserve")
+		c.faults.kill(c.home, minute)
+		c.pass(second)
+		touch := strings.Replace(replies[0], "INSERTED", "touch", 1)
+		require.Equal(t, []string{"TOUCHED", "DEADLINE_SOON"}, c.other.connectToTubes().ask(consumerCheck, touch, "reserve"))
+	})
+}
+
+// Only the AOF of the leader knows these leases.
+func TestTiesOutlastARestart(t *testing.T) {
+	t.Parallel()
+	withTies(t, 3, func(c tieCase) {
+		if !c.leader.logged {
+			c.faults.switchLog(c.leader)
+		}
+		c.leader.askAndWait("QSET default ACTIVE 9", "ADDJOB default x 0 RETRY 3600 REPLICATE 1", "ADDJOB default x 0 RETRY 3600 REPLICATE 1")
+		c.pass(second)
+		workers := []*conn{holdAt(c.home), holdAt(c.home)}
+		c.pass(orphanTime)
+		require.Equal(t, 2, served(workers))
+		c.faults.kill(c.leader, orphanTime)
+		workers[0].hangUp()
+		rivals := tiedKinds["limited"].workers(c.other)
+		c.pass(3 * orphanTime)
+		require.Equal(t, 1, served(rivals))
+	})
+}
