@@ -14,7 +14,11 @@ func (s *queueTable) count(h uint32, n int) {
 		s.counts.Jobs[ClassDead] += n
 		s.countDead(h, n > 0)
 	case stateLeased, stateSpent:
-		s.queues[j.queue].leased += int32(n)
+		q := s.queues[j.queue]
+		q.leased += int32(n)
+		if s.slots.kind(h, j).IsPopped() {
+			q.list.popped += int32(n)
+		}
 	case stateDelayed, stateBackingOff:
 		s.queues[j.queue].retrying += s.slots.markRetrying(h, n > 0 && s.hasFailed(h))
 		fallthrough

@@ -155,7 +155,7 @@ func (s *queueTable) replayKind(id *jobid.ID, k jobkind.Kind) {
 	j := s.slots.get(h)
 	q, size := s.queues[j.queue], s.kindRecordSize(h, j)
 	s.countKind(q, h, j, -1)
-	s.slots.setKind(h, j, k)
+	s.reschedule(h, func() { s.slots.setKind(h, j, k) })
 	s.countKind(q, h, j, 1)
 	s.growRecord(h, s.kindRecordSize(h, j)-size)
 }

@@ -86,6 +86,7 @@ type list struct {
 	elements   int32   // those of them that are elements or members
 	unshared   bool    // the leader may lack some of its jobs; see protocol_sharing.go
 	sharing    bool    // the queue is in protocol.sharing
+	popped     int32   // elements that consumers of this node have
 	offeredIn  uint32  // the round in which the leader was last told about the list
 	mark       *mark   // nil: it has none; see protocol_leader.go
 	expiry     *expiry // nil if nobody has set one

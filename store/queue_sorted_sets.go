@@ -51,7 +51,7 @@ func (q *queue) hasOtherJobs() bool {
 		return false
 	}
 	jobs := q.countsOf().Jobs
-	hasLeases := q.leased > 0 && q.list.elements == 0
+	hasLeases := q.leased > q.list.popped
 	return hasLeases || jobs[ClassQueued]+jobs[ClassDelayed]+jobs[ClassDead]+jobs[ClassWaiting] > 0
 }
 
@@ -71,7 +71,7 @@ func (s *queueTable) FollowersMayHaveJobs(name []byte) bool {
 	if q != nil && q.isSet() {
 		return false
 	}
-	hasCopies := q != nil && q.list.elements == 0 && q.countsOf().Jobs[ClassActive] > int(q.leased)
+	hasCopies := q != nil && q.list.elements == q.list.popped && q.countsOf().Jobs[ClassActive] > int(q.leased)
 	return hasCopies || s.followersHaveJobs(name)
 }
 

@@ -85,7 +85,7 @@ func (s *Shard) VerifyCounts() error {
 // recount has the sums over all jobs.
 type recount struct {
 	used                     int64
-	refs, bytes              []int // by queue
+	refs, bytes, popped      []int // by queue
 	classes                  [][numJobClasses]int
 	leased, deadHere, served []int       // by queue
 	inherited                []Inherited // by queue
@@ -123,6 +123,7 @@ func (s *Shard) verifyStructure(now int64) error {
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][numJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), live: map[uint32]int64{}}
 	sum.inherited, sum.served, sum.bytes = make([]Inherited, n), make([]int, n), make([]int, n)
+	sum.popped = make([]int, n)
 	var err error
 	if sum.chunks, err = s.arena.Verify(); err != nil {
 		return err
@@ -170,6 +171,9 @@ func (s *Shard) verifyJob(now int64, h uint32, sum *recount) error {
 	sum.classes[j.queue][s.class(h)]++
 	if j.withConsumer() {
 		sum.leased[j.queue]++
+		if s.slots.kind(h, j).IsPopped() {
+			sum.popped[j.queue]++
+		}
 	}
 	if t := s.slots.attributes(h); t != nil {
 		sum.attributed++

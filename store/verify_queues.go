@@ -76,6 +76,9 @@ func (s *Shard) verifyQueues(sum *recount) error {
 		if leased, dead := sum.leased[num], sum.deadHere[num]; int(q.leased) != leased || int(q.deadHere) != dead || dead > sum.classes[num][ClassDead] {
 			return badQueue(q, "%d of its jobs are at consumers, %d are counted; %d are dead and counted here, not %d", leased, q.leased, dead, q.deadHere)
 		}
+		if int(q.list.popped) != sum.popped[num] {
+			return badQueue(q, "%d of its elements are at consumers, %d are counted", sum.popped[num], q.list.popped)
+		}
 		sum.inherited[num].Retrying = min(max(0, q.inherited.Retrying), q.inherited.Delayed) // a failure may arrive after the job was counted
 		if q.inherited != sum.inherited[num] {
 			return badQueue(q, "it has inherited %+v, but counts %+v", sum.inherited[num], q.inherited)
