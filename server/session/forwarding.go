@@ -313,6 +313,7 @@ func (s *Session) passOn(b []byte) {
 			s.leaderDeliveries.Add(&d.id, d.turn)
 		}
 		if d.heldToken != 0 {
+			s.sentAway = false // the job may have come in place of the error
 			s.dropHeld()
 			s.held = append(s.held, heldJob{id: d.id, token: d.heldToken, atLeader: true, remote: true})
 		}

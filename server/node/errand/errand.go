@@ -190,6 +190,9 @@ func (e *Errand) noteConfirmed(now int64) {
 
 // mayArrive reports whether a job may have been between two nodes. No node keeps an at-most-once job that it has passed on.
 func (e *Errand) mayArrive() (may bool) {
+	if e.command.Crashed || e.command.Undone { // these concern only leased jobs, which do not move
+		return false
+	}
 	for i := range e.jobs[:e.batch] {
 		j := &e.jobs[i]
 		missed := j.known.Role == wire.Stranger && j.ID.AtMostOnce() && !j.doubted
