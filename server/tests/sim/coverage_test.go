@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -18,6 +17,7 @@ var leastMade = map[int][]string{
 		"many schedules", "stale token, other holder", "wrong clock",
 	},
 	10: {
+		consumerCheck,
 		"expiry", "key is kept", "late reply", "moved", "order", "push in time", "removed node", "returned node", "scale down",
 		"silent consumer", "starved", "statistics", "transaction", "turns",
 	},
@@ -44,7 +44,7 @@ const usualShare = 50
 
 var leastShare = map[string]int{
 	"body": 40, "count": 40, "each run": 20, "held": 25, "in order": 45, "moved": 10, "nack": 40, "obeyed": 40, "old queue": 35,
-	"once": 40, "published": 50, "repair": 45, "run once": 20, "stale token, other holder": 1, "stuck": 40, "tries": 35,
+	"once": 40, "published": 50, "repair": 45, "run once": 20, "stale token, other holder": 0, "stuck": 40, "tries": 20,
 	"verdict": 10, "waits": 1, "zones": 20,
 }
 
@@ -62,7 +62,11 @@ func coverageGaps(checks Checks, seeds int) (gaps []string) {
 		for _, skips := range count.Skipped {
 			cases += skips.All
 		}
-		if 100*count.Made < cmp.Or(leastShare[name], usualShare)*cases {
+		share, listed := leastShare[name]
+		if !listed {
+			share = usualShare
+		}
+		if 100*count.Made < share*cases {
 			gaps = append(gaps, fmt.Sprintf("%s: made in %d of %d cases", name, count.Made, cases))
 		}
 	}

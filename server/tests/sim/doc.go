@@ -37,6 +37,7 @@
 //	observer.go   notes where and when commands take effect
 //	commands.go   PAUSE and reads
 //	leases.go     the check that no job is delivered while a consumer has it
+//	ties.go       the check that each lease has a consumer
 //	tokens.go     the checks of tokens
 //	unique.go     jobs with a key
 //	moves.go      LMOVE
