@@ -33,6 +33,7 @@ type job struct {
 	deliveries   []*delivery // in their order
 	requests     []*request  // the commands that name it
 	answered     bool        // its ADDJOB returned an ID
+	onAnswer     func()      // is called when it does; may be nil
 	refused      bool        // its ADDJOB returned an error, so it was not added
 	delivered    int         // how often clients received it
 	lease        lease       // of its latest delivery

@@ -57,7 +57,7 @@ func (c *clients) expectKept(p *proc, j *job) (check func()) {
 		dropped := !hasCopy()
 		j.holder(p).dropped = dropped
 		if c.s.violates("move keeps copies", j, dropped && c.copiesElsewhere(j, p)+j.crashedCopies(p) < enough) {
-			c.s.fail("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
+			c.failIfAdded("move keeps copies", j, "node %d has dropped its copy of %v, which was moved: %s", p.num, j, c.s.describeCopies(j))
 		}
 	}
 }

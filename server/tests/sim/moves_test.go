@@ -43,3 +43,18 @@ func TestCrashedCopiesOfAMove(t *testing.T) {
 	j.holders[0].dropped = true
 	require.Zero(t, j.crashedCopies(nil), "the crash has not taken that copy")
 }
+
+// Another leader may move a job whose ADDJOB still waits for copies. If that ADDJOB fails, its copies may go.
+func TestCopyDroppedBeforeTheProducersReply(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Time: time.Millisecond})
+	refused, added := &job{number: 1}, &job{number: 2}
+	s.recoverPanics(func() {
+		s.clients.failIfAdded("move keeps copies", refused, "dropped")
+		s.clients.failIfAdded("move keeps copies", added, "dropped")
+		s.clients.checkAdded(&proc{}, refused, "-NOREPL")
+	})
+	require.Nil(t, s.failure)
+	s.recoverPanics(func() { s.clients.noteAnswered(added) })
+	require.Equal(t, &Failure{Kind: "move keeps copies", Text: "dropped", Job: added.number}, s.failure)
+}

@@ -123,10 +123,23 @@ func (c *clients) checkAdded(p *proc, j *job, reply string) {
 // noteAnswered is called when a producer has heard that its job is added.
 func (c *clients) noteAnswered(j *job) {
 	j.answered = true
+	if j.onAnswer != nil {
+		j.onAnswer()
+	}
 	c.checkOnlyOne(j)
 	c.s.result.Added++
 	c.checkCopies(j)
 	c.s.faults.jobAnswered()
+}
+
+// failIfAdded is fail for a promise that depends on the success of a job's ADDJOB, so it may have to wait for the reply. An ADDJOB
+// that fails deletes its copies before the producer hears of it.
+func (c *clients) failIfAdded(kind string, j *job, format string, a ...any) {
+	text := fmt.Sprintf(format, a...)
+	j.onAnswer = func() { c.s.fail(kind, j, "%s", text) }
+	if j.answered {
+		j.onAnswer()
+	}
 }
 
 // checkCopies checks that enough nodes have a job when its ADDJOB gets a reply.
