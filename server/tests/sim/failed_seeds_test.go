@@ -1,0 +1,39 @@
+//go:build integration && invariants
+
+package sim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// failedSeeds has the seeds that have once failed, by cause, and the part of the simulation that failed. A change to the protocol
+// changes the course of a seed, so each cause also needs a test of its own.
+var failedSeeds = []struct {
+	cause string
+	run   func(Options) *Result
+	seeds []uint64
+}{
+	{"ZADD beside a leased job", runAndCompare, []uint64{1798784605503114}},
+	{"Verify while loading", Run, []uint64{1798791000000002}},
+	{"WORKING for a delayed job in a pause", runComparison, []uint64{1798791000000117}},
+	{"held jobs waited for an owner", runComparison, []uint64{
+		1798791000000103, 1798791000000110, 1798791000000116, 1798791000000121, 1798791000000127, 1798791000000129, 1798791000000134,
+		1798791000000136, 1798791000000155, 1798791000000182, 1798791000000191, 1798791000000192, 1798791000000197,
+	}},
+	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
+}
+
+func TestFailedSeeds(t *testing.T) {
+	t.Parallel()
+	for _, group := range failedSeeds {
+		for _, seed := range group.seeds {
+			t.Run(fmt.Sprint(group.cause, "/", seed), func(t *testing.T) {
+				t.Parallel()
+				require.Nil(t, group.run(Options{Seed: seed, Nodes: defaultNodes}).Failure)
+			})
+		}
+	}
+}
