@@ -123,6 +123,11 @@ func (h httpBroker) Totals(queue string) stats.Queue {
 // Rules implements httpapi.Broker.
 func (h httpBroker) Rules(queue string) *store.Rules { return h.s.Node.Rules.Book().For([]byte(queue)) }
 
+// OperatorPause implements httpapi.Broker.
+func (h httpBroker) OperatorPause(queue string) store.Pause {
+	return h.s.Node.Queues.OperatorPause([]byte(queue))
+}
+
 // HiddenBy implements httpapi.Broker.
 func (h httpBroker) HiddenBy(pattern string) (wider string, words []string) {
 	if hidden := h.s.Node.Rules.Book().HiddenBy(pattern); hidden != nil {

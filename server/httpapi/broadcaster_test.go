@@ -60,6 +60,7 @@ func (s *fakeBroker) Dashboard() string { return "ro" }
 func (s *fakeBroker) MaxJob() int64     { return 1 }
 
 func (s *fakeBroker) Totals(string) stats.Queue          { return stats.Queue{} }
+func (s *fakeBroker) OperatorPause(string) store.Pause   { return 0 }
 func (s *fakeBroker) Rules(string) *store.Rules          { return nil }
 func (s *fakeBroker) HiddenBy(string) (string, []string) { return "", nil }
 func (s *fakeBroker) MayChangeSettings(Login) bool       { return false }

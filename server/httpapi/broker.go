@@ -39,6 +39,8 @@ type Broker interface {
 	Totals(queue string) stats.Queue
 	// Rules returns the settings that apply to a queue, or nil.
 	Rules(queue string) *store.Rules
+	// OperatorPause returns the pause of a queue at this node, apart from a pause-tube.
+	OperatorPause(queue string) store.Pause
 	// HiddenBy returns the settings of the next wider pattern that a pattern hides, as words of QSET, or nil.
 	HiddenBy(pattern string) (wider string, words []string)
 	// MayChangeSettings reports whether a user may run QSET, at least for some queues.

@@ -53,6 +53,9 @@ func (g gateway) describeQueues(r *http.Request, names []any, elsewhere bool) ([
 		delete(cluster, "queueKey")
 		queue["cluster"] = cluster
 		g.addTotals(queue, cluster, string(commands[i][1]))
+		if pause := g.broker.OperatorPause(string(commands[i][1])).String(); queue["pause"] != pause {
+			queue["operatorPause"] = pause
+		}
 		list = append(list, queue)
 	}
 	return list, nil

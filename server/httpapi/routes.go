@@ -51,7 +51,8 @@ const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first
 // queueFields describes queues.
 const queueFields = " The field cluster has the totals of all nodes. retrying is the part of delayed that has failed before; done and failed count deliveries." +
 	" cluster also has doneRate, failedRate, and failingSince: 0, or since when most deliveries fail, in Unix milliseconds. With settings, there are also settings (their pattern), groups, waitsFor " +
-	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)."
+	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)." +
+	" If only a pause-tube stops deliveries, operatorPause is the pause that remains after it."
 
 // historyFields describes the history of a day.
 const historyFields = " in the cluster over 24 hours, as far as this node has seen it. The steps begin at from (Unix milliseconds) and last stepSeconds." +

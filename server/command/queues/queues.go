@@ -264,12 +264,8 @@ func Pause(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	switch {
-	case set:
-	case bcast: // a pause-tube must not become a lasting pause
+	if bcast && !set { // a pause-tube must not become a lasting pause
 		pause = s.Node.Queues.OperatorPause(name)
-	default:
-		pause = s.Node.Shards.PauseState(name)
 	}
 	if set || bcast {
 		sharedList := !s.Node.Peers.Standalone() && s.Node.Leader.IsList(name)
@@ -279,5 +275,5 @@ func Pause(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	s.Reply.Status(pause.String())
+	s.Reply.Status(s.Node.Shards.PauseState(name).String())
 }

@@ -3,6 +3,8 @@ import { button, fill, h } from './dom.js'
 import { count, plural } from './format.js'
 import { pauses } from './overview.js'
 
+const stillPaused = 'Still paused by a beanstalkd client. Wait until its pause-tube ends, or send pause-tube with 0 seconds.'
+
 // queueActions returns the buttons that change the whole queue with the key k. onChange is called after jobs have changed.
 export function queueActions(k, title, onChange) {
   const path = `/v1/queues/${k}`
@@ -11,13 +13,14 @@ export function queueActions(k, title, onChange) {
   let dead = 0
 
   // setPause changes one direction of the pause and keeps the other. It asks the node for the other, because the last event
-  // may be older than the last change.
+  // may be older than the last change. A worker's pause-tube must not become a lasting pause.
   async function setPause(change, said) {
     const q = await get(path).catch(() => null)
-    const { refuses, holds } = { ...pauses(q?.pause ?? paused), ...change }
+    const { refuses, holds } = { ...pauses(q?.operatorPause ?? q?.pause ?? paused), ...change }
     const direction = refuses && holds ? 'all' : refuses ? 'in' : 'out'
     const query = [(refuses || holds) && `direction=${direction}`, allNodesQuery()].filter(Boolean).join('&')
-    const answer = await act('POST', `${path}:${refuses || holds ? 'pause' : 'resume'}?${query}`, `${said}${allNodesText()}.`)
+    const say = (a) => (change.holds === false && pauses(a.pause).holds ? stillPaused : `${said}${allNodesText()}.`)
+    const answer = await act('POST', `${path}:${refuses || holds ? 'pause' : 'resume'}?${query}`, say)
     if (answer) buttons(answer.pause)
   }
 
