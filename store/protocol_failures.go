@@ -192,11 +192,17 @@ func (s *protocol) backoffTime(a *attributes, tries uint16) int64 {
 	if a.backoffFirst == 0 {
 		return 0
 	}
+	wait := a.backoffSeconds(tries)
+	return wait*900 + int64(s.random()%uint64(wait*200+1))
+}
+
+// backoffSeconds returns the back-off after so many failures, without jitter.
+func (a *attributes) backoffSeconds(tries uint16) int64 {
 	wait := int64(a.backoffMax)
 	if n := tries - 1; n < 32 {
 		wait = min(wait, int64(a.backoffFirst)<<n)
 	}
-	return wait*900 + int64(s.random()%uint64(wait*200+1))
+	return wait
 }
 
 // backOff lets an active job wait after a failure.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -28,6 +29,21 @@ func (s *Shard) Status(now int64, n jobid.Number) (st Status) {
 		st.Left = max(0, s.dueTime(h)-now)
 	}
 	return st
+}
+
+// TTLToRun returns the TTL for a NACK that must leave a job time to run after its delay, or 0 if it has that time anyway. All are in
+// seconds, and delay is as in Refusal. The job must exist.
+func (s *Shard) TTLToRun(now int64, id *jobid.ID, delay int64) uint32 {
+	h := s.index.Find(id)
+	j := s.slots.get(h)
+	if a := s.slots.attributes(h); delay < 0 && a != nil {
+		delay = a.backoffSeconds(a.tries+1) * 11 / 10 // with the most jitter
+	}
+	renewsItself := s.slots.kind(h, j) == jobkind.Tube // see leaveTimeToRun
+	if delay <= 0 || renewsItself || now+delay*1000+j.retryMillis() <= j.etime {
+		return 0
+	}
+	return uint32(min(delay+j.ttlAfterKick()/1000, Forever))
 }
 
 // Lease delivers a certain job that is queued, delayed or dead, even during a pause. It returns nil if there is no such job, or the limits

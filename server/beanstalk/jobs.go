@@ -139,7 +139,7 @@ func changeReserved(s *session.Session, args [][]byte, word string, d queueing.D
 func runRelease(s *session.Session, args [][]byte) {
 	delay := cmp.Or(int64(numberIn(args[4])), -1) // without one, the BACKOFF of the queue applies
 	c := wire.Command{Op: wire.OpNack, Priority: uint32(numberIn(args[3])), Delay: delay}
-	changeReserved(s, args, "RELEASED", queueing.Decision{Command: c, SetsPriority: true})
+	changeReserved(s, args, "RELEASED", queueing.Decision{Command: c, SetsPriority: true, OutlastsDelay: true})
 }
 
 func runBury(s *session.Session, args [][]byte) {

@@ -34,7 +34,8 @@ func (qs *Queues) Look(n jobid.Number, look func(store.Status)) {
 // Decision says what ChangeIf does to a job.
 type Decision struct {
 	wire.Command
-	SetsPriority bool // the job first gets the Priority of the command
+	SetsPriority  bool // the job first gets the Priority of the command
+	OutlastsDelay bool // a NACK extends the TTL if its delay leaves the job no time to run
 }
 
 // ChangeIf is Look, and runs a command for the job in the same step if decide returns true. It reports whether the job has changed.
@@ -47,6 +48,9 @@ func (qs *Queues) ChangeIf(n jobid.Number, logged *shards.AOFPos, decide func(st
 		}
 		d, ok := decide(st)
 		target := wire.Target{ID: st.ID, Token: st.Token}
+		if d.OutlastsDelay {
+			d.TTL = s.TTLToRun(now, &target.ID, d.Delay)
+		}
 		if ok && d.SetsPriority && d.Priority != st.Priority() {
 			_, refused = runHere(s, now, wire.Command{Op: wire.OpPromote, Priority: d.Priority}, target, fx)
 		}
