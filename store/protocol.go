@@ -43,11 +43,12 @@ type protocol struct {
 	expiry        entryExpiry
 	misplaced     []*queue // queues whose jobs must go to the leader
 	sharing       sharingWalk
-	drainedAt     int64      // when this node has last left a job to others because it was leaving, or 0
-	earlyAcks     Deliveries // the jobs whose SETACK found no copy here; one may have been on its way
-	droppedCopies Deliveries // the jobs that it has left to others because their copies were surplus
-	passesOn      bool       // jobs that enter a list go to the leader at once: this node follows, or has made its offer
-	passAt        int64      // the leader has refused a job, and gets none before this time
+	leaderRules   map[uint16]uint64 // for each node that has led: the latest Rules.Revision that it knows
+	drainedAt     int64             // when this node has last left a job to others because it was leaving, or 0
+	earlyAcks     Deliveries        // the jobs whose SETACK found no copy here; one may have been on its way
+	droppedCopies Deliveries        // the jobs that it has left to others because their copies were surplus
+	passesOn      bool              // jobs that enter a list go to the leader at once: this node follows, or has made its offer
+	passAt        int64             // the leader has refused a job, and gets none before this time
 }
 
 func (s *protocol) init(now int64) {

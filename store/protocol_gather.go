@@ -16,7 +16,8 @@ import (
 //  3. When all have answered, it queues each element that no consumer has (Claim).
 //
 // This sends 24 bytes for each element instead of a question and an announcement. It covers a crash, a handover, the end of
-// a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover.
+// a partition and an upgrade. Jobs that ADDJOB has added take the usual ways: a takeover, and then a handover. Under limits,
+// a new leader claims those of a node that has failed.
 //
 // The leader also gets a copy of every other job of a queue that it serves, and hears of all leases. An at-most-once job has no copies,
 // so it moves to the leader, in the same way as from a node that leaves.
@@ -90,6 +91,19 @@ func (s *protocol) Offer(now, pos int64, n int, question *wire.Gather, ids []job
 	return next, ids
 }
 
+// NoteLeaderRules is called before an offer, with the latest Rules.Revision. The leader gathers whenever queues get limits, so it knows
+// these rules. One of version 0.4 does not count, because it would keep such jobs queued after a freeze.
+func (s *protocol) NoteLeaderRules(leader uint16, question *wire.Gather, revision uint64) {
+	if s.leaderRules == nil {
+		s.leaderRules = map[uint16]uint64{}
+	}
+	if question.LacksKinds {
+		delete(s.leaderRules, leader)
+	} else {
+		s.leaderRules[leader] = revision
+	}
+}
+
 // offerList tells the leader about the list of a job, once in each round.
 func (s *protocol) offerList(now int64, q *queue, j *slot, question *wire.Gather, fx *Effects) {
 	if q.list.offeredIn != uint32(question.Round) {
@@ -134,13 +148,10 @@ func (s *protocol) shareWithLeader(h uint32, fx *Effects) bool {
 	return true
 }
 
-// movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader must count. After its
-// delivery, only limits do.
+// movesToLeader reports whether this node has an at-most-once job outside its queue, which the leader must count.
 func (s *protocol) movesToLeader(h uint32) bool {
 	j, v := s.slots.get(h), s.view
-	q := s.queues[j.queue]
-	counts := q.limiter != nil || s.isList(q) && !j.isSpent()
-	if j.retry > 0 || !counts || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
+	if j.retry > 0 || !s.isList(s.queues[j.queue]) || !s.follows(v.Leader) || v.Leaving || v.LeaderEnds {
 		return false
 	}
 	return j.state == stateDead || j.isActive() && !s.handedOver(h)
@@ -253,11 +264,14 @@ func (s *protocol) copyToLeader(now int64, h uint32, fx *Effects) {
 // Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
 // first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
 func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
-	if s.served == 0 || !s.view.Role.leads() {
+	if s.served+s.limiters.count == 0 || !s.view.Role.leads() {
 		return -1
 	}
 	return s.walk(pos, n, func(h uint32) {
 		switch j := s.slots.get(h); {
+		case s.claimsUnderLimits(now, h):
+			s.slots.copies(h).flags |= flagUnclaimed
+			s.timeIsUp(now, h, j, fx)
 		case !j.leaderServes() || !s.isStandby(h) || j.state == stateSetAside:
 		case !s.isGathered(h) || j.mayBeLeased():
 			s.markIfOwnerGone(now, h)
@@ -270,6 +284,19 @@ func (s *protocol) Claim(now, pos int64, n int, fx *Effects) (next int64) {
 			s.journalState(h, false, fx)
 		}
 	})
+}
+
+// claimsUnderLimits reports whether a new leader takes over a job of a queue with limits without asking its holders. Their offers have
+// named all leases and acknowledgements, and none of them delivers from that queue.
+func (s *protocol) claimsUnderLimits(now int64, h uint32) bool {
+	j := s.slots.get(h)
+	switch {
+	case s.view.Role != Elect, s.queues[j.queue].limiter == nil, s.isGathered(h):
+		return false
+	case j.state != copyQueued, !s.isStandby(h), now < s.rejoinedAt, now >= j.etime, planted.Is(planted.NoTakeover):
+		return false
+	}
+	return s.isAbandoned(h) && !s.awaitsOwner(h) && !s.isHeldByPause(h)
 }
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.

@@ -94,7 +94,14 @@ func (s *protocol) leaderAwaits(h uint32) bool {
 	if j.leaderServes() {
 		return !s.isGathered(h)
 	}
-	return s.queues[j.queue].list.mark.knownTo().Has(s.slots.copies(h).node)
+	q, owner := s.queues[j.queue], s.slots.copies(h).node
+	return q.list.mark.knownTo().Has(owner) || s.knowsLimits(owner, q)
+}
+
+// knowsLimits reports whether a queue has limits, and another node has served it under them.
+func (s *protocol) knowsLimits(node uint16, q *queue) bool {
+	revision, hasLed := s.leaderRules[node]
+	return hasLed && q.limiter != nil && q.limiter.rules.Revision <= revision
 }
 
 // isAbandoned reports whether the owner of a job with copies has lost it to the other holders.

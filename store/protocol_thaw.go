@@ -9,14 +9,16 @@ const AnyRetry = 1 << 62
 // come before any other change. As after a restart, the jobs that others hold too leave their queues until locating has
 // shown that no other node has them, and nothing is queued without asking. It writes nothing to the AOF.
 //
-// It covers the jobs of lists, and the jobs with a RETRY of up to maxRetry milliseconds; see View.Absent.
+// It covers the jobs of lists and of queues with limits, and the jobs with a RETRY of up to maxRetry milliseconds; see View.Absent.
 func (s *protocol) Thaw(now, maxRetry int64) {
 	if planted.Is(planted.NoThaw) {
 		return
 	}
 	for pos := int64(0); pos >= 0; {
 		pos = s.walk(pos, slabSlots, func(h uint32) {
-			if j := s.slots.get(h); j.leaderServes() || s.queues[j.queue].list.mark != nil || j.retryMillis() <= maxRetry {
+			j := s.slots.get(h)
+			q := s.queues[j.queue]
+			if j.leaderServes() || q.list.mark != nil || q.limiter != nil || j.retryMillis() <= maxRetry {
 				s.thawJob(now, h)
 			}
 		})

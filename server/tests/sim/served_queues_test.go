@@ -2,8 +2,14 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // commandsBeside returns a function that compares commands of the Redis protocol, at the node of a client of tubes.
@@ -52,13 +58,65 @@ func TestKickReachesTheJobsOfFollowers(t *testing.T) {
 					do(fmt.Sprintf("ADDJOB mail late%d 0 DELAY 600 %s", i, options))
 					do(fmt.Sprintf("ADDJOB mail dead%d 0 %s", i, options), fmt.Sprint("BURY #dead", i))
 				}
-				do("ADDJOB mail leased 0", "GETJOB FROM mail")
+				do("ADDJOB mail leased 0 "+options, "GETJOB FROM mail")
 				m.advance(m.cluster.now + 2*second)
 				m.compare(c, "stats-tube mail", "use mail")
 				for range 3 {
 					m.compare(c, "kick 100", "stats-tube mail")
 				}
 			})
+		})
+	}
+}
+
+// The first answer of a new leader has the backlog of a queue with limits. Finished jobs do not return with the frozen one.
+func TestLimitedBacklogOutlastsAFrozenLeader(t *testing.T) {
+	t.Parallel()
+	for _, limit := range []string{"ACTIVE 100", "GROUPACTIVE 100"} {
+		for _, frozen := range []int64{4 * second, minute} {
+			t.Run(fmt.Sprint(limit, " ", frozen), func(t *testing.T) {
+				compareCase(t, func(m *tubeComparison, c *tubeTwin, leader *proc) {
+					do := commandsBeside(m, c)
+					do("QSET mail " + limit)
+					m.advance(m.cluster.now + second)
+					for i := range 8 {
+						do(fmt.Sprintf("ADDJOB mail job%d 0", i))
+					}
+					do("GETJOB NOHANG FROM mail")
+					m.advance(m.cluster.now + second)
+					m.cluster.faults.freeze(leader, frozen)
+					succeeds := func(p *proc) bool { return p != leader && p.node.Peers.View().Role == store.Leader }
+					require.True(t, m.cluster.waitUntil(4*second, func() bool { return slices.ContainsFunc(m.cluster.procs, succeeds) }))
+					m.advance(m.cluster.now + spreadTime)
+					do("GETJOB NOHANG COUNT 2 FROM mail", "QLEN mail", "ACKJOB #job1")
+					m.advance(m.cluster.now + frozen + 5*second)
+					do("QLEN mail", "GETJOB NOHANG COUNT 10 FROM mail")
+				})
+			})
+		}
+	}
+}
+
+// A job of ADDJOB outlasts the delay or back-off of a release. It keeps a TTL that is long enough.
+func TestReleaseLeavesTimeToRun(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		options     string
+		delay, left int
+	}{{"", 30, 1}, {"BACKOFF 30 30", 0, 1}, {"", 1, 0}} {
+		compareCase(t, func(m *tubeComparison, c *tubeTwin, _ *proc) {
+			commandsBeside(m, c)("ADDJOB default job 0 TTL 20 RETRY 5 " + tt.options)
+			for _, of := range []*side{m.one, m.cluster} {
+				id, _, err := jobid.Parse([]byte(of.ids["#job"]))
+				require.NoError(t, err)
+				number := fmt.Sprint(id.Number())
+				of.names[number], of.ids["job"] = "job", number
+			}
+			m.compare(c, "reserve-with-timeout 1")
+			require.Equal(t, "RELEASED", m.compare(c, fmt.Sprint("release job 0 ", tt.delay)))
+			m.advance(m.cluster.now + 40*second)
+			jobs := m.comparison.exchange(m.cluster, c.cluster.p.connect(), []argv{{"LRANGE", "default", "0", "-1"}})
+			require.Len(t, jobs[0].parts, tt.left, tt)
 		})
 	}
 }
