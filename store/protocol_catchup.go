@@ -113,6 +113,7 @@ func (s *protocol) resendLocation(now int64, to nodeset.Set, h uint32, fx *Effec
 		return
 	}
 	s.offerRevision(h, to, fx)
+	s.tellOwnerless(h, to, fx)
 	if !s.announce(now, to, h, fx) && s.tokens[j.id].value != 0 {
 		s.sendToken(j.id, to, fx)
 	}

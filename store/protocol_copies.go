@@ -119,6 +119,7 @@ func (s *protocol) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *Ef
 	s.sendMovedAfter(h, to, fx)
 	s.sendExpiryAfter(now, h, to, fx)
 	s.sendLeaseAfter(now, h, to, fx)
+	s.tellOwnerless(h, to, fx)
 	s.sendFailure(h, to, false, fx)
 }
 

@@ -32,6 +32,7 @@ type takeover struct {
 	lines     []*ownerlessLine // served in turn
 	byQueue   map[uint32]*ownerlessLine
 	questions []askedJob // oldest question first
+	untold    []uint32   // jobs whose holders have yet to hear that they need an heir
 }
 
 // ownerlessLine has the ownerless jobs of a queue. An entry stays when its job leaves the line, and is skipped later.
@@ -168,7 +169,7 @@ func (s *protocol) FindOwnerless(now, pos int64, n int, restarted nodeset.Set) i
 		}
 		switch c := s.slots.copies(h); {
 		case c.asked == inLine && c.flags&flagInherited != 0, planted.Is(planted.NoTakeover):
-		case c.node != nodeset.Self && !present.Has(c.node), s.isOverdue(h), !s.knowsWhere(h, c) && !s.others(h).In(present):
+		case c.node != nodeset.Self && !present.Has(c.node), s.isOverdue(h), s.needsHeir(h), !s.knowsWhere(h, c) && !s.others(h).In(present):
 			s.markOwnerless(now, h)
 		case s.slots.get(h).state == stateLocating && s.others(h).Empty(): // no holder is left to answer
 			s.markOwnerless(now, h)
@@ -216,9 +217,13 @@ func (s *protocol) markOwnerless(now int64, h uint32) {
 	if c.asked == inLine && !successor {
 		return
 	}
+	mayHaveMissedOwner := c.node == nodeset.Self && !s.needsHeir(h) // since its start, this node has heard nothing
+	if s.slots.get(h).state.in(waitingCopies) && !mayHaveMissedOwner {
+		s.seekHeir(h)
+	}
 	leased := s.slots.get(h).mayBeLeased() && !planted.Is(planted.HastyTakeover)
 	s.reschedule(h, func() {
-		if successor && c.node != nodeset.Self {
+		if successor && !mayHaveMissedOwner {
 			c.flags |= flagInherited
 		}
 		if leased || c.waitsForAnswer() {
@@ -286,7 +291,9 @@ func (s *protocol) isAt(job ownerlessJob, stage asked) bool {
 }
 
 // HasOwnerless reports whether AskOwnerless or QueueOwnerless may have something to do.
-func (s *protocol) HasOwnerless() bool { return len(s.takeover.lines)+len(s.takeover.questions) > 0 }
+func (s *protocol) HasOwnerless() bool {
+	return len(s.takeover.lines)+len(s.takeover.questions)+len(s.takeover.untold) > 0
+}
 
 // AskOwnerless asks the holders about up to n ownerless jobs, and returns how many these were. The queues take turns. more
 // says that further ones may be due. Call QueueOwnerless some time later.
@@ -315,6 +322,7 @@ func (s *protocol) AskOwnerless(now int64, n int, fx *Effects) (asked int, more 
 			delete(t.byQueue, line.queue)
 		}
 	}
+	asked += s.tellUntold(n-asked, fx)
 	return asked, asked > 0 || skips <= 0
 }
 

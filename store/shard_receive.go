@@ -74,6 +74,8 @@ func (s *Shard) dispatch(now int64, from uint16, message wire.Message, fx *Effec
 		s.onHolders(now, from, &m.ID, m.Holders, fx)
 	case *wire.CheckCopy:
 		s.onCheckCopy(now, from, &m.ID, fx)
+	case *wire.Ownerless:
+		s.onOwnerless(now, from, m, fx)
 	case *wire.Delayed:
 		s.onDelayed(now, from, &m.ID, fx)
 	case *wire.DoubtCopies:
@@ -148,7 +150,7 @@ func (s *Shard) Refuse(now int64, from uint16, message wire.Message, fx *Effects
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
 		s.noteDemand(from, m)
-	case *wire.Pause, *wire.Schedule, *wire.Rules, *wire.RateUse, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
+	case *wire.Pause, *wire.Schedule, *wire.Rules, *wire.RateUse, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.Ownerless, *wire.List:
 		s.NoteMissed(from)
 	case *wire.Revised:
 		s.noteStale(now, from, &m.ID, m.Revision)

@@ -83,6 +83,8 @@ const (
 	flagUntraced                // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 	flagLeaseIntact             // the lease of the latest delivery by this node has not run out here
 	flagUnclaimed               // the job waits at another node, and no consumer is known to have had it since
+	flagOwnerless               // no owner is known, and the job is not due yet; see protocol_heirs.go
+	flagUntold                  // it is in takeover.untold
 	flagInherited               // the job is ownerless, and this node counts it for the cluster
 )
 
@@ -267,7 +269,8 @@ func (c *copies) isDormant() bool { return c.asked >= resting && c.asked <= inLi
 
 // resumeClock lets the retry clock of a copy run again. Call it within reschedule.
 func (c *copies) resumeClock() {
-	if c.flags &^= flagInherited; c.isDormant() {
+	c.flags &^= flagInherited | flagOwnerless
+	if c.isDormant() {
 		c.asked = askedNobody
 	}
 }

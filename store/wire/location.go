@@ -113,6 +113,21 @@ func (m *Delayed) pack() packet {
 	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersDelayed}
 }
 
+// Ownerless says that the sender knows of no owner for a job that is delayed, leased or backing off. Version 0.4 takes it for Holders.
+type Ownerless struct {
+	ID   jobid.ID
+	Heir bool // the sender counts the job for the cluster
+}
+
+const (
+	holdersOwnerless = 1 << 3
+	holdersHeir      = 1 << 4
+)
+
+func (m *Ownerless) pack() packet {
+	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersOwnerless | bit(m.Heir, holdersHeir)}
+}
+
 // Absent answers a WillQueue with Locate or Audit: the sender holds a copy, but knows of no node that has the job queued or leased.
 type Absent struct {
 	ID      jobid.ID

@@ -104,6 +104,8 @@ func (p *packet) unpack(r *Reused) Message {
 			return &DoubtCopies{ID: p.id, Nodes: p.holders}
 		case p.has(holdersCheck):
 			return &CheckCopy{ID: p.id}
+		case p.has(holdersOwnerless):
+			return &Ownerless{ID: p.id, Heir: p.has(holdersHeir)}
 		case p.has(holdersDelayed):
 			return &Delayed{ID: p.id}
 		}

@@ -86,6 +86,7 @@ func examples() []Message {
 		&Refused{ID: id, QueuedAt: 19},
 		&RateUse{Queue: queue, At: 49, Next: 50, Until: 51},
 		&LastFailure{ID: id, Failure: Failure{At: 52, Worker: "worker", Trace: []byte("why\nwhere"), Crashed: true, Crashes: 53, Kicks: 54}},
+		&Ownerless{ID: id}, &Ownerless{ID: id, Heir: true},
 	}
 }
 

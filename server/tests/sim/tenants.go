@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// A limited user has jobs in every state, in queues with defaults and a quota. Then a node fails. While it is gone, and
+// A limited user has jobs in every state, in queues with defaults and a quota. Then nodes fail, one at a time. While one is gone, and
 // after its return, every node must give that user the same exact answers. These checks have their own cluster, and no excuses.
 
 const (
@@ -17,7 +17,7 @@ const (
 
 	tenantDefaults = "TTL 5000 RETRY 900 MAXTRIES 5 BACKOFF 800 800 KEEP 1000" // none of these times ends during the checks
 
-	tenantFaults = 1          // after a second one, holders may disagree on who counts a job that is not queued
+	tenantFaults = 2
 	totalsTime   = 3 * second // by which totals may lag
 	quotaTime    = 5 * second // the same for quotas
 )
