@@ -225,8 +225,10 @@ func TestGoRedisTLSAndUsers(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, jobs, 1000)
 		for _, j := range jobs {
-			require.NoError(t, c.Do(ctx, "ACKJOB", j.([]any)[1]).Err())
+			pipe.Do(ctx, "ACKJOB", j.([]any)[1])
 		}
+		_, err = pipe.Exec(ctx)
+		require.NoError(t, err)
 	}
 	c := goRedis(t, redis.Options{Addr: addr, TLSConfig: ca.Client(""), Username: "worker", Password: "no", MaxRetries: -1})
 	require.ErrorContains(t, c.Ping(ctx).Err(), "WRONGPASS")
