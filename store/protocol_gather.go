@@ -256,6 +256,9 @@ func (s *protocol) copyToLeader(now int64, h uint32, fx *Effects) {
 	case s.movesToLeader(h):
 		s.moveToLeader(now, h, fx)
 	case s.slots.get(h).retry > 0:
+		if !s.leaderHolds(h) { // no longer, so this is an ordinary copy, which is not repeated while its answer is pending
+			s.setPending(h, s.pending(h).With(leader))
+		}
 		s.slots.copies(h).noteGiven(leader)
 		s.sendCopy(now, h, nodeset.Of(leader), fx)
 	}

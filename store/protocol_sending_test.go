@@ -213,3 +213,22 @@ func TestWantedCopiesWaitForRoom(t *testing.T) {
 		m.pass(10)
 	}
 }
+
+// On a slow link, the leader may ask again before a copy arrives. The queue may have stopped being a list since the offer.
+func TestCopyThatIsWantedTwiceIsSentOnce(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 2)
+	leader, follower := m.nodes[0], m.nodes[1]
+	id, _ := follower.add(m.spec("q", "body", 1, 1, 60))
+	follower.fetch("q", 1)
+	m.lead(0)
+	h := follower.s.index.Find(&id)
+	follower.apply(func(s *Shard) { require.True(t, s.shareWithLeader(h, &follower.fx)) })
+	for range 2 {
+		follower.apply(func(s *Shard) { s.SendWanted(m.now, []jobid.ID{id}, &follower.fx) })
+	}
+	m.pass(10)
+	require.Equal(t, 1, m.bodies)
+	require.True(t, leader.s.lives(&id))
+	require.Equal(t, 2, follower.s.confirmed(h).Len())
+}

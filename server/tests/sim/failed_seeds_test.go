@@ -24,6 +24,7 @@ var failedSeeds = []struct {
 		1798791000000136, 1798791000000155, 1798791000000182, 1798791000000191, 1798791000000192, 1798791000000197,
 	}},
 	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
+	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
 }
 
 func TestFailedSeeds(t *testing.T) {
