@@ -18,7 +18,7 @@ func TestNodeOwnsADelayedJobThatItHasDequeued(t *testing.T) {
 		require.True(t, s.Enqueue(m.now, &id, &n.fx))
 		require.True(t, s.Dequeue(m.now, &id, &n.fx))
 	})
-	_, seen, _ := n.s.Sight(m.now, &id)
+	_, seen, _ := n.s.Sight(&id)
 	require.Equal(t, Delayed, seen.State)
 	require.True(t, seen.Own)
 	require.True(t, n.s.owns(n.s.index.Find(&id)))

@@ -54,7 +54,7 @@ func signOf(positive bool) int {
 }
 
 // Sight is Show, and also returns what this node can say about the job.
-func (s *queueTable) Sight(now int64, id *jobid.ID) (*Job, Sighting, bool) {
+func (s *queueTable) Sight(id *jobid.ID) (*Job, Sighting, bool) {
 	if f := s.finished.Find(id); f != nil {
 		return s.finishedView(f), Sighting{State: Finished, Own: true}, true
 	}

@@ -202,7 +202,7 @@ func (s *Shard) appendKeyOwners(handles []uint32, f *Filter) []uint32 {
 
 // FindBetween calls yield with the jobs in a range that a filter selects by the State of their Sighting, in any order. Its time
 // depends on the length of the range.
-func (s *Shard) FindBetween(now int64, f *Filter, r Sums, yield func(*Job)) {
+func (s *Shard) FindBetween(f *Filter, r Sums, yield func(*Job)) {
 	var handles []uint32
 	if s.looksKeyUp(f) {
 		handles = s.appendKeyOwners(handles, f)
@@ -211,7 +211,7 @@ func (s *Shard) FindBetween(now int64, f *Filter, r Sums, yield func(*Job)) {
 	}
 	sieve := s.sieveOf(f, r)
 	for _, h := range slices.DeleteFunc(handles, func(h uint32) bool { return !sieve.passes(s.slots.get(h)) }) {
-		if j := s.selected(now, f, h); j != nil {
+		if j := s.selected(f, h); j != nil {
 			yield(j)
 		}
 	}
@@ -227,7 +227,7 @@ func (s *Shard) FindBetween(now int64, f *Filter, r Sums, yield func(*Job)) {
 
 // SweepBetween finds the same jobs as FindBetween, but reads all slots in the order of memory, which is much faster for each. It visits up to
 // n positions from pos on (0 at first), until yield returns false. It returns the position to continue from, -1 at the end.
-func (s *Shard) SweepBetween(now int64, f *Filter, r Sums, pos int64, n int, yield func(*Job) bool) int64 {
+func (s *Shard) SweepBetween(f *Filter, r Sums, pos int64, n int, yield func(*Job) bool) int64 {
 	sieve, end := s.sieveOf(f, r), int64(s.slots.limit())-1
 	for stop := min(end, pos+int64(n)); pos < stop; {
 		slab := s.slots.slabs[pos/slabSlots]
@@ -239,7 +239,7 @@ func (s *Shard) SweepBetween(now int64, f *Filter, r Sums, pos int64, n int, yie
 		if pos++; !sieve.passes(slot) || slot.id == (jobid.ID{}) {
 			continue
 		}
-		if j := s.selected(now, f, uint32(pos)); j != nil && !yield(j) {
+		if j := s.selected(f, uint32(pos)); j != nil && !yield(j) {
 			return pos
 		}
 	}
@@ -291,7 +291,7 @@ func (v *sieve) passes(j *slot) bool {
 }
 
 // selected returns the view of a job if a filter selects it by the State of its Sighting, else nil.
-func (s *Shard) selected(now int64, f *Filter, h uint32) *Job {
+func (s *Shard) selected(f *Filter, h uint32) *Job {
 	state := s.phaseOf(h)
 	lacksReason := len(f.Reason) > 0 && s.slots.attributes(h) == nil
 	otherDelay := state == Delayed && !s.selectsDelayed(f, h)

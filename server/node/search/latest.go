@@ -60,7 +60,7 @@ func (sr *Searcher) LatestJobs(q *Query, from uint64, limit int) (jobs []Ranked,
 		})
 		for pos >= 0 {
 			q.read(sh, func(s *store.Shard) {
-				pos = s.SweepBetween(sr.clock.Now(), &q.Filter, store.Sums{High: math.MaxUint32}, pos, sweepSlots, func(j *store.Job) bool {
+				pos = s.SweepBetween(&q.Filter, store.Sums{High: math.MaxUint32}, pos, sweepSlots, func(j *store.Job) bool {
 					if rank := rankOf(j); rank >= from && rank < next && q.judge(j) == wanted {
 						jobs = append(jobs, Ranked{rank, j.ID})
 					}

@@ -152,7 +152,7 @@ func (f *finder) note(j *store.Job, from uint64) finding {
 func (f *finder) followIndex(from, to uint64) {
 	for i, last := f.searcher.shardsAt(from); i < last; i++ {
 		f.read(f.searcher.shards.All()[i], func(s *store.Shard) {
-			s.FindBetween(f.searcher.clock.Now(), &f.Filter, store.Sums{Low: uint32(from), High: uint32(to - 1)}, func(j *store.Job) { f.note(j, from) })
+			s.FindBetween(&f.Filter, store.Sums{Low: uint32(from), High: uint32(to - 1)}, func(j *store.Job) { f.note(j, from) })
 		})
 	}
 }
@@ -166,7 +166,7 @@ func (f *finder) sweep(from, to uint64) (done bool) {
 				return false
 			}
 			f.read(f.searcher.shards.All()[i], func(s *store.Shard) {
-				pos = s.SweepBetween(f.searcher.clock.Now(), &f.Filter, sums, pos, sweepSlots, func(j *store.Job) bool { return f.note(j, from) != unread })
+				pos = s.SweepBetween(&f.Filter, sums, pos, sweepSlots, func(j *store.Job) bool { return f.note(j, from) != unread })
 			})
 			if k := len(f.batch) - 1; k >= 0 && f.batch[k].finding == unread { // stopping at it later would waste the sweep
 				if f.batch[k].finding = wanted; !f.searcher.bodyMatches(f.Query, &f.batch[k].id) {

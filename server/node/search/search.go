@@ -151,7 +151,7 @@ func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
 	for at, size := 0, 1; at < size && !q.Body.Settled(); {
 		exists := false
 		q.read(sr.shards.ByHash(id.Hash()), func(s *store.Shard) {
-			j, _, ok := s.Sight(sr.clock.Now(), id)
+			j, _, ok := s.Sight(id)
 			if exists = ok && j.State != store.Acked && at <= len(j.Body); exists {
 				piece := j.Body[at:min(len(j.Body), at+matchBatch/q.Body.Cost())]
 				q.feed(piece)
@@ -209,7 +209,7 @@ func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yie
 // Sight is Get, and also says what this node knows about the state of the job in the cluster.
 func (sr *Searcher) Sight(id *jobid.ID, look func(*store.Job, store.Sighting)) (ok bool) {
 	sr.shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
-		j, seen, known := s.Sight(sr.clock.Now(), id)
+		j, seen, known := s.Sight(id)
 		if ok = known; ok {
 			look(j, seen)
 		}
