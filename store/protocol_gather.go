@@ -119,6 +119,9 @@ func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effec
 	mayKnowMore := s.tokens[j.id].value != 0 || s.generation(h) > 0 || j.leaderServes() && s.hasChanged(h)
 	if mayKnowMore && leader.In(s.holders(h)) {
 		s.sendUpdate(h, leader, fx)
+		if j.state == copyQueued && s.isAnnouncedElsewhere(now, c) { // the leader may have heard of a lease, but not of its end
+			s.forwardLocation(now, h, c, leader, fx)
+		}
 	}
 	switch {
 	case j.state == stateQueued:
@@ -126,12 +129,17 @@ func (s *protocol) reportBusy(now int64, h uint32, leader nodeset.Set, fx *Effec
 	case c == nil:
 	case j.isBusy(now):
 		s.reannounceLease(now, h, c.number, leader, fx)
-	case c.location == locationLeased && c.node != nodeset.Self && !leader.Has(c.node) && c.until > now:
+	case c.location == locationLeased && s.isAnnouncedElsewhere(now, c):
 		s.forwardLocation(now, h, c, leader, fx)
 	default:
 		return !s.isGathered(h) || !s.isStandby(h) || j.mayBeLeased()
 	}
 	return true
+}
+
+// isAnnouncedElsewhere reports whether a valid announcement names another owner than this node or its leader.
+func (s *protocol) isAnnouncedElsewhere(now int64, c *copies) bool {
+	return c.location != locationUnknown && c.node != nodeset.Self && c.node != s.view.Leader && c.until > now
 }
 
 // shareWithLeader makes the leader a holder of a job that it must not queue, and reports whether to offer the job.

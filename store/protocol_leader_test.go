@@ -89,6 +89,33 @@ func TestElementThatReturnsAfterTheOfferGoesToTheLeader(t *testing.T) {
 	require.Equal(t, []string{"queued", "active"}, m.states(id))
 }
 
+// The former leader took a delivery back just before it died. Only a follower has heard of that.
+func TestNewLeaderLearnsThatALeaseHasEnded(t *testing.T) {
+	t.Parallel()
+	m := newMesh(t, 3)
+	former, leader, follower := m.nodes[0], m.nodes[1], m.nodes[2]
+	sp := m.spec("q", "element", 3, 3, 3600)
+	sp.TTL = Forever
+	id, _ := former.add(sp)
+	m.pass(5)
+	var got Job
+	former.apply(func(s *Shard) { got = *s.pop(m.now, s.lookup(listName), Taking{Token: true}, &former.fx) })
+	m.pass(5)
+	m.extraDelay = map[[2]int]int64{{0, 1}: 60_000}
+	former.apply(func(s *Shard) { require.True(t, s.Return(m.now, &id, got.NextQueue, got.DeliverySeq, &former.fx)) })
+	m.pass(500)
+	for n, role := range map[*meshNode]Role{leader: Elect, follower: Joining} {
+		v := *n.s.view
+		v.Role, v.Current, v.Leader = role, v.Linked, n.numberOf(1)
+		n.s.SetView(&v)
+	}
+	require.Equal(t, copyLeased, leader.s.slots.get(leader.s.index.Find(&id)).state)
+	follower.apply(func(s *Shard) { s.Offer(m.now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &follower.fx) })
+	m.pass(5)
+	leader.apply(func(s *Shard) { s.Claim(m.now, 0, 100, &leader.fx) })
+	require.Equal(t, 1, leader.s.Len(listName))
+}
+
 // queueAtFollower queues jobs of 1 KiB at node 1, before that follows node 0.
 func (m *mesh) queueAtFollower(jobs int) {
 	for range jobs {
