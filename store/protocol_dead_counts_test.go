@@ -34,15 +34,20 @@ func TestDeadJobIsCountedOnceAfterLateCopy(t *testing.T) {
 	a, b := m.nodes[0], m.nodes[1]
 	a.s.CountDeadWith(nodeset.Of(a.numberOf(1)), 0, 1)
 	b.s.CountDeadWith(nodeset.Of(b.numberOf(0)), 0, 1)
-	for range jobs {
+	for i := range jobs {
 		id, _ := a.add(m.spec("q", "b", 2, 2, 300))
 		m.pass(100)
 		require.True(t, a.bury(id))
 		m.pass(100)
 		a.apply(func(s *Shard) {
 			s.onDropped(m.now, a.numberOf(1), &wire.Dropped{ID: id, Asked: true}, &a.fx)
-			s.onGotJob(m.now, a.numberOf(1), &wire.GotJob{ID: id}, &a.fx)
+			if i%2 == 0 {
+				s.onGotJob(m.now, a.numberOf(1), &wire.GotJob{ID: id}, &a.fx)
+			} else { // the copy came from a third node
+				s.sendUpdate(s.index.Find(&id), nodeset.Of(a.numberOf(1)), &a.fx)
+			}
 		})
+		m.pass(100)
 	}
 	require.EqualValues(t, jobs, a.s.lookup([]byte("q")).deadHere+b.s.lookup([]byte("q")).deadHere)
 }

@@ -135,6 +135,9 @@ func (s *protocol) onGotUpdate(now int64, from uint16, m *wire.GotUpdate, fx *Ef
 	} else if s.slots.get(h).state != stateAcked {
 		s.sendCheck(h, s.confirmed(h).And(nodeset.Of(from)), fx)
 	}
+	if m.Known && s.slots.get(h).state == stateDead && s.pending(h).Has(from) { // it has a copy by now, and may be the one that counts the job
+		s.learnHolders(h, from, nodeset.Of(from), fx)
+	}
 	know, informing := s.informed[h]
 	behind := m.Known && generationOf(m.Attributes) != s.generation(h)
 	if !informing || behind {

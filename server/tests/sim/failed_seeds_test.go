@@ -25,6 +25,7 @@ var failedSeeds = []struct {
 	}},
 	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
 	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
+	{"a holder of a dead job stayed pending", Run, []uint64{1798791000000826}},
 }
 
 func TestFailedSeeds(t *testing.T) {
