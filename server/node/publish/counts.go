@@ -44,7 +44,8 @@ type audiences struct {
 	asked   uint64        // the number of the latest question
 	answers chan struct{} // closed at the next answer; nil if nobody waits
 
-	told map[nodeset.ID]uint64 // the session of the link over which a peer got all numbers; only the upkeep uses it
+	telling sync.Mutex            // guards told; it comes before all other locks of subscriptions
+	told    map[nodeset.ID]uint64 // the session of the link over which a peer got all numbers
 }
 
 type audience struct {
@@ -91,6 +92,8 @@ func (pb *Publisher) Upkeep() {
 	if pb.peers.Bus.EachSubscription == nil {
 		return
 	}
+	a.telling.Lock()
+	defer a.telling.Unlock()
 	told := make(map[nodeset.ID]uint64, len(a.told))
 	for number := range pb.peers.View().Known.Each {
 		id := pb.peers.Index.ID(number)
@@ -121,6 +124,7 @@ func (pb *Publisher) AwaitSubscribers() {
 	if v.Known.Empty() {
 		return
 	}
+	pb.Upkeep() // a new link resets the numbers at its peer, which must not happen after the reply
 	a.mu.Lock()
 	a.asked++
 	question := a.asked
